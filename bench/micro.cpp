@@ -132,9 +132,8 @@ void route(benchmark::State& state) {
   core::ClusterState cluster({"10.0.0.1:7447", "10.0.0.2:7447", "10.0.0.3:7447"}, 1024, {});
   const TimePoint now{std::chrono::hours{1}};
   for (std::uint32_t shard = 0; shard < 1024; ++shard) (void)cluster.on_leader_answer(shard, shard % 3, now, now);
-  const core::Router router{cluster};
   Keys keys{8};
-  for (auto _ : state) benchmark::DoNotOptimize(router.leader(shard_of(keys.next(), 1024)));
+  for (auto _ : state) benchmark::DoNotOptimize(cluster.known_leader(shard_of(keys.next(), 1024)));
 }
 BENCHMARK(route);
 
@@ -170,16 +169,17 @@ BENCHMARK(session_get);
 
 /// Which of so many nodes a search asks next.
 struct Choice {
-  explicit Choice(std::size_t nodes) : cluster(bench::addresses(nodes), 1024), router(cluster) {}
+  explicit Choice(std::size_t nodes) : cluster(bench::addresses(nodes), 1024), rounds(cluster, breakers) {}
   core::ClusterState cluster;
-  core::Router router;
+  std::vector<core::Breaker> breakers;
+  core::Rounds rounds;
 };
 
 void route_in_search(benchmark::State& state) {
   Choice choice{static_cast<std::size_t>(state.range(0))};
   core::Rotation rotation;
   std::uint32_t shard = 0;
-  for (auto _ : state) benchmark::DoNotOptimize(choice.router.next(shard++ % 1024, rotation, bench::begin));
+  for (auto _ : state) benchmark::DoNotOptimize(choice.rounds.next(shard++ % 1024, rotation, bench::begin));
 }
 BENCHMARK(route_in_search)->Arg(1)->Arg(3)->Arg(64);
 

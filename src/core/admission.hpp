@@ -13,7 +13,7 @@
 #include <norikv/client.hpp>
 #include <norikv/options.hpp>
 
-#include "core/leader_table.hpp"
+#include "core/cluster/leader_table.hpp"
 
 namespace norikv::core {
 

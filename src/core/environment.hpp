@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory_resource>
 
 #include <norikv/options.hpp>
 
@@ -9,14 +8,15 @@
 #include "core/output.hpp"
 #include "core/timer_queue.hpp"
 #include "util/random.hpp"
+#include "util/recycler.hpp"
 
 namespace norikv::core {
 
 /// What all parts of a session share.
 struct Environment {
-  Environment(const ClientOptions& what, std::uint64_t seed, std::pmr::memory_resource* memory)
-      : options(what), random(seed), out(memory) {}
+  Environment(const ClientOptions& what, std::uint64_t seed) : options(what), random(seed), out(&memory) {}
 
+  util::Recycler memory;  ///< For what every operation needs.
   const ClientOptions options;
   util::Random random;
   Counters counters;

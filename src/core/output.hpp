@@ -14,7 +14,7 @@
 #include <norikv/update.hpp>
 
 #include "core/ids.hpp"
-#include "core/request.hpp"
+#include "core/operations/request.hpp"
 #include "core/token_cache.hpp"
 #include "core/transport.hpp"
 

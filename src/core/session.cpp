@@ -6,7 +6,7 @@
 
 #include "util/text.hpp"
 
-// The life of an operation: it is submitted, advances whenever it can go on, and ends.
+// An operation is submitted, advances whenever it can go on, and ends.
 namespace norikv::core {
 namespace {
 
@@ -18,14 +18,15 @@ std::uint64_t number(OpId id) { return static_cast<std::uint64_t>(id); }
 }  // namespace
 
 Session::Session(const ClientOptions& options, std::uint64_t seed)
-    : env_(options, seed, &memory_),
+    : env_(options, seed),
       tokens_(options.tokens),
       topology_(env_, tokens_),
-      router_(topology_.cluster(), options.retry.breaker),
       observer_(env_, topology_.cluster()),
-      operations_(options.total_shards, env_.out, &memory_),
-      calls_(env_, router_, topology_.cluster().slot_count(), &memory_),
-      writes_(options.writes, env_.timers, &memory_),
+      operations_(options.total_shards, env_.out, &env_.memory),
+      calls_(env_, topology_.cluster().slot_count()),
+      router_(env_, topology_.cluster(), calls_),
+      writes_(options.writes, env_.timers, &env_.memory),
+      confirmer_(env_, topology_.cluster()),
       readiness_(env_),
       budget_(options.retry.budget) {}
 
@@ -46,7 +47,7 @@ void Session::submit(Request request, Callback callback, TimePoint now) {
   if (op.writes())
     await_turn(op, now);
   else
-    operations_.go_on(op);
+    operations_.resume(op);
   run(now);
 }
 
@@ -54,7 +55,7 @@ void Session::submit(Request request, Callback callback, TimePoint now) {
 void Session::run(TimePoint now) {
   for (;;) {
     if (const std::optional<Topology::News> news = topology_.take_news()) {
-      take_in(*news, now);
+      on_cluster_change(*news, now);
     } else if (const std::optional<std::uint32_t> lane = writes_.take_changed()) {
       start_writes(*lane, now);
     } else if (const std::optional<Calls::Turn> turn = calls_.next_turn(now)) {
@@ -69,7 +70,7 @@ void Session::run(TimePoint now) {
       break;
     }
   }
-  if (operations_.size() == 0) env_.timers.cancel(evidence_.beat);
+  if (operations_.size() == 0) confirmer_.stop_checking_loop();
   if (tokens_.enabled()) watch_token_source(now);
 }
 
@@ -82,23 +83,8 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   if (op.twice_on_wire() || op.request.deadline <= now) return;
   // Before a node is chosen, which would count as asked.
   if (!may_send(op, now)) return await_token(op);
-  if (op.effect() == Effect::write) {
-    const std::uint32_t lane = op.request.place().lane;
-    const TimePoint earliest = writes_.next_send(lane);
-    const bool looked_again = op.writing.turn_ends != TimePoint{};
-    // Who has looked again leaves at once: if it is lost beside another one, its second read tells. Without one it has
-    // to keep its distance.
-    const bool is_next =
-        looked_again && (env_.options.writes.confirm != Confirm::never || earliest == op.writing.turn_ends);
-    if (now < earliest && !is_next) return pause(op, earliest, Operation::Waits::turn);
-    // (In the queue of a busy node it would wait again and again.)
-    if (!admitted_at && (is_next || !looked_again) && look_is_old(op, now)) {
-      writes_.sent(lane, now);
-      op.writing.turn_ends = writes_.next_send(lane);
-      look_again(op);
-    }
-  }
-  const Target target = next_target(op, now, admitted_at);
+  if (op.effect() == Effect::write && !keep_pace(op, now, admitted_at)) return;
+  const Router::Target target = router_.next_target(op, now, admitted_at);
   if (target.node) return send(op, *target.node, now, admitted_at);
   op.writing.turn_ends = {};  // what it saw may be old when it goes on
   if (target.at) return pause(op, *target.at, Operation::Waits::pause);
@@ -129,7 +115,6 @@ void Session::finish(OpId id, Outcome outcome, TimePoint now) {
     writes_.abandon(op.request.place(), id, now);
   if (op.internal) return;
 
-  count(op, outcome, now);
   env_.out.deliveries.emplace_back(Completion{std::move(op.callback), std::move(outcome), op.request.ticket});
   operations_.leave_generation(op);
 }
@@ -173,24 +158,12 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
   const bool tried_all = out_of_time && op->route.searching && !op->on_wire() && op->history.made > 0 &&
                          env_.timers.pending(op->timers.wake);
   Error error = tried_all ? op->last_error() : op->ended(code, why);
-  const LeaderSearch::Search* const search = search_.find(op->request.shard);
-  if (op->waits == Operation::Waits::leader && search != nullptr) {
-    // What the search met explains the wait.
-    for (const Attempt& attempt : search->attempts) append_attempt(error.attempts, attempt);
-    error.attempts_made += search->attempts_made;
-    if (error.node.empty() && !error.attempts.empty()) error.node = error.attempts.back().node;
-    const auto nobody_there = [](const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; };
-    if (out_of_time && !error.attempts.empty() && std::ranges::all_of(error.attempts, nobody_there)) {
-      // As for an operation that asks for itself: that it took all the time is not what is wrong.
-      error.code = ErrorCode::unavailable;
-      error.message = error.attempts.back().detail;
-    }
-  }
+  if (op->waits == Operation::Waits::leader) search_.explain(op->request.shard, error);
   const bool answer_is_late = out_of_time && now - op->request.deadline < noticeable_delay;
   finish(id, tl::make_unexpected(std::move(error)), now);
   if (!answer_is_late) return;  // or it may lie here unread
   for (const CallRecord& call : unanswered) {
-    on_node_failure(call.node, now);
+    calls_.on_no_answer(call.node, now);
     on_silence(call, now);
   }
 }
@@ -205,20 +178,6 @@ void Session::run_out_of_time(OpId id, TimePoint now) {
   fail(id, ErrorCode::deadline_exceeded, why, now);
 }
 
-void Session::count(const Operation& op, const Outcome& outcome, TimePoint now) {
-  Counters& counters = env_.counters;
-  if (outcome) {
-    counters.succeeded.add();
-    (op.request.effect() == Effect::read ? counters.reads : counters.writes).record(now - op.request.submitted);
-    return;
-  }
-  counters.failed.add();
-  if (outcome.error().code == ErrorCode::overloaded) counters.overloaded.add();
-  if (outcome.error().code == ErrorCode::cancelled) counters.cancelled.add();
-  if (outcome.error().code == ErrorCode::deadline_exceeded) counters.deadline_exceeded.add();
-  if (outcome.error().maybe_applied) counters.maybe_applied.add();
-}
-
 // --- other inputs ---
 
 void Session::cancel(OpId id, TimePoint now) {
@@ -228,9 +187,6 @@ void Session::cancel(OpId id, TimePoint now) {
 
 void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoint now) {
   observer_.on_refusal(kind, error.code, now);
-  env_.counters.failed.add();
-  if (error.code == ErrorCode::overloaded) env_.counters.overloaded.add();
-  if (error.code == ErrorCode::cancelled) env_.counters.cancelled.add();
   env_.out.deliveries.emplace_back(
       Completion{std::move(callback), tl::make_unexpected(std::move(error)), std::nullopt});
 }
@@ -254,18 +210,18 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::operation_wake:
       if (Operation* op = operations_.find(OpId{token.subject})) {
         if (op->waits == Operation::Waits::pause) op->forget_refusals();
-        operations_.go_on(*op);
+        operations_.resume(*op);
       }
       return;
     case TimerKind::operation_second:
       if (Operation* op = operations_.find(OpId{token.subject})) send_second(*op, now);
       return;
-    case TimerKind::beat:
-      return watch_loop(now);
+    case TimerKind::loop_check:
+      return confirmer_.check_loop(now);
     case TimerKind::lane:
       return start_writes(static_cast<std::uint32_t>(token.subject), now);
     case TimerKind::node_slot:
-      return calls_.look_again(token.subject);
+      return calls_.mark_changed(token.subject);
     case TimerKind::view:
       return topology_.on_view_timer(token.subject, now);
     case TimerKind::watch:
@@ -317,14 +273,14 @@ bool Session::busy() const {
 }
 
 Session::Held Session::held() const {
-  return {operations_.size(),          calls_.size(),   search_.size(),  env_.timers.size(),
-          evidence_.collisions.size(), calls_.queued(), writes_.places()};
+  return {operations_.size(), calls_.size(),   search_.size(), env_.timers.size(), confirmer_.remembered_writes(),
+          calls_.queued(),    writes_.places()};
 }
 
 NodeCounterList Session::node_counters() const {
   NodeCounterList list;
   for (std::size_t node = 0; node < calls_.nodes(); ++node) {
-    if (topology_.cluster().present(node)) list.push_back(calls_.node(node).counters);
+    if (topology_.cluster().present(node)) list.push_back(calls_.counters(node));
   }
   return list;
 }

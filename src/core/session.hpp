@@ -16,27 +16,25 @@
 #include <norikv/cluster.hpp>
 #include <norikv/options.hpp>
 
-#include "core/calls.hpp"
-#include "core/collision_detector.hpp"
-#include "core/confirmation.hpp"
+#include "core/cluster/readiness.hpp"
+#include "core/cluster/topology.hpp"
 #include "core/environment.hpp"
-#include "core/leader_search.hpp"
-#include "core/observer_feed.hpp"
-#include "core/operations.hpp"
-#include "core/readiness.hpp"
-#include "core/retry_budget.hpp"
-#include "core/router.hpp"
+#include "core/operations/observer_feed.hpp"
+#include "core/operations/operations.hpp"
+#include "core/operations/retry_budget.hpp"
+#include "core/routing/calls.hpp"
+#include "core/routing/leader_search.hpp"
+#include "core/routing/router.hpp"
 #include "core/token_cache.hpp"
-#include "core/topology.hpp"
-#include "core/write_pipeline.hpp"
-#include "util/recycler.hpp"
+#include "core/writes/confirmer.hpp"
+#include "core/writes/write_pipeline.hpp"
 
 namespace norikv::core {
 
-/// The whole client without a world: no clock, no thread, no socket. An input changes state and appends to two lists,
+/// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists,
 /// actions and deliveries, which the driver carries out after the input has returned. [one thread]
 ///
-/// The life of an operation is `submit`, then `advance` as often as it can go on, then `finish`. Its parts keep those
+/// An operation passes `submit`, then `advance` as often as it can go on, then `finish`. Its parts keep those
 /// who wait, and say who can go on; they never call the session.
 class Session {
  public:
@@ -104,13 +102,7 @@ class Session {
   [[nodiscard]] std::vector<ConnectionEvent> connection_states() const { return topology_.connection_states(); }
 
  private:
-  /// Where an operation goes next: to a node, or nowhere before `at`; neither: its leader has to be found first.
-  struct Target {
-    std::optional<std::size_t> node{};
-    std::optional<TimePoint> at{};
-  };
-
-  // session.cpp: the life of an operation
+  // session.cpp: an operation from its start to its end
   void run(TimePoint now);
   void advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at = {});
   void finish(OpId id, Outcome outcome, TimePoint now);
@@ -120,20 +112,12 @@ class Session {
   void leave_queue(Operation& op);
   void abandon_calls(Operation& op, ErrorCode why, TimePoint now);
   void pause(Operation& op, TimePoint until, Operation::Waits waits);
-  void count(const Operation& op, const Outcome& outcome, TimePoint now);
   void on_timer(const TimerToken& token, TimePoint now);
   void fail_all(TimePoint now);
 
-  // session_routing.cpp: from an operation to a request
-  [[nodiscard]] Target next_target(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
+  // session_requests.cpp: from an operation to a request
   void send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at = {});
   void launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now);
-  [[nodiscard]] bool asks(const Operation& op, std::size_t node) const;
-  [[nodiscard]] bool takes(const Operation& op, std::size_t node, TimePoint now) const;
-  [[nodiscard]] std::size_t next_in_round(Operation& op, TimePoint now);
-  [[nodiscard]] std::optional<TimePoint> next_round(const Operation& op, TimePoint now);
-  [[nodiscard]] bool has_moved(std::uint32_t shard, std::size_t node) const;
-  [[nodiscard]] bool hangs_at_old_leader(const Operation& op) const;
   void schedule_second(Operation& op, TimePoint now);
   void send_second(Operation& op, TimePoint now);
 
@@ -151,14 +135,11 @@ class Session {
   void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
                   TimePoint now);
   void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);
-  [[nodiscard]] std::optional<std::size_t> usable_hint(const Operation& op, const CallRecord& call,
-                                                       const Verdict& verdict, const Metadata& metadata) const;
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_over, TimePoint now);
   void carry_out(Operation& op, const CallRecord& call, const Operation::Decision& decision, TimePoint now);
   void retry_at(Operation& op, TimePoint wanted, TimePoint now);
   void on_node_answer(std::size_t node, TimePoint now);
-  void on_node_failure(std::size_t node, TimePoint now);
   void on_silence(const CallRecord& call, TimePoint now);
 
   // session_writes.cpp: the turns and the stages of writes
@@ -167,32 +148,21 @@ class Session {
   void start_write(Operation& op, TimePoint now);
   void leave_place(const WritePipeline::Place& place, bool outcome_unknown, TimePoint now);
   void start_round(Operation& op, TimePoint now);
-  void act(Operation& op);
+  void on_key_read(Operation& op, const CallRecord& call, std::optional<Entry> found, TimePoint now);
+  void on_first_read(Operation& op, std::optional<Entry> found, TimePoint now);
   void store(Operation& op, const Change& change, std::optional<Version> version, std::string_view idempotency_key);
-  void on_looked(Operation& op, std::optional<Entry> found, TimePoint now);
-  void look_again(Operation& op);
-  void read_in_doubt(Operation& op);
-  void watch_loop(TimePoint now);
+  void write(Operation& op);
+  [[nodiscard]] bool keep_pace(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
   void on_acknowledged(Operation& op, const CallRecord& call, Version version, TimePoint now);
   void on_read_back(Operation& op, const std::optional<Entry>& found, TimePoint now);
+  [[nodiscard]] Operation::Decision on_stage_failed(Operation& op, const CallRecord& call, const Verdict& verdict,
+                                                    Operation::Decision decision, TimePoint now);
   void on_unreadable(Operation& op, TimePoint now);
   void complete(Operation& op, Version version, TimePoint now);
   void end_with(Operation& op, const Error& wrong, TimePoint now);
-  void warn_of_unconfirmed_writes(const Operation& op);
-  void detect_collision(const Operation& op, const CallRecord& call, Version version, TimePoint now);
-  void warn_of_collision(std::uint32_t shard, const CollisionDetector::Write& one,
-                         const CollisionDetector::Write& other);
-  [[nodiscard]] std::uint32_t commits_to_spread(const Operation& op, TimePoint now) const;
-  [[nodiscard]] bool trusts_leader(const Operation& op) const;
-  [[nodiscard]] bool is_leader_reliable(const Operation& op) const;
-  [[nodiscard]] bool reads_first(const Operation& op) const;
-  [[nodiscard]] bool is_confirmed(const Operation& op, Version acknowledged) const;
-  [[nodiscard]] bool look_is_old(const Operation& op, TimePoint now) const;
-  [[nodiscard]] bool is_in_doubt(const Operation& op, const Verdict& verdict) const;
-  [[nodiscard]] static bool looks_again_after(const Operation& op, const Verdict& verdict);
 
   // session_cluster.cpp: leaders and nodes that come and go
-  void take_in(const Topology::News& news, TimePoint now);
+  void on_cluster_change(const Topology::News& news, TimePoint now);
   void forget_nodes(TimePoint now);
   void await_leader(Operation& op, TimePoint now);
   void settle_search(std::uint32_t shard, TimePoint now);
@@ -200,14 +170,6 @@ class Session {
   Operation& add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now);
   void end_search(const LeaderSearch::Search& search, TimePoint now);
 
-  // What tells whether acknowledged writes are there.
-  struct Evidence {
-    CollisionDetector collisions;
-    EntryOwners owners;
-    TimePoint last_write{};  // that was sent and is to be confirmed
-    TimerId beat;
-    bool warned = false;
-  };
   struct TokenWaiters {
     std::set<OpId> operations;
     TimerId timer;  // while somebody waits
@@ -219,17 +181,16 @@ class Session {
     TimerId timer;
   };
 
-  util::Recycler memory_;  // of what every operation needs
   Environment env_;
   TokenCache tokens_;
   TokenWaiters token_waiters_;
   Topology topology_;
-  Router router_;
   ObserverFeed observer_;
   Operations operations_;
   Calls calls_;
+  Router router_;
   WritePipeline writes_;
-  Evidence evidence_;
+  Confirmer confirmer_;
   LeaderSearch search_;
   Readiness readiness_;
   RetryBudget budget_;

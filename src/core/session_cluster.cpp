@@ -35,32 +35,30 @@ void Session::reopen_streams(TimePoint now) {
   run(now);
 }
 
-void Session::take_in(const Topology::News& news, TimePoint now) {
+void Session::on_cluster_change(const Topology::News& news, TimePoint now) {
   const ClusterState& cluster = topology_.cluster();
   calls_.add_nodes(cluster.slot_count());
+  confirmer_.add_nodes();
   std::vector<OpId> waited;  // for nodes that are gone, or do not lead their shard any more
   const auto add = [&](const std::vector<OpId>& more) { waited.insert(waited.end(), more.begin(), more.end()); };
   for (const std::size_t node : news.removed) add(calls_.take_queue(node));
-  for (const std::size_t node : news.added) {
-    router_.forget(node);
-    calls_.start_afresh(node);
-  }
+  for (const std::size_t node : news.added) calls_.start_afresh(node);
   const std::unordered_set<std::uint32_t> shards{news.shards.begin(), news.shards.end()};
   if (!shards.empty()) add(calls_.take_queued(shards));
   const auto watch = [&](Operation& op) {
-    if (hangs_at_old_leader(op) && !env_.timers.pending(op.timers.second)) schedule_second(op, now);
+    if (router_.hangs_at_old_leader(op) && !env_.timers.pending(op.timers.second)) schedule_second(op, now);
   };
   for (const std::uint32_t shard : shards) {
-    search_.look_again(shard);
+    search_.mark_changed(shard);
     for (Operation* op = operations_.of_shard(shard); op != nullptr; op = op->links.older) watch(*op);
   }
   for (const OpId id : waited) {
     Operation& op = *operations_.find(id);
     op.route.queued_at.reset();
-    operations_.go_on(op);
+    operations_.resume(op);
   }
   if (news.nodes_changed) {  // a leader's node may not be down any more
-    search_.look_again_at_all();
+    search_.mark_all_changed();
     operations_.for_each(watch);
   }
   if (!news.removed.empty()) forget_nodes(now);
@@ -74,7 +72,9 @@ void Session::forget_nodes(TimePoint now) {
   std::vector<bool> named(calls_.nodes());
   operations_.for_each([&](const Operation& op) { op.mark_nodes(named); });
   topology_.mark_nodes(named);
-  topology_.give_up(calls_.forget(gone, std::move(named), now));
+  const std::vector<std::size_t> unused = calls_.forget(gone, std::move(named), now);
+  for (const std::size_t node : unused) confirmer_.forget(node);
+  topology_.give_up(unused);
 }
 
 // --- the search for a leader: one asks around for all ---
@@ -113,11 +113,11 @@ void Session::start_search(LeaderSearch::Search& search, std::uint32_t shard, Ti
   search.searcher = op.request.id;
   op.route.searching = true;
   op.route.rotation = search.rotation;
-  for (const std::size_t node : op.refusing()) router_.count_in(node, op.route.rotation, now);
+  for (const std::size_t node : op.refusing()) router_.rounds().count_in(node, op.route.rotation, now);
   if (search.next_round > now)
     pause(op, search.next_round, Operation::Waits::pause);
   else
-    operations_.go_on(op);
+    operations_.resume(op);
 }
 
 /// A read of the session's own, for those that can't search themselves: a write might hang at a node that does not
@@ -150,13 +150,12 @@ void Session::end_search(const LeaderSearch::Search& search, TimePoint now) {
     } else {
       schedule_second(searcher, now);
       if (searcher.waits == Operation::Waits::pause || searcher.waits == Operation::Waits::slot) {
-        if (searcher.route.queued_at)
-          calls_.leave_queue(*std::exchange(searcher.route.queued_at, std::nullopt), *search.searcher);
-        operations_.go_on(searcher);
+        leave_queue(searcher);
+        operations_.resume(searcher);
       }
     }
   }
-  for (const LeaderSearch::Waiter& waiter : search.waiters) operations_.go_on(*operations_.find(waiter.id));
+  for (const LeaderSearch::Waiter& waiter : search.waiters) operations_.resume(*operations_.find(waiter.id));
 }
 
 }  // namespace norikv::core

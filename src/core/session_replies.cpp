@@ -2,21 +2,13 @@
 #include <utility>
 
 #include "core/grpc_status.hpp"
+#include "core/operations/success.hpp"
 #include "core/session.hpp"
-#include "core/success.hpp"
 #include "util/text.hpp"
 
 // What an answer means for its operation, and for what is known of the cluster.
 namespace norikv::core {
 namespace {
-
-// A name of the leader in a reply's metadata; empty if there is none.
-std::string_view leader_hint(const Metadata& metadata) {
-  for (const auto& [key, value] : metadata) {
-    if ((key == "leader-hint" || key == "x-norikv-leader") && !value.empty()) return value;
-  }
-  return {};
-}
 
 // What a read brings back that found nothing.
 Success nothing(wire::Method method) {
@@ -46,8 +38,7 @@ void Session::take_abandoned(const CallRecord& call, Reply& reply, TimePoint now
   if (reply.status == 0 || verdict.node_answered) {
     on_node_answer(call.node, now);
   } else {
-    if (call.trial) router_.breaker(call.node).on_abandoned();
-    calls_.count_breaker(call.node);
+    calls_.on_dropped(call);
   }
   if (effect_of(call.method) == Effect::read) return;
   const bool unknown = reply.status != 0
@@ -83,7 +74,7 @@ void Session::take_reply(Operation& op, const CallRecord& call, Reply& reply, Ti
 
 void Session::on_success(Operation& op, const CallRecord& call, Success success, TimePoint now) {
   const std::uint32_t shard = op.request.shard;
-  calls_.node(call.node).counters->latency.record(now - call.started);
+  calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);
   stop_waiting(op);  // a second request of it may have waited for a place
   const Version* const version = std::get_if<Version>(&success);
@@ -95,27 +86,8 @@ void Session::on_success(Operation& op, const CallRecord& call, Success success,
   budget_.on_success(now);
   on_node_answer(call.node, now);
   if (op.proves_leader()) topology_.on_leader_answer(shard, call.node, call.started, now);
-  if (op.stage != Operation::Stage::act) {
-    // Another read of it may be on the wire, or planned: it has nothing to say to what follows.
-    env_.timers.cancel(op.timers.wake);
-    env_.timers.cancel(op.timers.second);
-    abandon_calls(op, ErrorCode::cancelled, now);
-    op.route.prefer.reset();
-    const Duration took = now - call.started;
-    std::optional<Duration>& round_trip = calls_.node(call.node).round_trip;
-    round_trip = std::min(round_trip.value_or(took), took);
-    auto& found = std::get<std::optional<Entry>>(success);
-    if (op.stage == Operation::Stage::look) return on_looked(op, std::move(found), now);
-    if (op.writing.acknowledged) return on_read_back(op, found, now);
-    // A server that stood still may apply an unanswered write behind this read.
-    if (took - *round_trip > prompt) {
-      op.writing.settled = TimePoint::max();
-      round_trip = took;  // or the way has become longer
-    }
-    if (now >= op.writing.settled) return on_read_back(op, found, now);
-    op.writing.settled = now + env_.options.writes.lane_settle;
-    return pause(op, op.writing.settled, Operation::Waits::pause);
-  }
+  if (op.stage != Operation::Stage::request)
+    return on_key_read(op, call, std::get<std::optional<Entry>>(std::move(success)), now);
   if (version != nullptr) return on_acknowledged(op, call, *version, now);
   finish(op.request.id, std::move(success), now);
 }
@@ -123,49 +95,31 @@ void Session::on_success(Operation& op, const CallRecord& call, Success success,
 void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
                          TimePoint now) {
   using Kind = Operation::Decision::Kind;
-  Calls::Node& node = calls_.node(call.node);
-  node.counters->failures.add();
-  if (verdict.node_answered) node.counters->latency.record(now - call.started);
+  NodeCounters& counters = *calls_.counters(call.node);
+  counters.failures.add();
+  if (verdict.node_answered) counters.latency.record(now - call.started);
   observer_.on_attempt_end(op, call, verdict.code, now);
   record_attempt(op, call, verdict.code, util::one_line(verdict.detail), now);
 
-  const std::optional<std::size_t> hint = usable_hint(op, call, verdict, metadata);
+  const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict, metadata);
   op.route.hinted = hint;
-  Operation::Situation situation{env_.options.retry, router_, call.node, hint.has_value(), call.token};
-  const bool in_doubt = is_in_doubt(op, verdict);
+  Operation::Situation situation{env_.options.retry, router_.rounds(), call.node, hint.has_value(), call.token};
+  const bool in_doubt = confirmer_.reads_before_retry(op, verdict);
   situation.settle = writes_.unlimited() && !in_doubt ? Duration{0} : env_.options.writes.lane_settle;
   situation.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
-                    has_moved(op.request.shard, call.node);
+                    router_.has_moved(op.request.shard, call.node);
   situation.now = now;
   situation.fraction = env_.random.unit();
   Operation::Decision decision = op.after(verdict, situation);
-  if (effect_of(call.method) == Effect::write)
-    op.writing.settled = verdict.applied_unknown ? now + env_.options.writes.lane_settle : TimePoint{};
-  if (verdict.applied_unknown) op.writing.unanswered = verdict;
-  if (op.stage == Operation::Stage::confirm && !op.writing.acknowledged && verdict.code == ErrorCode::deadline_exceeded)
-    op.writing.settled = TimePoint::max();  // the server may stand still
-  if (looks_again_after(op, verdict)) {
-    op.enter(Operation::Stage::look);
-    if (verdict.code == ErrorCode::precondition_failed) {
-      op.request.conditional->decided = false;
-      if (!trusts_leader(op)) writes_.on_conflict(op.request.place(), now);
-      decision = {Kind::look, now};
-    }
-  }
-  // A server that fails to read again and again may still write.
-  constexpr std::uint32_t enough = 3;
-  if (op.stage == Operation::Stage::look && op.reads_for_write() && verdict.failure == Failure::ambiguous &&
-      verdict.node_answered && op.history.made >= enough)
-    decision = {};
+  if (op.writes()) decision = on_stage_failed(op, call, verdict, decision, now);
   // Another request of this operation may be on the wire, and then it is the one to wait for.
   if (decision.kind != Kind::finish && (op.route.searching || !op.on_wire())) {
     op.route.reason = hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry;
     observer_.on_retry(op, call, verdict, decision, now);
   }
-  if (in_doubt && decision.kind != Kind::finish) read_in_doubt(op);
-  if (verdict.failure == Failure::unknown_level && !op.request.consistency_text && node.dialect == call.dialect)
-    node.dialect = other(call.dialect);
-  if (!verdict.node_answered) on_node_failure(call.node, now);
+  if (in_doubt && decision.kind != Kind::finish) op.read_back(std::nullopt);
+  if (verdict.failure == Failure::unknown_level && !op.request.consistency_text) calls_.on_dialect_refused(call);
+  if (!verdict.node_answered) calls_.on_no_answer(call.node, now);
 
   learn_from_failure(op, call, verdict, hint, decision.kind == Kind::finish, now);
   // A node that has tried to serve the shard leads it: there is nothing to search for any more.
@@ -180,16 +134,6 @@ void Session::record_attempt(Operation& op, const CallRecord& call, ErrorCode co
                              TimePoint now) {
   op.record_attempt(topology_.cluster().address(call.node), code, detail, now - call.started);
   if (op.route.searching) search_.record_attempt(op.request.shard, op.history.attempts.back());
-}
-
-std::optional<std::size_t> Session::usable_hint(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                                                const Metadata& metadata) const {
-  if (verdict.failure != Failure::not_leader || op.hint_hops() >= env_.options.retry.max_hint_hops) return std::nullopt;
-  const std::int32_t hinted = topology_.cluster().find(verdict.leader.empty() ? leader_hint(metadata) : verdict.leader);
-  if (hinted < 0) return std::nullopt;
-  const auto node = static_cast<std::size_t>(hinted);
-  if (node == call.node || op.refused_by(node) || asks(op, node)) return std::nullopt;
-  return node;
 }
 
 /// What a failed attempt says of its node and of the shard's leader. `is_over`: it ends the operation.
@@ -231,26 +175,12 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
 }
 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
-  calls_.node(node).silent = 0;
-  Breaker& breaker = router_.breaker(node);
-  const bool was_closed = breaker.state() == Breaker::State::closed;
-  breaker.on_answer();
-  if (!was_closed) {
-    calls_.count_breaker(node);
-    router_.try_all(now);
-  }
+  calls_.on_answer(node, now);
   topology_.on_answer(node, now);
 }
 
-void Session::on_node_failure(std::size_t node, TimePoint now) {
-  if (router_.breaker(node).on_failure(now, env_.random.unit())) env_.counters.breaker_opens.add();
-  calls_.count_breaker(node);
-}
-
 void Session::on_silence(const CallRecord& call, TimePoint now) {
-  // Once may be a slow request, or little patience; twice in a row, whoever asked, is a node to look past.
-  if (++calls_.node(call.node).silent < 2) return;
-  topology_.on_refusal(call.shard, call.node, "no answer of", call.started, now);
+  if (calls_.on_timeout(call.node)) topology_.on_refusal(call.shard, call.node, "no answer of", call.started, now);
 }
 
 void Session::carry_out(Operation& op, const CallRecord& call, const Operation::Decision& decision, TimePoint now) {
@@ -260,13 +190,13 @@ void Session::carry_out(Operation& op, const CallRecord& call, const Operation::
   if (op.on_wire() && (!goes_on || decision.kind == Operation::Decision::Kind::finish)) return schedule_second(op, now);
   switch (decision.kind) {
     case Operation::Decision::Kind::go_on:
-      return operations_.go_on(op);
+      return operations_.resume(op);
     case Operation::Decision::Kind::repeat:
       // The node may have been removed while it was asked.
-      return topology_.cluster().present(call.node) ? send(op, call.node, now) : operations_.go_on(op);
+      return topology_.cluster().present(call.node) ? send(op, call.node, now) : operations_.resume(op);
     case Operation::Decision::Kind::wait:
       return retry_at(op, decision.until, now);
-    case Operation::Decision::Kind::look:
+    case Operation::Decision::Kind::read_again:
       return start_round(op, now);
     case Operation::Decision::Kind::finish:
       if (op.reads_for_write()) return on_unreadable(op, now);

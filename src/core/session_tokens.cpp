@@ -34,7 +34,7 @@ void Session::on_token(AskId id, tl::expected<Token, std::string> answer, TimePo
 }
 
 void Session::go_on_with_token(TimePoint now) {
-  for (const OpId id : std::exchange(token_waiters_.operations, {})) operations_.go_on(*operations_.find(id));
+  for (const OpId id : std::exchange(token_waiters_.operations, {})) operations_.resume(*operations_.find(id));
   topology_.on_token(now);
 }
 

@@ -13,7 +13,7 @@ enum class TimerKind : std::uint8_t {
   operation_deadline,
   operation_wake,
   operation_second,  // a second request beside the first
-  beat,              // tells whether the loop is blocked
+  loop_check,        // tells whether the loop is blocked
   lane,
   node_slot,
   view,  // the next slice of one

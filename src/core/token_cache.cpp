@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string_view>
 
-#include "core/backoff.hpp"
+#include "core/operations/backoff.hpp"
 #include "util/given_text.hpp"
 #include "util/text.hpp"
 
@@ -28,11 +28,8 @@ constexpr Duration refusals_forgotten = 2 * failing_source.cap;
 }  // namespace
 
 TokenCache::TokenCache(const TokenOptions& options)
-    : enabled_(static_cast<bool>(options.source)),
-      metadata_key_(options.metadata_key),
-      prefix_(options.prefix),
-      refresh_before_(options.refresh_before),
-      answer_timeout_(options.answer_timeout) {}
+    : settings_{static_cast<bool>(options.source), options.metadata_key, options.prefix, options.refresh_before,
+                options.answer_timeout} {}
 
 const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) {
   if (current_ && current_->ends <= now) current_.reset();
@@ -51,8 +48,8 @@ const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) 
 
 void TokenCache::ask(TokenReason reason, TimePoint now) {
   if (asked_) {
-    if (now < asked_->since + answer_timeout_) return;
-    failure_ = "the token source did not answer for " + util::to_text(answer_timeout_);
+    if (now < asked_->since + settings_.answer_timeout) return;
+    failure_ = "the token source did not answer for " + util::to_text(settings_.answer_timeout);
   } else if (now < not_before_) {
     return;
   }
@@ -61,7 +58,7 @@ void TokenCache::ask(TokenReason reason, TimePoint now) {
   pending_ = Ask{id, reason};
 }
 
-TimePoint TokenCache::next_step() const { return asked_ ? asked_->since + answer_timeout_ : not_before_; }
+TimePoint TokenCache::next_step() const { return asked_ ? asked_->since + settings_.answer_timeout : not_before_; }
 
 TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string> answer, TimePoint now,
                                        double fraction) {
@@ -76,9 +73,9 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   recent_.push_back(answer->text);
   if (recent_.size() > most_recent) recent_.pop_front();
   const TimePoint ends = answer->expires.value_or(TimePoint::max());
-  Current renewed{{prefix_ + answer->text, ++generation_}, TimePoint::max(), ends};
+  Current renewed{{settings_.prefix + answer->text, ++generation_}, TimePoint::max(), ends};
   // A token that lives no longer than the margin is not asked for all the time.
-  if (answer->expires) renewed.refresh_at = std::max(ends - refresh_before_, now + (ends - now) / 2);
+  if (answer->expires) renewed.refresh_at = std::max(ends - settings_.refresh_before, now + (ends - now) / 2);
   current_ = std::move(renewed);
   return Step::renewed;
 }

@@ -21,7 +21,7 @@ class TokenCache {
   explicit TokenCache(const TokenOptions& options);
 
   /// Whether requests carry tokens at all.
-  [[nodiscard]] bool enabled() const { return enabled_; }
+  [[nodiscard]] bool enabled() const { return settings_.enabled; }
 
   struct Usable {
     std::string value;             ///< Of the metadata: prefix and token.
@@ -31,7 +31,7 @@ class TokenCache {
   /// source where that is due. `refused`: the token that this sender was refused, 0 = none. All others go on with it
   /// until there is a new one, if some node has taken it: one node that refuses what all others take stands alone.
   [[nodiscard]] const Usable* use(TimePoint now, std::uint64_t refused = 0);
-  [[nodiscard]] const std::string& metadata_key() const { return metadata_key_; }
+  [[nodiscard]] const std::string& metadata_key() const { return settings_.metadata_key; }
 
   /// A request that the source has to be given; each is told once.
   struct Ask {
@@ -45,7 +45,7 @@ class TokenCache {
   [[nodiscard]] TimePoint next_step() const;
 
   enum class Step : std::uint8_t {
-    ignored,  ///< Too late: somebody else was asked meanwhile.
+    ignored,  ///< The source was asked again meanwhile.
     renewed,  ///< There is a token: let those who wait go on.
     failed,   ///< There is none; see `failure`. Those who wait end.
     kept,     ///< There is no new one, but the one in use is still good: nobody waits.
@@ -64,6 +64,14 @@ class TokenCache {
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
+  // `TokenOptions` without the user's function.
+  struct Settings {
+    bool enabled = false;
+    std::string metadata_key;
+    std::string prefix;
+    Duration refresh_before;
+    Duration answer_timeout;
+  };
   struct Current {
     Usable usable;
     TimePoint refresh_at;
@@ -80,12 +88,7 @@ class TokenCache {
   void pause(std::uint32_t retry, TimePoint now, double fraction);
   [[nodiscard]] std::string why_useless(const Token& token, TimePoint now) const;
 
-  const bool enabled_;
-  const std::string metadata_key_;
-  const std::string prefix_;
-  const Duration refresh_before_;
-  const Duration answer_timeout_;
-
+  const Settings settings_;
   std::optional<Current> current_;
   std::deque<std::string> recent_;  // the latest tokens, without prefix
   std::optional<Asked> asked_;

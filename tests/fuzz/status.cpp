@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/status_policy.hpp"
+#include "core/operations/status_policy.hpp"
 #include "fuzz/property.hpp"
 
 // What a failed request means: a byte for the status, one for the method, one for what is known about sending; then a

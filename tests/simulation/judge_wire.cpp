@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <span>
 
-#include "core/consistency.hpp"
+#include "core/operations/consistency.hpp"
 #include "simulation/judge.hpp"
 #include "util/text.hpp"
 #include "wire/vectors.hpp"

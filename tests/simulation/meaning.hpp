@@ -15,7 +15,7 @@ namespace norikv::simulation {
 }
 
 /// What a reply means, by the server's contract. Written a second time, on purpose: the client's own table
-/// (src/core/status_policy.cpp) is what is tested.
+/// (src/core/operations/status_policy.cpp) is what is tested.
 struct Meaning {
   enum class Class : std::uint8_t {
     success,

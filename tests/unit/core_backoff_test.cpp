@@ -1,4 +1,4 @@
-#include "core/backoff.hpp"
+#include "core/operations/backoff.hpp"
 
 #include "support/catch.hpp"
 

@@ -1,6 +1,6 @@
-#include "core/breaker.hpp"
+#include "core/routing/breaker.hpp"
 
-#include "core/retry_budget.hpp"
+#include "core/operations/retry_budget.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_breaker_test {
@@ -56,7 +56,7 @@ TEST_CASE("Where there is hope an open breaker lets a request try at once, and i
   }
   REQUIRE(breaker.on_failure(start + 5s, 1));
   REQUIRE_FALSE(breaker.allows(start + 5s + 999ms));
-  breaker.hope(start + 5s);
+  breaker.allow_trial(start + 5s);
   CHECK(breaker.allows(start + 5s));
   breaker.on_sent(start + 5s);
   CHECK_FALSE(breaker.allows(start + 5s));  // one request

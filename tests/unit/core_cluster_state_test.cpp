@@ -1,4 +1,4 @@
-#include "core/cluster_state.hpp"
+#include "core/cluster/cluster_state.hpp"
 
 #include <map>
 

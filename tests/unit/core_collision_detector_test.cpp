@@ -1,4 +1,4 @@
-#include "core/collision_detector.hpp"
+#include "core/writes/collision_detector.hpp"
 
 #include "support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "core/confirmation.hpp"
+#include "core/writes/confirmation.hpp"
 
 #include "support/catch.hpp"
 

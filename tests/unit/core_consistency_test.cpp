@@ -1,4 +1,4 @@
-#include "core/consistency.hpp"
+#include "core/operations/consistency.hpp"
 
 #include "support/catch.hpp"
 

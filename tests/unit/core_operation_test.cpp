@@ -1,4 +1,4 @@
-#include "core/operation.hpp"
+#include "core/operations/operation.hpp"
 
 #include "support/catch.hpp"
 
@@ -36,14 +36,15 @@ struct Trial {
     return after(verdict, now);
   }
   core::Operation::Decision after(const Verdict& verdict, TimePoint now = start) {
-    core::Operation::Situation situation{retry, router};
+    core::Operation::Situation situation{retry, rounds};
     situation.settle = 500ms;
     situation.now = now;
     return op.after(verdict, situation);
   }
 
   ClusterState state{{"a:1", "b:1"}, 16};
-  Router router{state};
+  std::vector<Breaker> breakers;
+  Rounds rounds{state, breakers};
   RetryOptions retry;
   core::Operation op;
 };

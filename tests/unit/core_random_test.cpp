@@ -74,7 +74,7 @@ class Monkey {
     REQUIRE(story.ended() >= script_.submitted().size());
     for (const auto& node : script_.session().node_counters()) {
       REQUIRE(node->in_flight.value() == 0);
-      REQUIRE(node->ghosts.value() == 0);
+      REQUIRE(node->abandoned.value() == 0);
       REQUIRE(node->queued.value() == 0);
       REQUIRE(node->failures.value() <= node->attempts.value());
     }

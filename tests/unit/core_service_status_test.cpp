@@ -1,4 +1,4 @@
-#include "core/status_policy.hpp"
+#include "core/operations/status_policy.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_service_status_test {

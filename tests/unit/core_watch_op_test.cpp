@@ -1,4 +1,4 @@
-#include "core/watch_op.hpp"
+#include "core/cluster/watch_op.hpp"
 
 #include "support/catch.hpp"
 

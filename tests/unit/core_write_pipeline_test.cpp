@@ -1,4 +1,4 @@
-#include "core/write_pipeline.hpp"
+#include "core/writes/write_pipeline.hpp"
 
 #include <deque>
 #include <optional>
@@ -144,12 +144,12 @@ TEST_CASE("A write is too late if those before it take longer than it has, as wr
   static_cast<void>(writes.enter(1, start));
   writes.pipeline.observe(1, 100ms);
   CHECK(writes.enter(2, start, start + 1ms) == Enter::queued);  // the one under way may end at any moment
-  CHECK(writes.enter(3, start, start + 100ms) == Enter::too_late);
+  CHECK(writes.enter(3, start, start + 100ms) == Enter::misses_deadline);
   CHECK(writes.enter(4, start, start + 101ms) == Enter::queued);
-  CHECK(writes.enter(5, start, start + 200ms) == Enter::too_late);
+  CHECK(writes.enter(5, start, start + 200ms) == Enter::misses_deadline);
   SECTION("and the estimate follows what they take") {
     for (int i = 0; i < 50; ++i) writes.pipeline.observe(1, 10ms);
-    CHECK(writes.enter(5, start, start + 20ms) == Enter::too_late);
+    CHECK(writes.enter(5, start, start + 20ms) == Enter::misses_deadline);
     CHECK(writes.enter(6, start, start + 24ms) == Enter::queued);
   }
   SECTION("in their shard") {
@@ -163,13 +163,13 @@ TEST_CASE("More writes in flight shorten the estimate") {
   Writes writes{{.in_flight_per_shard = 4, .confirm = Confirm::never}};
   for (std::uint64_t i = 0; i < 8; ++i) static_cast<void>(writes.enter(i, start));
   writes.pipeline.observe(1, 100ms);
-  CHECK(writes.enter(8, start, start + 100ms) == Enter::too_late);
+  CHECK(writes.enter(8, start, start + 100ms) == Enter::misses_deadline);
   CHECK(writes.enter(8, start, start + 101ms) == Enter::queued);
 }
 
 TEST_CASE("Without an idea how long writes take none is too late") {
   Writes writes;
-  for (std::uint64_t i = 0; i < 10; ++i) CHECK(writes.enter(i, start, start + 1ns) != Enter::too_late);
+  for (std::uint64_t i = 0; i < 10; ++i) CHECK(writes.enter(i, start, start + 1ns) != Enter::misses_deadline);
 }
 
 TEST_CASE("A write whose turn comes with too little time left is late, and takes no place") {
@@ -246,7 +246,7 @@ TEST_CASE("A write whose start by spacing is past its deadline behind another on
   Writes writes{{.in_flight_per_shard = 8, .spacing = 100ms}};
   static_cast<void>(writes.enter(1, start));
   CHECK(writes.enter(2, start, start + 1ms) == Enter::queued);  // behind nobody that waits
-  CHECK(writes.enter(3, start, start + 200ms) == Enter::too_late);
+  CHECK(writes.enter(3, start, start + 200ms) == Enter::misses_deadline);
   CHECK(writes.enter(3, start, start + 201ms) == Enter::queued);
 }
 

@@ -33,7 +33,7 @@ unit_test_files = files(
   'core_consistency_test.cpp',
   'core_random_test.cpp',
   'core_operation_test.cpp',
-  'core_router_test.cpp',
+  'core_rounds_test.cpp',
   'core_scenario_test.cpp',
   'core_session_conditional_test.cpp',
   'core_session_confirm_test.cpp',

@@ -1,0 +1,127 @@
+#include "core/operations/observer_feed.hpp"
+
+#include <utility>
+
+namespace norikv::core {
+namespace {
+
+// What every fact about an operation begins with.
+template <class Facts>
+Facts facts_of(const Operation& op) {
+  Facts facts;
+  facts.operation = static_cast<std::uint64_t>(op.request.id);
+  facts.kind = op.internal ? OperationKind::probe : op.request.kind();
+  facts.shard = op.request.shard;
+  facts.trace = op.request.trace;
+  return facts;
+}
+
+// None if the failure is the end, whoever is asked.
+std::optional<RetryCause> cause_of(const Verdict& verdict) {
+  switch (verdict.failure) {
+    case Failure::not_leader:
+      return RetryCause::not_leader;
+    case Failure::unavailable:
+      return RetryCause::unavailable;
+    case Failure::ambiguous:
+      return RetryCause::ambiguous;
+    case Failure::throttled:
+      return RetryCause::throttled;
+    case Failure::unknown_level:
+      return RetryCause::consistency_level;
+    case Failure::permanent:
+      if (verdict.code == ErrorCode::precondition_failed) return RetryCause::version_mismatch;
+      if (verdict.code == ErrorCode::unauthenticated) return RetryCause::unauthenticated;
+      return RetryCause::unfit;
+    case Failure::missing:
+      break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void ObserverFeed::on_refusal(OperationKind kind, ErrorCode error, TimePoint now) {
+  count_failure(error);
+  if (!on_) return;
+  OperationEnd end;
+  end.kind = kind;
+  end.error = error;
+  end.at = now;
+  out_.deliveries.emplace_back(Observation{std::move(end)});
+}
+
+void ObserverFeed::count_end(const Operation& op, const Outcome& outcome, TimePoint now) {
+  if (outcome) {
+    counters_.succeeded.add();
+    (op.writes() ? counters_.writes : counters_.reads).record(now - op.request.submitted);
+    return;
+  }
+  count_failure(outcome.error().code);
+  if (outcome.error().maybe_applied) counters_.maybe_applied.add();
+}
+
+void ObserverFeed::count_failure(ErrorCode code) {
+  counters_.failed.add();
+  if (code == ErrorCode::overloaded) counters_.overloaded.add();
+  if (code == ErrorCode::cancelled) counters_.cancelled.add();
+  if (code == ErrorCode::deadline_exceeded) counters_.deadline_exceeded.add();
+}
+
+void ObserverFeed::tell_start(const Operation& op, TimePoint now) {
+  auto start = facts_of<OperationStart>(op);
+  start.at = now;
+  start.queued = now - op.request.submitted;
+  start.deadline = op.request.deadline;
+  out_.deliveries.emplace_back(Observation{std::move(start)});
+}
+
+void ObserverFeed::tell_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
+  auto start = facts_of<AttemptStart>(op);
+  start.number = call.number;
+  start.reason = reason;
+  start.node = cluster_.address(call.node);
+  start.at = call.started;
+  out_.deliveries.emplace_back(Observation{std::move(start)});
+}
+
+void ObserverFeed::tell_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error,
+                                    TimePoint now) {
+  auto end = facts_of<AttemptEnd>(op);
+  end.number = call.number;
+  end.node = cluster_.address(call.node);
+  end.error = error;
+  end.at = now;
+  end.duration = now - call.started;
+  out_.deliveries.emplace_back(Observation{std::move(end)});
+}
+
+void ObserverFeed::tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
+                              const Operation::Decision& decision, TimePoint now) {
+  const std::optional<RetryCause> cause = cause_of(verdict);
+  if (!cause) return;
+  auto retry = facts_of<RetryPlan>(op);
+  retry.after = call.number;
+  retry.node = cluster_.address(call.node);
+  retry.cause = *cause;
+  retry.error = verdict.code;
+  retry.at = now;
+  if (decision.kind == Operation::Decision::Kind::wait) retry.pause = decision.until - now;
+  out_.deliveries.emplace_back(Observation{std::move(retry)});
+}
+
+void ObserverFeed::tell_end(const Operation& op, const Outcome& outcome, TimePoint now) {
+  auto end = facts_of<OperationEnd>(op);
+  if (!outcome) {
+    end.error = outcome.error().code;
+    end.maybe_applied = outcome.error().maybe_applied;
+  }
+  end.phase = outcome ? op.phase() : outcome.error().phase;
+  end.attempts = op.history.launched;
+  if (op.route.asked) end.node = cluster_.address(*op.route.asked);
+  end.at = now;
+  end.duration = now - op.request.submitted;
+  out_.deliveries.emplace_back(Observation{std::move(end)});
+}
+
+}  // namespace norikv::core

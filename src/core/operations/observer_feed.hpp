@@ -1,0 +1,59 @@
+#pragma once
+
+#include <optional>
+
+#include "core/cluster/cluster_state.hpp"
+#include "core/operations/operation.hpp"
+#include "core/routing/calls.hpp"
+
+namespace norikv::core {
+
+/// Counts operations and their attempts, and tells the observer of them if there is one. Decides nothing.
+class ObserverFeed {
+ public:
+  ObserverFeed(Environment& environment, const ClusterState& cluster)
+      : on_(environment.options.observer != nullptr),
+        out_(environment.out),
+        counters_(environment.counters),
+        cluster_(cluster) {}
+
+  void on_start(const Operation& op, TimePoint now) {
+    if (on_) tell_start(op, now);
+  }
+  void on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
+    counters_.attempts.add();
+    if (op.reads_for_write()) counters_.confirmations.add();
+    if (op.history.made > 0 || op.twice_on_wire()) counters_.retries.add();
+    if (on_) tell_attempt(op, call, reason);
+  }
+  void on_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now) {
+    if (on_) tell_attempt_end(op, call, error, now);
+  }
+  void on_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
+                const Operation::Decision& decision, TimePoint now) {
+    if (on_) tell_retry(op, call, verdict, decision, now);
+  }
+  void on_end(const Operation& op, const Outcome& outcome, TimePoint now) {
+    if (!op.internal) count_end(op, outcome, now);
+    if (on_) tell_end(op, outcome, now);
+  }
+  /// An operation that was refused before it became one.
+  void on_refusal(OperationKind kind, ErrorCode error, TimePoint now);
+
+ private:
+  void count_end(const Operation& op, const Outcome& outcome, TimePoint now);
+  void count_failure(ErrorCode code);
+  void tell_start(const Operation& op, TimePoint now);
+  void tell_attempt(const Operation& op, const CallRecord& call, AttemptReason reason);
+  void tell_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now);
+  void tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
+                  const Operation::Decision& decision, TimePoint now);
+  void tell_end(const Operation& op, const Outcome& outcome, TimePoint now);
+
+  const bool on_;
+  Output& out_;
+  Counters& counters_;
+  const ClusterState& cluster_;
+};
+
+}  // namespace norikv::core

@@ -1,0 +1,78 @@
+#include "core/operations/operations.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace norikv::core {
+
+Operations::Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory)
+    : out_(out), operations_(memory), by_shard_(shards), can_go_on_(memory) {}
+
+Operation& Operations::add(Request request, Callback callback, Operation::Origin origin) {
+  const OpId id = request.id;
+  Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback), origin).first->second;
+  Operation*& latest = by_shard_[op.request.shard];
+  op.links.older = std::exchange(latest, &op);
+  if (op.links.older != nullptr) op.links.older->links.newer = &op;
+  if (op.internal) return op;
+  op.links.generation = first_generation_ + generations_.size() - 1;
+  ++generations_.back().live;
+  return op;
+}
+
+Operation* Operations::find(OpId id) {
+  const auto found = operations_.find(id);
+  return found == operations_.end() ? nullptr : &found->second;
+}
+
+Operations::Taken Operations::take(OpId id) {
+  const auto found = operations_.find(id);
+  if (found == operations_.end()) return {};
+  const Operation& op = found->second;
+  (op.links.newer != nullptr ? op.links.newer->links.older : by_shard_[op.request.shard]) = op.links.older;
+  if (op.links.older != nullptr) op.links.older->links.newer = op.links.newer;
+  return operations_.extract(found);
+}
+
+std::vector<OpId> Operations::ids() const {
+  std::vector<OpId> ids;
+  ids.reserve(operations_.size());
+  for (const auto& [id, op] : operations_) ids.push_back(id);
+  std::ranges::sort(ids);
+  return ids;
+}
+
+void Operations::resume(Operation& operation) {
+  if (!std::exchange(operation.links.can_go_on, true)) can_go_on_.push_back(operation.request.id);
+}
+
+Operation* Operations::next() {
+  while (!can_go_on_.empty()) {
+    Operation* const op = find(can_go_on_.front());
+    can_go_on_.pop_front();
+    if (op == nullptr) continue;
+    op->links.can_go_on = false;
+    return op;
+  }
+  return nullptr;
+}
+
+void Operations::drain(Task callback) {
+  if (generations_.size() == 1 && generations_.back().live == 0) {
+    out_.deliveries.emplace_back(Deferred{std::move(callback)});
+    return;
+  }
+  generations_.back().barriers.push_back(std::move(callback));
+  generations_.emplace_back();
+}
+
+void Operations::leave_generation(const Operation& operation) {
+  --generations_[operation.links.generation - first_generation_].live;
+  while (generations_.size() > 1 && generations_.front().live == 0) {
+    for (Task& barrier : generations_.front().barriers) out_.deliveries.emplace_back(Deferred{std::move(barrier)});
+    generations_.pop_front();
+    ++first_generation_;
+  }
+}
+
+}  // namespace norikv::core

@@ -1,0 +1,61 @@
+#include "core/operations/request.hpp"
+
+#include <type_traits>
+#include <utility>
+
+namespace norikv::core {
+
+OperationKind kind_of(wire::Method method) {
+  switch (method) {
+    case wire::Method::put:
+      return OperationKind::put;
+    case wire::Method::remove:
+      return OperationKind::remove;
+    case wire::Method::vector_create_index:
+      return OperationKind::vector_create_index;
+    case wire::Method::vector_drop_index:
+      return OperationKind::vector_drop_index;
+    case wire::Method::vector_insert:
+      return OperationKind::vector_insert;
+    case wire::Method::vector_remove:
+      return OperationKind::vector_remove;
+    case wire::Method::vector_search:
+      return OperationKind::vector_search;
+    case wire::Method::vector_get:
+      return OperationKind::vector_get;
+    case wire::Method::snapshot_shard:
+      return OperationKind::snapshot_shard;
+    case wire::Method::transfer_shard:
+      return OperationKind::transfer_shard;
+    case wire::Method::get:
+    case wire::Method::watch_cluster:
+      break;
+  }
+  return OperationKind::get;
+}
+
+namespace {
+
+/// What a callback for `T` is given of a success.
+template <class T>
+T take(Success&& success) {
+  if constexpr (std::is_same_v<T, Written> || std::is_same_v<T, Removed>) {
+    return T{std::get<Version>(success)};
+  } else {
+    return std::get<T>(std::move(success));
+  }
+}
+
+template <class T>
+void tell_of(UniqueFunction<void(Result<T>)>& callback, Outcome&& outcome) {
+  if (callback) callback(std::move(outcome).map([](Success&& success) { return take<T>(std::move(success)); }));
+}
+void tell_of(std::monostate, Outcome&&) {}
+
+}  // namespace
+
+void tell(Callback& callback, Outcome outcome) {
+  std::visit([&](auto& whom) { tell_of(whom, std::move(outcome)); }, callback);
+}
+
+}  // namespace norikv::core

@@ -1,0 +1,203 @@
+#include "core/routing/calls.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace norikv::core {
+namespace {
+
+std::uint64_t number(Breaker::State state) {
+  switch (state) {
+    case Breaker::State::closed:
+      return static_cast<std::uint64_t>(BreakerState::closed);
+    case Breaker::State::open:
+      return static_cast<std::uint64_t>(BreakerState::open);
+    case Breaker::State::half_open:
+      return static_cast<std::uint64_t>(BreakerState::half_open);
+  }
+  return 0;
+}
+
+void drop_settled(std::deque<TimePoint>& settling, TimePoint now) {
+  while (!settling.empty() && settling.front() <= now) settling.pop_front();
+}
+
+}  // namespace
+
+Calls::Calls(Environment& environment, std::size_t nodes) : env_(environment), calls_(&environment.memory) {
+  add_nodes(nodes);
+}
+
+void Calls::add_nodes(std::size_t count) {
+  if (count <= nodes_.size()) return;
+  nodes_.resize(count);
+  breakers_.resize(count, Breaker{env_.options.retry.breaker});
+}
+
+void Calls::start_afresh(std::size_t index) {
+  nodes_[index].dialect = Dialect::server;
+  nodes_[index].silent = 0;
+  breakers_[index] = Breaker{env_.options.retry.breaker};
+  count_breaker(index);
+}
+
+// --- circuit breakers ---
+
+void Calls::on_answer(std::size_t node, TimePoint now) {
+  nodes_[node].silent = 0;
+  const bool was_closed = answers(node);
+  breakers_[node].on_answer();
+  if (was_closed) return;
+  count_breaker(node);
+  // What made this node unreachable may have done so with the others.
+  for (Breaker& breaker : breakers_) breaker.allow_trial(now);
+}
+
+void Calls::on_no_answer(std::size_t node, TimePoint now) {
+  if (breakers_[node].on_failure(now, env_.random.unit())) env_.counters.breaker_opens.add();
+  count_breaker(node);
+}
+
+void Calls::on_dropped(const CallRecord& call) {
+  if (call.trial) breakers_[call.node].on_abandoned();
+  count_breaker(call.node);
+}
+
+// --- requests ---
+
+CallId Calls::add(CallRecord call, bool repeatable) {
+  Node& node = nodes_[call.node];
+  ++node.on_wire;
+  if (Breaker& breaker = breakers_[call.node]; breaker.state() != Breaker::State::closed) {
+    // What waits for its answer for as long as the operation has time does not keep others from trying.
+    call.trial = repeatable;
+    if (repeatable) {
+      ++node.trials;
+      breaker.on_sent(call.started);
+    }
+    count_breaker(call.node);
+  }
+  node.counters->attempts.add();
+  node.counters->in_flight.set(node.on_wire);
+  const CallId id{next_call_++};
+  calls_.emplace(id, call);
+  return id;
+}
+
+std::optional<CallRecord> Calls::take(CallId id) {
+  const auto found = calls_.find(id);
+  if (found == calls_.end()) return std::nullopt;
+  std::optional<CallRecord> call = found->second;
+  calls_.erase(found);
+  Node& node = nodes_[call->node];
+  --node.on_wire;
+  if (call->trial) --node.trials;
+  node.counters->in_flight.set(node.on_wire);
+  if (!call->operation) node.counters->abandoned.set(node.counters->abandoned.value() - 1);
+  mark_changed(call->node);
+  return call;
+}
+
+void Calls::abandon(CallId id, std::optional<WritePipeline::Place> place) {
+  CallRecord& call = calls_.at(id);
+  call.operation.reset();
+  call.place = place;
+  nodes_[call.node].counters->abandoned.add();
+  nodes_[call.node].counters->failures.add();
+  cancel(id);
+}
+
+void Calls::cancel(CallId id) {
+  if (!std::exchange(calls_.at(id).cancelled, true)) env_.out.actions.emplace_back(CancelCall{id});
+}
+
+// --- slots ---
+
+bool Calls::has_slot(std::size_t index, TimePoint now) const {
+  const Node& node = nodes_[index];
+  // Those that are over are taken out only when somebody asks the node.
+  const auto settling = static_cast<std::size_t>(node.settling.end() - std::ranges::upper_bound(node.settling, now));
+  if (node.on_wire + settling >= env_.options.limits.in_flight_per_node) return false;
+  // A node that does not answer is asked by as many as it took to notice; when one of them gets an answer the others
+  // follow. All of them would run out of time together, and again.
+  return answers(index) || node.trials < env_.options.retry.breaker.failures;
+}
+
+void Calls::enqueue(std::size_t node, OpId operation, std::uint32_t shard) {
+  nodes_[node].queue.push_back({operation, shard});
+  count_queue(node);
+  mark_changed(node);
+}
+
+void Calls::leave_queue(std::size_t node, OpId operation) {
+  take_out(nodes_[node].queue, operation, &Node::Queued::id);
+  count_queue(node);
+  mark_changed(node);  // nobody may be left to wake up for
+}
+
+std::vector<OpId> Calls::take_queue(std::size_t node) {
+  std::vector<OpId> operations;
+  for (const Node::Queued& queued : std::exchange(nodes_[node].queue, {})) operations.push_back(queued.id);
+  count_queue(node);
+  return operations;
+}
+
+std::vector<OpId> Calls::take_queued(const std::unordered_set<std::uint32_t>& shards) {
+  std::vector<OpId> operations;
+  for (std::size_t node = 0; node < nodes_.size(); ++node) {
+    if (nodes_[node].queue.empty()) continue;
+    std::erase_if(nodes_[node].queue, [&](const Node::Queued& queued) {
+      if (!shards.contains(queued.shard)) return false;
+      operations.push_back(queued.id);
+      return true;
+    });
+    count_queue(node);
+  }
+  return operations;
+}
+
+std::optional<Calls::Turn> Calls::next_turn(TimePoint now) {
+  while (!changed_.empty()) {
+    const std::size_t index = changed_.back();
+    Node& node = nodes_[index];
+    drop_settled(node.settling, now);
+    env_.timers.cancel(node.timer);
+    if (!node.queue.empty() && has_slot(index, now)) {
+      const OpId next = node.queue.front().id;
+      node.queue.pop_front();
+      count_queue(index);
+      return Turn{next, index};
+    }
+    changed_.pop_back();
+    if (!node.queue.empty() && !node.settling.empty())
+      node.timer = env_.timers.schedule(node.settling.front(), {TimerKind::node_slot, index});
+  }
+  return std::nullopt;
+}
+
+// --- nodes ---
+
+std::vector<std::size_t> Calls::forget(const std::vector<std::size_t>& nodes, std::vector<bool> named, TimePoint now) {
+  named.resize(nodes_.size());
+  for (const auto& [id, call] : calls_) named[call.node] = true;
+  std::vector<std::size_t> forgotten;
+  for (const std::size_t index : nodes) {
+    Node& node = nodes_[index];
+    drop_settled(node.settling, now);
+    if (named[index] || !node.settling.empty() || !node.queue.empty()) continue;
+    env_.timers.cancel(node.timer);
+    node = Node{};
+    forgotten.push_back(index);
+  }
+  return forgotten;
+}
+
+std::size_t Calls::queued() const {
+  std::size_t queued = 0;
+  for (const Node& node : nodes_) queued += node.queue.size();
+  return queued;
+}
+
+void Calls::count_breaker(std::size_t node) { nodes_[node].counters->breaker.set(number(breakers_[node].state())); }
+
+}  // namespace norikv::core

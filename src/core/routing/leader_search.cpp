@@ -1,0 +1,118 @@
+#include "core/routing/leader_search.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "core/operations/operation.hpp"
+
+namespace norikv::core {
+namespace {
+
+// A search makes them in 1.7 s; an election takes 0.15 to 0.4 s.
+constexpr std::uint32_t rounds_of_an_election = 16;
+// From then on a pause takes once to twice as long.
+constexpr Duration long_pause = std::chrono::seconds{1};
+
+}  // namespace
+
+void LeaderSearch::wait(std::uint32_t shard, Waiter waiter, TimePoint latest) {
+  Search& search = searches_[shard];
+  search.waiters.push_back(waiter);
+  search.next_round = std::min(search.next_round, latest);
+  mark_changed(shard);
+}
+
+void LeaderSearch::leave(std::uint32_t shard, OpId operation) {
+  Search* const search = find(shard);
+  if (search == nullptr) return;
+  take_out(search->waiters, operation, &Waiter::id);
+  mark_changed(shard);
+}
+
+void LeaderSearch::stop(std::uint32_t shard, OpId searcher, const Rotation& rotation) {
+  Search* const search = find(shard);
+  if (search == nullptr || search->searcher != searcher) return;
+  search->searcher.reset();
+  search->rotation = rotation;
+  mark_changed(shard);
+}
+
+TimePoint LeaderSearch::end_round(std::uint32_t shard, TimePoint wanted, TimePoint now, double fraction) {
+  Search& search = searches_[shard];
+  if (++search.rounds <= rounds_of_an_election) return wanted;
+  const auto more = std::chrono::duration_cast<Duration>(fraction * long_pause);
+  return search.next_round = std::max(wanted, now + long_pause + more);
+}
+
+void LeaderSearch::record_attempt(std::uint32_t shard, const Attempt& attempt) {
+  Search& search = searches_[shard];
+  append_attempt(search.attempts, attempt);
+  ++search.attempts_made;
+}
+
+void LeaderSearch::explain(std::uint32_t shard, Error& error) const {
+  const auto found = searches_.find(shard);
+  if (found == searches_.end()) return;
+  for (const Attempt& attempt : found->second.attempts) append_attempt(error.attempts, attempt);
+  error.attempts_made += found->second.attempts_made;
+  if (error.attempts.empty()) return;
+  if (error.node.empty()) error.node = error.attempts.back().node;
+  const auto unreachable = [](const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; };
+  if (error.code == ErrorCode::deadline_exceeded && std::ranges::all_of(error.attempts, unreachable)) {
+    // As for an operation that asks for itself: that it took all the time is not what is wrong.
+    error.code = ErrorCode::unavailable;
+    error.message = error.attempts.back().detail;
+  }
+}
+
+LeaderSearch::Search* LeaderSearch::find(std::uint32_t shard) {
+  const auto found = searches_.find(shard);
+  return found == searches_.end() ? nullptr : &found->second;
+}
+
+std::optional<LeaderSearch::Search> LeaderSearch::end(std::uint32_t shard) {
+  auto ended = searches_.extract(shard);
+  if (ended.empty()) return std::nullopt;
+  return std::move(ended.mapped());
+}
+
+void LeaderSearch::suspend(std::uint32_t shard) {
+  const auto found = searches_.find(shard);
+  if (found == searches_.end()) return;
+  Search left;
+  left.rounds = found->second.rounds;
+  left.next_round = found->second.next_round;
+  if (left.rounds == 0)
+    searches_.erase(found);
+  else
+    found->second = std::move(left);
+}
+
+std::optional<OpId> LeaderSearch::take_searcher(Search& search) {
+  const auto found =
+      std::find_if(search.waiters.rbegin(), search.waiters.rend(), [](const Waiter& each) { return each.may_search; });
+  if (found == search.waiters.rend()) return std::nullopt;
+  const OpId id = found->id;
+  search.waiters.erase(std::next(found).base());
+  return id;
+}
+
+void LeaderSearch::mark_all_changed() {
+  for (const auto& [shard, search] : searches_) changed_.push_back(shard);
+}
+
+std::optional<std::uint32_t> LeaderSearch::take_changed() {
+  if (changed_.empty()) return std::nullopt;
+  const std::uint32_t shard = changed_.back();
+  changed_.pop_back();
+  return shard;
+}
+
+std::size_t LeaderSearch::size() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      searches_, [](const auto& each) { return each.second.searcher || !each.second.waiters.empty(); }));
+}
+
+}  // namespace norikv::core
