@@ -77,7 +77,7 @@ Client::~Client() {
 
 Operation Client::put(std::string_view key, std::string_view value, PutOptions options, PutCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback), Operation{};
-  return {impl_->core, impl_->core->put(key, value, std::move(options), std::move(callback))};
+  return {impl_->core, impl_->core->submit(impl_->core->drafts().put(key, value, options), std::move(callback))};
 }
 
 Operation Client::put(std::string_view key, std::string_view value, PutCallback callback) {
@@ -86,7 +86,7 @@ Operation Client::put(std::string_view key, std::string_view value, PutCallback 
 
 Operation Client::get(std::string_view key, GetOptions options, GetCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback), Operation{};
-  return {impl_->core, impl_->core->get(key, std::move(options), std::move(callback))};
+  return {impl_->core, impl_->core->submit(impl_->core->drafts().get(key, options), std::move(callback))};
 }
 
 Operation Client::get(std::string_view key, GetCallback callback) { return get(key, {}, std::move(callback)); }
@@ -106,7 +106,7 @@ Operation Client::get_many(const Keys& keys, GetManyCallback callback) {
 
 Operation Client::remove(std::string_view key, RemoveOptions options, RemoveCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback), Operation{};
-  return {impl_->core, impl_->core->remove(key, std::move(options), std::move(callback))};
+  return {impl_->core, impl_->core->submit(impl_->core->drafts().remove(key, options), std::move(callback))};
 }
 
 Operation Client::remove(std::string_view key, RemoveCallback callback) { return remove(key, {}, std::move(callback)); }
@@ -114,7 +114,7 @@ Operation Client::remove(std::string_view key, RemoveCallback callback) { return
 Operation Client::update(std::string_view key, UpdateOptions options, UpdateFunction function,
                          UpdateCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback), Operation{};
-  return {impl_->core, impl_->core->update(key, std::move(options), std::move(function), std::move(callback))};
+  return {impl_->core, impl_->core->update(key, options, std::move(function), std::move(callback))};
 }
 
 Operation Client::update(std::string_view key, UpdateFunction function, UpdateCallback callback) {

@@ -1,9 +1,7 @@
 #include "client/client_core.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
-#include <iterator>
 #include <string>
 #include <utility>
 
@@ -15,11 +13,6 @@
 
 namespace norikv::detail {
 namespace {
-
-std::uint64_t next_number() {
-  static std::atomic<std::uint64_t> last{0};
-  return ++last;
-}
 
 // One operation is four of them and a callback: a start, an attempt with its end, an end.
 constexpr std::size_t observations_per_callback = 4;
@@ -68,18 +61,18 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   connection.max_reply_size = std::max(connection.max_reply_size, largest_view(core->options_.total_shards));
   const client::TransportMaker make_transport = client::transport_maker(connection.transport);
   core->transport_ = make_transport(*core->loop_, *core, connection, core->options_.nodes, tls);
-  core->self_ = core;
+  core->shutdown_.client = core;
   return core;
 }
 
 ClientCore::ClientCore(ClientOptions options, LoopKind kind)
     : options_(std::move(options)),
-      number_(next_number()),
-      kind_(kind),
       session_(options_, util::system_seed()),
       admission_(options_.limits, session_.leader_table(), options_.nodes.size()),
-      shared_view_(session_.cluster()),
-      shared_counters_(session_.node_counters()) {}
+      view_(session_, admission_),
+      events_(options_),
+      observer_(options_.observer.get()),
+      hold_(kind == LoopKind::owned ? Hold::always : Hold::while_busy) {}
 
 // --- turns ---
 
@@ -87,16 +80,23 @@ ClientCore::ClientCore(ClientOptions options, LoopKind kind)
 void ClientCore::on_turn() noexcept {
   const TimePoint time = now();
   in_turn_ = true;
-  if (!std::exchange(started_, true) && end_ == End::none) session_.start(time);
+  if (!std::exchange(started_, true) && !shutdown_.begun()) session_.start(time);
   advance_to(time);
   carry_out_actions();
-  share_view();
+  view_.update();
   deliver_some();
   carry_out_actions();
-  share_view();
+  view_.update();
   in_turn_ = false;
   set_loop_state();
   continue_close();
+}
+
+void ClientCore::after_input() {
+  if (in_turn_) return;  // the turn does all of it at its end
+  carry_out_actions();
+  view_.update();
+  set_loop_state();
 }
 
 void ClientCore::advance_to(TimePoint time) {
@@ -127,27 +127,18 @@ void ClientCore::carry_out_actions() {
     if (auto* cancelled = std::get_if<core::CancelWatch>(&action)) transport_->cancel(cancelled->id);
     if (auto* kept = std::get_if<core::Retain>(&action)) {
       transport_->retain(kept->addresses);
-      stream_errors_.clear();  // also of those that are not there any more
+      events_.forget_logged_errors();
       admission_.set_nodes(kept->addresses.size());
     }
   }
 }
 
-void ClientCore::share_view() {
-  const std::shared_ptr<const ClusterView>& latest = session_.cluster();
-  if (shared_view_ == latest) return;                                   // only this thread writes it
-  const bool changed = shared_view_->generation != latest->generation;  // else the nodes are the same
-  const std::lock_guard lock{view_mutex_};
-  shared_view_ = latest;
-  if (changed) shared_counters_ = session_.node_counters();
-}
-
 void ClientCore::set_loop_state() {
-  if (end_ == End::over) return;
+  if (shutdown_.stage == Shutdown::Stage::over) return;
   std::optional<TimePoint> next = session_.next_deadline();
   if (transport_ != nullptr) next = util::earlier(next, transport_->next_deadline());
   loop_->set_timer(next);
-  loop_->hold(session_.busy() || referenced_ || kind_ == LoopKind::owned || end_ != End::none);
+  loop_->hold(session_.busy() || hold_ != Hold::while_busy || shutdown_.begun());
   if (!session_.deliveries().empty()) loop_->wake();
 }
 
@@ -156,29 +147,33 @@ void ClientCore::set_loop_state() {
 void ClientCore::deliver_some() {
   if (session_.deliveries().empty() && options_.observer == nullptr) return;
   run_user_code([this] {
-    observe_start();
+    if (observer_.awaits_start()) start_observer();
     const std::size_t limit = options_.limits.callbacks_per_turn;
     std::size_t callbacks = 0, observations = 0;
     while (!session_.deliveries().empty() && callbacks < limit && observations / observations_per_callback < limit) {
       ++(std::holds_alternative<core::Observation>(session_.deliveries().front()) ? observations : callbacks);
       deliver_first();
     }
-    observe_turn();
+    if (observer_.is_open()) observer_.on_turn(loop_->turn(), session_.deliveries().size(), now());
   });
+}
+
+void ClientCore::start_observer() {
+  const auto read_stats = [weak = weak_from_this()]() -> std::optional<Stats> {
+    const std::shared_ptr<ClientCore> core = weak.lock();
+    return core == nullptr ? std::nullopt : std::optional<Stats>{core->stats()};
+  };
+  observer_.on_start(read_stats, now());
 }
 
 void ClientCore::deliver_first() {
   // Taken out first: the callback may bring about more.
   core::Delivery delivery = std::move(session_.deliveries().front());
   session_.deliveries().pop_front();
-  deliver(delivery);
+  std::visit([this](auto& it) { deliver(it); }, delivery);
 }
 
 void ClientCore::run_user_code(const std::function<void()>& run) { run_around(options_.around_callbacks, run); }
-
-void ClientCore::deliver(core::Delivery& delivery) {
-  std::visit([this](auto& it) { deliver(it); }, delivery);
-}
 
 void ClientCore::deliver(core::Completion& completion) {
   if (completion.ticket) {
@@ -209,39 +204,6 @@ void ClientCore::deliver(core::Decide& decide) {
   session_.on_decided(std::move(decide), std::move(change), key, now());
 }
 
-void ClientCore::deliver(TopologyEvent& event) {
-  for (const LeaderChange& change : event.leaders_changed) {
-    log(LogLevel::debug, [&] {
-      return "shard " + std::to_string(change.shard) + ": leader " +
-             (change.before.empty() ? "unknown" : change.before) + " -> " +
-             (change.after.empty() ? "unknown" : change.after) + " (" + event.cause + ")";
-    });
-  }
-  publisher<TopologyEvent>().publish(event);
-  if (event.leaders_changed.empty() || publisher<LeadershipEvent>().empty()) return;
-  publisher<LeadershipEvent>().publish({EventKind::change, std::move(event.leaders_changed)});
-}
-
-void ClientCore::deliver(ConnectionEvent& event) {
-  bool bad = event.state != ConnectionState::connecting && event.state != ConnectionState::connected;
-  if (event.state == ConnectionState::connected) stream_errors_.erase(event.node);
-  if (event.state == ConnectionState::backing_off) {
-    // A node that stays unreachable is logged once, and again when the reason is another one.
-    const auto [logged, first] = stream_errors_.try_emplace(event.node);
-    bad = std::exchange(logged->second, event.detail) != event.detail || first;
-  }
-  log(bad ? LogLevel::info : LogLevel::debug, [&] {
-    return "topology stream of " + event.node + ": " + std::string{to_string(event.state)} +
-           (event.detail.empty() ? "" : " (" + event.detail + ")");
-  });
-  publisher<ConnectionEvent>().publish(event);
-}
-
-void ClientCore::deliver(WarningEvent& event) {
-  log(LogLevel::warning, [&] { return event.message; });
-  publisher<WarningEvent>().publish(event);
-}
-
 void ClientCore::deliver(core::AskToken& request) {
   const core::AskId id = request.ask.id;
   if (!session_.awaits(id)) return;
@@ -251,11 +213,27 @@ void ClientCore::deliver(core::AskToken& request) {
                          }});
 }
 
-void ClientCore::made_room() {
-  if (filled_up_.load(std::memory_order_relaxed) && admission_.has_recovered()) {
-    filled_up_.store(false, std::memory_order_relaxed);
+// --- load ---
+
+LoadEvent ClientCore::load(EventKind kind) const {
+  return {kind, !admission_.is_full(), admission_.operations(), admission_.bytes()};
+}
+
+void ClientCore::report_load() {
+  session_.defer([this, event = load(EventKind::change)] { events_.publish(event); });
+}
+
+void ClientCore::filled_up() {
+  if (!admission_.try_mark_full()) return;
+  enter_later([this](Context context) {
+    if (context != Context::on_loop) return;
     report_load();
-  }
+    made_room();  // operations that ended meanwhile did not know that an event is due
+  });
+}
+
+void ClientCore::made_room() {
+  if (admission_.try_mark_recovered()) report_load();
   while (ReadyCallback satisfied = admission_.take_satisfied()) {
     session_.deliveries().emplace_back(core::ReadyResult{std::move(satisfied), {}});
   }
@@ -264,7 +242,7 @@ void ClientCore::made_room() {
 // --- the end ---
 
 void ClientCore::begin_close(Duration grace) {
-  if (end_ == End::none) end_ = End::closing;
+  if (!shutdown_.begun()) shutdown_.stage = Shutdown::Stage::closing;
   while (ReadyCallback waiter = admission_.take_waiter()) {
     session_.deliveries().emplace_back(core::ReadyResult{
         std::move(waiter), tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was closed"))});
@@ -275,44 +253,31 @@ void ClientCore::begin_close(Duration grace) {
 }
 
 void ClientCore::continue_close() {
-  if (end_ != End::closing || !session_.closed() || !session_.deliveries().empty()) return;
-  end_ = End::dropping_connections;
+  if (shutdown_.stage != Shutdown::Stage::closing || !session_.closed() || !session_.deliveries().empty()) return;
+  shutdown_.stage = Shutdown::Stage::dropping_connections;
   transport_->close([this] { loop_->close([this] { finish_close(); }); });
 }
 
 void ClientCore::finish_close() {
-  // The handles are gone and the mailbox is sealed: what is left, and what these callbacks still bring about, is
+  // The handles are gone and nothing can be posted: what is left, and what these callbacks still bring about, is
   // delivered here.
   in_turn_ = true;
   run_user_code([this] {
-    std::apply([](auto&... publisher) { (publisher.end(), ...); }, publishers_);
+    events_.end();
     while (!session_.deliveries().empty()) deliver_first();
-    observe_end();
+    if (observer_.is_open()) observer_.on_end(stats(), now());
     while (!session_.deliveries().empty()) deliver_first();
   });
-  end_ = End::over;
+  shutdown_.stage = Shutdown::Stage::over;
   transport_.reset();
-  std::vector<Task> callbacks = std::move(close_callbacks_);
-  {
-    const std::lock_guard lock{last_mutex_};
-    std::move(last_tasks_.begin(), last_tasks_.end(), std::back_inserter(callbacks));
-    last_tasks_.clear();
-    over_ = true;
-  }
+  std::vector<Task> callbacks = shutdown_.take_tasks();
   const std::function<void(const std::function<void()>&)> around = options_.around_callbacks;
   // The callbacks come last: if nobody else holds this object it is destroyed before them.
-  std::shared_ptr<ClientCore> self = std::move(self_);
+  std::shared_ptr<void> self = std::move(shutdown_.client);
   self.reset();
   run_around(around, [&callbacks] {
     for (Task& callback : std::exchange(callbacks, {})) callback();
   });
-}
-
-bool ClientCore::run_last(Task& task) {
-  const std::lock_guard lock{last_mutex_};
-  if (over_) return false;
-  if (task) last_tasks_.push_back(std::move(task));
-  return true;
 }
 
 }  // namespace norikv::detail

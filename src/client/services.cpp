@@ -10,10 +10,10 @@
 namespace norikv {
 namespace {
 
-/// Submits to the core by `submit(core)`, which takes the callback; without a core the callback gets `closed`.
-template <class Callback, class Submit>
-std::uint64_t submit_to(const std::shared_ptr<detail::ClientCore>& core, Callback& callback, Submit submit) {
-  if (core != nullptr) return submit(*core);
+/// Submits the draft that `make` returns; without a core the callback gets `closed`.
+template <class Callback, class Make>
+std::uint64_t submit_to(const std::shared_ptr<detail::ClientCore>& core, Callback& callback, Make make) {
+  if (core != nullptr) return core->submit(make(core->drafts()), std::move(callback));
   if (callback) callback(tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was destroyed")));
   return 0;
 }
@@ -23,9 +23,8 @@ std::uint64_t submit_to(const std::shared_ptr<detail::ClientCore>& core, Callbac
 Operation Vectors::create_index(std::string_view name, VectorIndex index, VectorWriteOptions options,
                                 IndexCreatedCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.create_index(name, index, std::move(options), std::move(callback));
-          })};
+  return {core, submit_to(core, callback,
+                          [&](const client::Drafts& drafts) { return drafts.create_index(name, index, options); })};
 }
 
 Operation Vectors::create_index(std::string_view name, VectorIndex index, IndexCreatedCallback callback) const {
@@ -34,9 +33,8 @@ Operation Vectors::create_index(std::string_view name, VectorIndex index, IndexC
 
 Operation Vectors::drop_index(std::string_view name, VectorWriteOptions options, IndexDroppedCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.drop_index(name, std::move(options), std::move(callback));
-          })};
+  return {core,
+          submit_to(core, callback, [&](const client::Drafts& drafts) { return drafts.drop_index(name, options); })};
 }
 
 Operation Vectors::drop_index(std::string_view name, IndexDroppedCallback callback) const {
@@ -46,8 +44,8 @@ Operation Vectors::drop_index(std::string_view name, IndexDroppedCallback callba
 Operation Vectors::insert(std::string_view name, std::string_view id, std::span<const float> vector,
                           VectorWriteOptions options, VectorInsertedCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.insert_vector(name, id, vector, std::move(options), std::move(callback));
+  return {core, submit_to(core, callback, [&](const client::Drafts& drafts) {
+            return drafts.insert_vector(name, id, vector, options);
           })};
 }
 
@@ -59,9 +57,8 @@ Operation Vectors::insert(std::string_view name, std::string_view id, std::span<
 Operation Vectors::remove(std::string_view name, std::string_view id, VectorWriteOptions options,
                           VectorRemovedCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.remove_vector(name, id, std::move(options), std::move(callback));
-          })};
+  return {core, submit_to(core, callback,
+                          [&](const client::Drafts& drafts) { return drafts.remove_vector(name, id, options); })};
 }
 
 Operation Vectors::remove(std::string_view name, std::string_view id, VectorRemovedCallback callback) const {
@@ -71,8 +68,8 @@ Operation Vectors::remove(std::string_view name, std::string_view id, VectorRemo
 Operation Vectors::search(std::string_view name, std::span<const float> query, std::uint32_t k,
                           VectorSearchOptions options, VectorSearchCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.search_vectors(name, query, k, std::move(options), std::move(callback));
+  return {core, submit_to(core, callback, [&](const client::Drafts& drafts) {
+            return drafts.search_vectors(name, query, k, options);
           })};
 }
 
@@ -84,9 +81,8 @@ Operation Vectors::search(std::string_view name, std::span<const float> query, s
 Operation Vectors::get(std::string_view name, std::string_view id, VectorGetOptions options,
                        VectorGetCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.get_vector(name, id, std::move(options), std::move(callback));
-          })};
+  return {core, submit_to(core, callback,
+                          [&](const client::Drafts& drafts) { return drafts.get_vector(name, id, options); })};
 }
 
 Operation Vectors::get(std::string_view name, std::string_view id, VectorGetCallback callback) const {
@@ -95,9 +91,8 @@ Operation Vectors::get(std::string_view name, std::string_view id, VectorGetCall
 
 Operation Admin::snapshot_shard(std::uint32_t shard, AdminOptions options, ShardInfoCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.snapshot_shard(shard, std::move(options), std::move(callback));
-          })};
+  return {core, submit_to(core, callback,
+                          [&](const client::Drafts& drafts) { return drafts.snapshot_shard(shard, options); })};
 }
 
 Operation Admin::snapshot_shard(std::uint32_t shard, ShardInfoCallback callback) const {
@@ -107,8 +102,8 @@ Operation Admin::snapshot_shard(std::uint32_t shard, ShardInfoCallback callback)
 Operation Admin::transfer_shard(std::uint32_t shard, std::string_view node_id, AdminOptions options,
                                 ShardInfoCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback, [&](detail::ClientCore& to) {
-            return to.transfer_shard(shard, node_id, std::move(options), std::move(callback));
+  return {core, submit_to(core, callback, [&](const client::Drafts& drafts) {
+            return drafts.transfer_shard(shard, node_id, options);
           })};
 }
 

@@ -94,6 +94,15 @@ class Admission {
            bytes() <= limits_.bytes - limits_.bytes / 4;
   }
 
+  /// [any thread] Whether the client has been full, and has not recovered since.
+  [[nodiscard]] bool is_full() const { return full_.load(std::memory_order_relaxed); }
+  /// [any thread] True if it was not full before.
+  [[nodiscard]] bool try_mark_full() { return !full_.exchange(true, std::memory_order_relaxed); }
+  /// [loop thread] True if it was full, and has recovered now.
+  [[nodiscard]] bool try_mark_recovered() {
+    return is_full() && has_recovered() && full_.exchange(false, std::memory_order_relaxed);
+  }
+
   /// [loop thread] Waits for room, first come, first served.
   void wait(std::size_t operations, ReadyCallback callback) {
     waiters_.push_back({std::min(operations, limits_.operations), std::move(callback)});
@@ -173,6 +182,7 @@ class Admission {
   LimitOptions limits_;
   const LeaderTable& leaders_;
   std::atomic<bool> several_nodes_;
+  std::atomic<bool> full_{false};
   std::array<Share, max_shares> shares_;
   std::atomic<std::size_t> places_{0};  // operations that count against the client's limit
   std::atomic<std::size_t> beyond_{0};  // the others

@@ -280,8 +280,7 @@ void Session::on_unreadable(Operation& op, TimePoint now) {
 
 void Session::complete(Operation& op, Version version, TimePoint now) {
   Success success = version;
-  if (op.request.conditional && op.request.conditional->kind == Conditional::Kind::update)
-    success = Updated{version, true, op.request.conditional->rounds};
+  if (op.request.is_update()) success = Updated{version, true, op.request.conditional->rounds};
   finish(op.request.id, std::move(success), now);
 }
 

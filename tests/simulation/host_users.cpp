@@ -134,7 +134,6 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
                      : operation.looks == Looks::unchanged ? core::Conditional::Kind::unchanged
                                                            : core::Conditional::Kind::update;
   if (operation.looks != Looks::update) return request;
-  request.purpose = OperationKind::update;
   conditional.max_rounds = operation.max_rounds;
   conditional.update = [this, record = &operation, decide = std::move(decide)](const std::optional<Entry>& found) {
     std::optional<Stored> stored;

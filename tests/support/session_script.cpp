@@ -129,7 +129,6 @@ Submitted Script::update(std::uint32_t shard, std::function<Change(const std::op
                          std::string locked) {
   core::Request request;
   request.method = a_put;
-  request.purpose = OperationKind::update;
   request.shard = shard;
   request.has_idempotency_key = write.idempotent;
   const std::string key = std::to_string(submitted_.size() + 1);
@@ -157,7 +156,7 @@ Submitted Script::submit(core::Request request, Duration timeout, std::string ke
   request.key = key_hash(request.conditional ? request.conditional->key : key);
   submitted_.push_back(submitted);
   core::Callback callback = callback_of(submitted);
-  if (request.purpose == OperationKind::update) {
+  if (request.is_update()) {
     callback = UpdateCallback{[state = submitted.state_](Result<Updated> result) {
       REQUIRE(++state->told == 1);
       if (result)

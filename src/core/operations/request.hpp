@@ -42,11 +42,10 @@ struct Request {
   TimePoint deadline{};
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
-  ScopeRef scope;                             ///< Taken out by whoever submits it: the session knows no scopes.
-  std::optional<OperationKind> purpose;       ///< What it does for its caller, if the method alone does not tell.
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
-  [[nodiscard]] OperationKind kind() const { return purpose ? *purpose : kind_of(method); }
+  [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
+  [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
   /// Where it stands among the writes.
   [[nodiscard]] WritePipeline::Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key}; }

@@ -1,0 +1,157 @@
+#include <algorithm>
+#include <utility>
+
+#include "client/client_core.hpp"
+#include "client/refusals.hpp"
+#include "client/tls.hpp"
+
+// The calls of users that are not operations, from any thread to the loop.
+namespace norikv::detail {
+
+void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
+  ScopeMember* const member = tie_to(options.scope, callback);
+  if (forked()) return fail(callback, closed_by_fork());
+  Result<TimePoint> deadline = client::deadline_of(options.timeout, std::nullopt, options_.timeout, now());
+  enter([this, member, need = options.need, deadline = std::move(deadline),
+         callback = std::move(callback)](Context context) mutable {
+    if (context == Context::after_close) return fail(callback, closed());
+    if (deadline) {
+      const std::uint64_t id = session_.wait_ready(need, *deadline, std::move(callback));
+      if (!join(member, {Tied::Kind::readiness, id})) session_.cancel_wait(id);
+      return;
+    }
+    session_.deliveries().emplace_back(
+        core::ReadyResult{std::move(callback), tl::make_unexpected(std::move(deadline.error()))});
+  });
+}
+
+void ClientCore::when_room(std::size_t operations, ReadyCallback callback) {
+  if (forked()) return fail(callback, closed_by_fork());
+  enter([this, operations, callback = std::move(callback)](Context context) mutable {
+    if (context == Context::after_close) return fail(callback, closed());
+    if (!shutdown_.begun()) {
+      admission_.wait(operations, std::move(callback));
+      return made_room();
+    }
+    session_.deliveries().emplace_back(core::ReadyResult{std::move(callback), tl::make_unexpected(closed())});
+  });
+}
+
+void ClientCore::drain(Task callback) {
+  if (forked()) {
+    if (callback) callback();
+    return;
+  }
+  enter([this, callback = std::move(callback)](Context context) mutable {
+    if (context == Context::on_loop) return session_.drain(std::move(callback));
+    if (!shutdown_.run_last(callback) && callback) callback();
+  });
+}
+
+void ClientCore::post(Task task) {
+  if (forked()) return;
+  enter_later([this, task = std::move(task)](Context context) mutable {
+    if (context == Context::after_close) return static_cast<void>(shutdown_.run_last(task));
+    if (task) run_user_code([&] { task(); });
+  });
+}
+
+Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
+  if (forked()) return tl::make_unexpected(closed_by_fork());
+  if (std::optional<Error> wrong = client::check_nodes(nodes)) return tl::make_unexpected(std::move(*wrong));
+  client::trim(nodes);
+  enter([this, nodes = std::move(nodes)](Context context) {
+    if (context == Context::on_loop && !shutdown_.begun()) session_.set_nodes(nodes, now());
+  });
+  return {};
+}
+
+void ClientCore::close(Duration grace, Task callback) {
+  grace = std::clamp(grace, Duration{0}, max_duration);
+  if (forked()) {
+    if (callback) callback();
+    return;
+  }
+  enter([this, grace, callback = std::move(callback)](Context context) mutable {
+    if (context == Context::after_close) {
+      if (!shutdown_.run_last(callback) && callback) callback();
+      return;
+    }
+    shutdown_.add_callback(std::move(callback));
+    begin_close(grace);
+  });
+}
+
+void ClientCore::set_ref(bool keep_alive) {
+  if (forked()) return;
+  enter([this, keep_alive](Context context) {
+    if (context == Context::on_loop && hold_ != Hold::always) hold_ = keep_alive ? Hold::until_unref : Hold::while_busy;
+  });
+}
+
+void ClientCore::on_token(core::AskId id, tl::expected<Token, std::string> answer) {
+  if (forked()) return;
+  enter([this, id, answer = std::move(answer)](Context context) mutable {
+    if (context == Context::on_loop) session_.on_token(id, std::move(answer), now());
+  });
+}
+
+Result<void> ClientCore::set_tls(const TlsOptions& options) {
+  if (forked()) return tl::make_unexpected(closed_by_fork());
+  Result<core::TlsMaterial> material = client::load(options);
+  if (!material) return tl::make_unexpected(std::move(material.error()));
+  Result<void> result;
+  enter([this, &result, material = std::move(*material)](Context context) {
+    if (context == Context::after_close) {
+      result = tl::make_unexpected(closed());  // which is inside this call, unlike the rest
+    } else if (!shutdown_.begun()) {
+      transport_->secure(material);
+      session_.reopen_streams(now());
+    }
+  });
+  return result;
+}
+
+// --- subscriptions ---
+
+template <class Event>
+std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const Event&)> on_event,
+                                            UniqueFunction<void()> on_end) {
+  auto slot = std::make_shared<EventSlot<Event>>(weak_from_this(), std::move(on_event), std::move(on_end));
+  if (forked()) {
+    slot->end();
+    return slot;
+  }
+  enter([this, slot](Context context) {
+    if (context == Context::after_close) return slot->end();
+    // Events that are still to be delivered are older than the state that is replayed: the subscriber takes its place
+    // behind them.
+    session_.defer([this, slot, view = session_.cluster(), streams = session_.connection_states()] {
+      if (shutdown_.stage >= Shutdown::Stage::dropping_connections)
+        return slot->end();  // the publishers end, or have ended
+      if (!slot->active.load(std::memory_order_relaxed)) return slot->release();
+      events_.add(slot, {view, streams, load(EventKind::replay)});
+    });
+  });
+  return slot;
+}
+
+void ClientCore::unsubscribe(std::shared_ptr<Slot> slot) {
+  if (forked()) return;
+  // Always later: the subscriber may be running at this moment.
+  enter_later([this, slot = std::move(slot)](Context context) {
+    if (context == Context::after_close) return;  // the end of the client has released it
+    events_.remove(*slot);
+  });
+}
+
+template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const TopologyEvent&)>,
+                                                     UniqueFunction<void()>);
+template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const LeadershipEvent&)>,
+                                                     UniqueFunction<void()>);
+template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const ConnectionEvent&)>,
+                                                     UniqueFunction<void()>);
+template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const LoadEvent&)>, UniqueFunction<void()>);
+template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const WarningEvent&)>, UniqueFunction<void()>);
+
+}  // namespace norikv::detail

@@ -1,0 +1,79 @@
+#include "client/events.hpp"
+
+#include <utility>
+
+namespace norikv::detail {
+
+namespace {
+
+std::vector<LeaderChange> known_leaders(const ClusterView& view) {
+  std::vector<LeaderChange> leaders;
+  for (std::uint32_t shard = 0; shard < view.shards.size(); ++shard) {
+    const NodeView* leader = view.leader_of(shard);
+    if (leader != nullptr) leaders.push_back({shard, {}, leader->address, view.shards[shard].source});
+  }
+  return leaders;
+}
+
+}  // namespace
+
+void Events::replay(EventSlot<TopologyEvent>& slot, const State& state) {
+  TopologyEvent event;
+  event.kind = EventKind::replay;
+  event.before = state.cluster;
+  event.after = state.cluster;
+  event.cause = "subscription";
+  slot.deliver(event);
+}
+
+void Events::replay(EventSlot<LeadershipEvent>& slot, const State& state) {
+  slot.deliver({EventKind::replay, known_leaders(*state.cluster)});
+}
+
+void Events::replay(EventSlot<ConnectionEvent>& slot, const State& state) {
+  for (const ConnectionEvent& stream : state.streams) slot.deliver(stream);
+}
+
+void Events::remove(Slot& slot) {
+  std::apply([&](auto&... each) { (each.remove(&slot), ...); }, publishers_);
+  slot.release();
+}
+
+void Events::end() {
+  std::apply([](auto&... each) { (each.end(), ...); }, publishers_);
+}
+
+void Events::publish(TopologyEvent event) {
+  for (const LeaderChange& change : event.leaders_changed) {
+    log(LogLevel::debug, [&] {
+      return "shard " + std::to_string(change.shard) + ": leader " +
+             (change.before.empty() ? "unknown" : change.before) + " -> " +
+             (change.after.empty() ? "unknown" : change.after) + " (" + event.cause + ")";
+    });
+  }
+  publisher<TopologyEvent>().publish(event);
+  if (event.leaders_changed.empty() || publisher<LeadershipEvent>().empty()) return;
+  publisher<LeadershipEvent>().publish({EventKind::change, std::move(event.leaders_changed)});
+}
+
+void Events::publish(const ConnectionEvent& event) {
+  bool bad = event.state != ConnectionState::connecting && event.state != ConnectionState::connected;
+  if (event.state == ConnectionState::connected) stream_errors_.erase(event.node);
+  if (event.state == ConnectionState::backing_off) {
+    // A node that stays unreachable is logged once, and again when the reason is another one.
+    const auto [logged, first] = stream_errors_.try_emplace(event.node);
+    bad = std::exchange(logged->second, event.detail) != event.detail || first;
+  }
+  log(bad ? LogLevel::info : LogLevel::debug, [&] {
+    return "topology stream of " + event.node + ": " + std::string{to_string(event.state)} +
+           (event.detail.empty() ? "" : " (" + event.detail + ")");
+  });
+  publisher<ConnectionEvent>().publish(event);
+}
+
+void Events::publish(const WarningEvent& event) {
+  log(LogLevel::warning, [&] { return event.message; });
+  publisher<WarningEvent>().publish(event);
+}
+
+}  // namespace norikv::detail

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include <norikv/cluster.hpp>
+#include <norikv/options.hpp>
+
+#include "client/publisher.hpp"
+
+namespace norikv::detail {
+
+/// The subscribers of a client: publishes events to them, and writes the log. [loop thread]
+class Events {
+ public:
+  explicit Events(const ClientOptions& options) : options_(options) {}
+
+  /// What a new subscriber is told first.
+  struct State {
+    std::shared_ptr<const ClusterView> cluster;
+    std::vector<ConnectionEvent> streams;
+    LoadEvent load;
+  };
+  template <class Event>
+  void add(const std::shared_ptr<EventSlot<Event>>& slot, const State& state) {
+    replay(*slot, state);
+    publisher<Event>().add(slot);
+  }
+  void remove(Slot& slot);
+  /// Ends all subscriptions.
+  void end();
+
+  void publish(TopologyEvent event);
+  void publish(const ConnectionEvent& event);
+  void publish(const WarningEvent& event);
+  void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
+  /// The set of nodes has changed.
+  void forget_logged_errors() { stream_errors_.clear(); }
+
+ private:
+  static void replay(EventSlot<TopologyEvent>& slot, const State& state);
+  static void replay(EventSlot<LeadershipEvent>& slot, const State& state);
+  static void replay(EventSlot<ConnectionEvent>& slot, const State& state);
+  static void replay(EventSlot<LoadEvent>& slot, const State& state) { slot.deliver(state.load); }
+  static void replay(EventSlot<WarningEvent>&, const State&) {}
+
+  template <class Event>
+  [[nodiscard]] Publisher<Event>& publisher() {
+    return std::get<Publisher<Event>>(publishers_);
+  }
+  /// Logs `line()`, which is called only if lines of this level are logged.
+  template <class Line>
+  void log(LogLevel level, Line line) const {
+    if (options_.log && level >= options_.log_level) options_.log(level, line());
+  }
+
+  const ClientOptions& options_;
+  std::tuple<Publisher<TopologyEvent>, Publisher<LeadershipEvent>, Publisher<ConnectionEvent>, Publisher<LoadEvent>,
+             Publisher<WarningEvent>>
+      publishers_;
+  std::map<std::string, std::string> stream_errors_;  // by node: the latest that was logged
+};
+
+}  // namespace norikv::detail

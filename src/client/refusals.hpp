@@ -1,0 +1,21 @@
+#pragma once
+
+#include <utility>
+
+#include "client/validation.hpp"
+
+namespace norikv::detail {
+
+inline Error closed() { return client::make_error(ErrorCode::closed, "the client is closed"); }
+
+inline Error closed_by_fork() {
+  return client::make_error(ErrorCode::closed,
+                            "the process was forked after the client was created; create one in the child");
+}
+
+template <class Callback>
+void fail(Callback& callback, Error error) {
+  if (callback) callback(tl::make_unexpected(std::move(error)));
+}
+
+}  // namespace norikv::detail

@@ -1,0 +1,73 @@
+#include "client/shared_view.hpp"
+
+#include <vector>
+
+namespace norikv::detail {
+
+void SharedView::update() {
+  const std::shared_ptr<const ClusterView>& latest = session_.cluster();
+  if (shared_.cluster == latest) return;                                   // only this thread writes it
+  const bool changed = shared_.cluster->generation != latest->generation;  // else the nodes are the same
+  const std::lock_guard lock{mutex_};
+  shared_.cluster = latest;
+  if (changed) shared_.counters = session_.node_counters();
+}
+
+std::shared_ptr<const ClusterView> SharedView::cluster() const {
+  if (process_.forked()) return std::make_shared<const ClusterView>();
+  const std::lock_guard lock{mutex_};
+  return shared_.cluster;
+}
+
+Stats SharedView::stats() const {
+  const core::Counters& counters = session_.counters();
+  Stats stats;
+  stats.submitted = counters.submitted.value();
+  stats.succeeded = counters.succeeded.value();
+  stats.failed = counters.failed.value();
+  stats.overloaded = counters.overloaded.value();
+  stats.cancelled = counters.cancelled.value();
+  stats.deadline_exceeded = counters.deadline_exceeded.value();
+  stats.maybe_applied = counters.maybe_applied.value();
+  stats.attempts = counters.attempts.value();
+  stats.retries = counters.retries.value();
+  stats.not_leader = counters.not_leader.value();
+  stats.probes = counters.probes.value();
+  stats.leader_changes = counters.leader_changes.value();
+  stats.views = counters.views.value();
+  stats.stream_reconnects = counters.stream_reconnects.value();
+  stats.write_collisions = counters.write_collisions.value();
+  stats.lanes_settling = counters.lanes_settling.value();
+  stats.hints_followed = counters.hints_followed.value();
+  stats.joined_probes = counters.joined_probes.value();
+  stats.hedges = counters.hedges.value();
+  stats.budget_waits = counters.budget_waits.value();
+  stats.breaker_opens = counters.breaker_opens.value();
+  stats.moved_attempts = counters.moved_attempts.value();
+  stats.confirmations = counters.confirmations.value();
+  stats.lost_writes_repeated = counters.lost_writes_repeated.value();
+  stats.shard_count_mismatches = counters.shard_count_mismatches.value();
+  stats.operations = admission_.operations();
+  stats.bytes = admission_.bytes();
+  stats.reads = counters.reads.snapshot();
+  stats.writes = counters.writes.snapshot();
+  stats.nodes = node_stats();
+  return stats;
+}
+
+std::vector<NodeStats> SharedView::node_stats() const {
+  std::vector<NodeStats> nodes;
+  if (process_.forked()) return nodes;
+  const Shared shared = [this] {
+    const std::lock_guard lock{mutex_};
+    return shared_;
+  }();
+  for (std::size_t i = 0; i < shared.counters.size(); ++i) {
+    const NodeView& node = shared.cluster->nodes[i];
+    nodes.push_back(shared.counters[i]->snapshot(node.address));
+    nodes.back().health = node.health;
+  }
+  return nodes;
+}
+
+}  // namespace norikv::detail

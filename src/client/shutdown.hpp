@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include <norikv/client.hpp>
+
+namespace norikv::detail {
+
+/// How far a client has closed, and what runs when it has. [loop thread, but for `run_last`]
+class Shutdown {
+ public:
+  enum class Stage : std::uint8_t { open, closing, dropping_connections, over };
+  Stage stage = Stage::open;
+  std::shared_ptr<void> client;  ///< Keeps it alive until the close callbacks.
+
+  [[nodiscard]] bool begun() const { return stage != Stage::open; }
+
+  void add_callback(Task callback) {
+    if (callback) callbacks_.push_back(std::move(callback));
+  }
+
+  /// [any thread] For a task that the loop does not accept any more, while earlier operations are still to be called
+  /// back. False, and `task` left as it was: the close callbacks have run.
+  [[nodiscard]] bool run_last(Task& task) {
+    const std::lock_guard lock{mutex_};
+    if (taken_) return false;
+    if (task) last_.push_back(std::move(task));
+    return true;
+  }
+
+  /// The close callbacks, then the tasks of `run_last`.
+  [[nodiscard]] std::vector<Task> take_tasks() {
+    const std::lock_guard lock{mutex_};
+    taken_ = true;
+    for (Task& task : std::exchange(last_, {})) callbacks_.push_back(std::move(task));
+    return std::exchange(callbacks_, {});
+  }
+
+ private:
+  std::vector<Task> callbacks_;
+  std::mutex mutex_;
+  std::vector<Task> last_;  // guarded by mutex_
+  bool taken_ = false;      // the same
+};
+
+}  // namespace norikv::detail
