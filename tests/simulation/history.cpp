@@ -89,7 +89,7 @@ std::vector<Access> Histories::repeats_of(const OperationRecord& operation, Acce
   return repeats;
 }
 
-// With the life of a real server ends what it remembers of times to live: what had expired may come back.
+// A real server forgets times to live when it stops: what had expired may come back.
 void Histories::tell_kills(History& history) const {
   for (const std::uint64_t kill : kills_) {
     const Access revived{Access::Kind::revive, missing, missing, kill, kill};

@@ -238,10 +238,10 @@ void Host::deliver(const core::AskToken& request) {
   const core::AskId id = request.ask.id;
   if (!session_.awaits(id)) return;
   trace_("client {}: its token source is asked: {}", index_, to_string(request.ask.reason));
-  const TokenLife& life = scenario_.tokens;
-  if (source_misbehaves_ && source_dice_.chance(life.silent)) return;
+  const TokenBehaviour& tokens = scenario_.tokens;
+  if (source_misbehaves_ && source_dice_.chance(tokens.silent)) return;
   const Duration latency =
-      source_dice_.up_to(source_misbehaves_ ? life.latency : std::min<Duration>(life.latency, 50ms));
+      source_dice_.up_to(source_misbehaves_ ? tokens.latency : std::min<Duration>(tokens.latency, 50ms));
   agenda_.after(latency, [this, id] {
     post([this, id, answer = some_token()] {
       trace_("client {}: its token source {}", index_, answer ? "gives " + answer->text : "fails: " + answer.error());
@@ -254,10 +254,10 @@ void Host::deliver(const core::AskToken& request) {
 }
 
 tl::expected<Token, std::string> Host::some_token() {
-  const TokenLife& life = scenario_.tokens;
-  if (source_misbehaves_ && source_dice_.chance(life.fails)) return tl::unexpected<std::string>("no token today");
-  Token token = servers_.authority().issue(life.lifetime);
-  if (!source_misbehaves_ || !source_dice_.chance(life.useless)) return token;
+  const TokenBehaviour& tokens = scenario_.tokens;
+  if (source_misbehaves_ && source_dice_.chance(tokens.fails)) return tl::unexpected<std::string>("no token today");
+  Token token = servers_.authority().issue(tokens.lifetime);
+  if (!source_misbehaves_ || !source_dice_.chance(tokens.useless)) return token;
   const std::uint64_t kind = source_dice_.below(3);
   if (kind == 0) token.text.clear();
   if (kind == 1) token.text.insert(1, "\n");

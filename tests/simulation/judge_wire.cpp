@@ -86,7 +86,7 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
   if (find_node(after, node) == nullptr)
     fail("absent-node", "a request goes to " + address_of_node(node) + ", which was removed");
   if (call.deadline <= agenda_.now()) fail("budget", "a request starts with a spent budget");
-  // Those that were given up and have not come home count too.
+  // Those that were given up and have not completed count too.
   const auto to_node =
       std::count_if(on_wire_.begin(), on_wire_.end(), [node](const auto& each) { return each.second.node == node; });
   if (static_cast<std::size_t>(to_node) > scenario_.options.limits.in_flight_per_node)

@@ -163,7 +163,7 @@ void draw_tokens(Scenario& scenario, Dice dice) {
   options.source = [](TokenReason, const TokenReply&) {};  // the host answers in its place
   options.refresh_before = dice.up_to(1s);
   options.answer_timeout = 200ms + dice.up_to(2s);
-  TokenLife& tokens = scenario.tokens;
+  TokenBehaviour& tokens = scenario.tokens;
   tokens.latency = dice.chance(0.2) ? Duration{0} : dice.up_to(dice.chance(0.2) ? 3s : 100ms);
   if (dice.chance(0.7)) tokens.lifetime = 500ms + dice.up_to(5s);
   tokens.fails = some(0.4);
@@ -173,7 +173,7 @@ void draw_tokens(Scenario& scenario, Dice dice) {
   if (dice.chance(0.5)) tokens.revocation = 300ms + dice.up_to(3s);
 }
 
-// What only a part of the lives knows has dice of its own: the others are not changed by it.
+// What only a part of the runs uses has random numbers of its own: the others are not changed by it.
 void draw_lives(Scenario& scenario) {
   Dice mortal{scenario.seed, 5};
   if (mortal.chance(1.0 / 3)) scenario.mortal = mortal.chance(0.5) ? 0.9 : 0.4;

@@ -70,7 +70,7 @@ struct Dialects {
 };
 
 /// How a client's source comes by its tokens, and what becomes of them.
-struct TokenLife {
+struct TokenBehaviour {
   Duration latency{0};  ///< At most, from the question to the answer.
   std::optional<Duration> lifetime;
   double fails = 0;        ///< It gives none ...
@@ -87,7 +87,7 @@ struct Scenario {
   ClientOptions options;
   Faults faults;
   Dialects dialects;
-  TokenLife tokens;  ///< In use if the options have a source.
+  TokenBehaviour tokens;  ///< In use if the options have a source.
   std::size_t clients = 1;
   std::size_t keys = 4;
   Duration latency{0};  ///< The least time from one side to the other ...

@@ -21,8 +21,8 @@ struct Report {
 enum class Tracing : std::uint8_t { off, on };
 struct Mutation;
 
-/// The whole life of a cluster and its clients, from one seed: users and faults, then recovery, then the close, and
-/// every check. The same seed gives the same life. With a mutation all clients have its defect. [any thread]
+/// One simulated run of a cluster and its clients, from one seed: users and faults, then recovery, then the close, and
+/// every check. The same seed gives the same run. With a mutation all clients have its defect. [any thread]
 [[nodiscard]] Report run_seed(std::uint64_t seed, Tracing tracing = Tracing::off, const Mutation* mutation = nullptr);
 
 }  // namespace norikv::simulation

@@ -48,7 +48,7 @@ TEST_CASE("A try that was given up lets another one try") {
   CHECK(breaker.allows(start + 100ms));
 }
 
-TEST_CASE("Where there is hope an open breaker lets a request try at once, and its pauses begin anew") {
+TEST_CASE("Where a trial is allowed an open breaker lets a request try at once, and its pauses begin anew") {
   Breaker breaker{{.failures = 1, .open = {100ms, 1s}}};
   for (int i = 0; i < 5; ++i) {
     REQUIRE(breaker.on_failure(start + i * 1s, 1));

@@ -191,7 +191,7 @@ class Monkey {
 
 }  // namespace
 
-TEST_CASE("Two thousand random lives of a client keep every promise") {
+TEST_CASE("Two thousand random runs of a client keep every promise") {
   for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
     INFO("seed " << seed);
     Monkey monkey{seed};

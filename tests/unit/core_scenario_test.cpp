@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 namespace {
 
 /// One client's day in single inputs. On the way there are a cold shard, a lane's queue, back-offs, streams that are
-/// half open and open, an ambiguous write, ghosts, a drain and someone who waits for readiness.
+/// half open and open, an ambiguous write, abandoned requests, a drain and someone who waits for readiness.
 class Scenario {
  public:
   explicit Scenario(Script& script) : script_(script) {
@@ -36,7 +36,7 @@ class Scenario {
     step([this] { script_.cancel(queued_); });
     step([this] { doomed_ = script_.put(0, {.timeout = 50ms}); });
     step([this] { answer(0, written(2)); });
-    step([this] { script_.wait(60ms); });  // the doomed one is a ghost now
+    step([this] { script_.wait(60ms); });  // its request is abandoned now
     step([this] { script_.put(0); });
     step([this] { answer(0, called_off()); });
     step([this] { answer(5, missing()); });
@@ -73,7 +73,7 @@ class Scenario {
   Readiness ready_;
 };
 
-/// Everything that is still on its way comes home; then nothing may be left.
+/// Everything that is still on its way completes; then nothing may be left.
 void check_all_gone(Script& script) {
   for (const OnWire& request : script.unanswered()) {
     INFO("call " << static_cast<std::uint64_t>(request.id));

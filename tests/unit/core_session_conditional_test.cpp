@@ -372,7 +372,7 @@ TEST_CASE("A write that comes after an update of its shard does not overtake ano
   CHECK(script.expect(a_put).is_about(put));
 }
 
-TEST_CASE("With lanes lifted a key is free again when the write that was given up has come home and settled") {
+TEST_CASE("With lanes lifted a key is free again when the write that was given up has completed and settled") {
   auto options = nodes(1);
   options.writes.in_flight_per_shard = 0;
   World world{options};

@@ -157,7 +157,7 @@ TEST_CASE("A silent stream gives way to a new one after a pause, and is silent u
   script.wait(100ms);
   CHECK(script.counters().stream_reconnects.value() == 1);
   REQUIRE(script.streaming(0));
-  CHECK(script.open_streams() == 2);  // the old one has not come home
+  CHECK(script.open_streams() == 2);  // the old one has not completed
   script.end_cancelled_streams();
   script.wait(20s);
   CHECK(script.counters().stream_reconnects.value() > 3);

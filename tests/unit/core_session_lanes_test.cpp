@@ -82,7 +82,7 @@ TEST_CASE("After an unknown outcome the lane settles before the next write") {
   CHECK(script.counters().lanes_settling.value() == 1);
 }
 
-TEST_CASE("A write that was cancelled on the wire keeps its lane until it came home and settled") {
+TEST_CASE("A write that was cancelled on the wire keeps its lane until it completed and settled") {
   Led script;
   const auto first = script.put(0);
   const auto next = script.put(0);
@@ -100,7 +100,7 @@ TEST_CASE("A write that was cancelled on the wire keeps its lane until it came h
   CHECK(script.expect(a_put).is_about(next));
 }
 
-TEST_CASE("A write that ran out of time keeps its lane until it came home and settled") {
+TEST_CASE("A write that ran out of time keeps its lane until it completed and settled") {
   Led script;
   const auto first = script.put(0, {.timeout = 100ms});
   const auto request = script.expect(a_put);
@@ -114,7 +114,7 @@ TEST_CASE("A write that ran out of time keeps its lane until it came home and se
   CHECK(script.expect(a_put).is_about(next));
 }
 
-TEST_CASE("A write that was cancelled but came home with a definite answer frees its lane at once") {
+TEST_CASE("A write that was cancelled but completed with a definite answer frees its lane at once") {
   for (const Answer& answer : {written(3), not_leader(), not_sent()}) {
     INFO(answer.message);
     Led script;
@@ -127,7 +127,7 @@ TEST_CASE("A write that was cancelled but came home with a definite answer frees
   }
 }
 
-TEST_CASE("A write that was cancelled and came home with garbage settles its lane") {
+TEST_CASE("A write that was cancelled and completed with garbage settles its lane") {
   for (const Answer& answer : {garbage(), no_message()}) {
     Led script;
     const auto first = script.put(0);

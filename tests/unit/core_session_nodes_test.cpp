@@ -241,7 +241,7 @@ TEST_CASE("A write that can't be repeated and hangs does not keep others from tr
 }
 
 TEST_CASE(
-    "A request that was given up keeps its place at the node until it has come home, and a write until it settled") {
+    "A request that was given up keeps its place at the node until it has completed, and a write until it settled") {
   auto options = nodes(1);
   options.limits.in_flight_per_node = 1;
   Script script{options};

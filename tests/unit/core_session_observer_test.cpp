@@ -3,7 +3,7 @@
 
 namespace norikv::core_session_observer_test {
 
-// What an observer is told of the life of an operation, and what is counted for each node.
+// What an observer is told of an operation, and what is counted for each node.
 using namespace norikv::test;
 using namespace std::chrono_literals;
 
@@ -202,7 +202,7 @@ TEST_CASE("Cancelled, out of time and closed: the attempt on the wire ends with 
     CHECK(script.news() == Lines{"put 1 starts", "put 1: attempt 1 (first) to a:7447", "put 1: attempt 1 ended " + code,
                                  "put 1 ends " + code});
     script.answer(request, called_off());
-    CHECK(script.observations.empty());  // it came home, and nobody waited
+    CHECK(script.observations.empty());  // it completed, and nobody waited
   }
 }
 
@@ -290,7 +290,7 @@ TEST_CASE("A read that searches for its leader itself carries its own") {
 
 // --- nodes ---
 
-TEST_CASE("A node's requests are counted on their way, as ghosts, and at home") {
+TEST_CASE("A node's requests are counted in flight, when abandoned, and when completed") {
   Led<Seen> script;
   const auto write = script.put(0);
   const OnWire request = script.expect(a_put);

@@ -162,7 +162,7 @@ TEST_CASE("A retry that the deadline can't fit is not waited for") {
   CHECK(write.error().maybe_applied);
 }
 
-TEST_CASE("Chance does not decide whether an operation lives to see its node again") {
+TEST_CASE("Chance does not decide whether an operation has time left when its node returns") {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     Script script{nodes(1), seed};
     const auto read = script.get(0, {.timeout = 2s});

@@ -139,7 +139,7 @@ TEST_CASE("Any number of writes may wait for their key, and keeps no others from
   CHECK(writes.pipeline.places() == 3);
 }
 
-TEST_CASE("A write is too late if those before it take longer than it has, as writes took lately") {
+TEST_CASE("A write is refused if those before it take longer than it has, as writes took lately") {
   Writes writes;
   static_cast<void>(writes.enter(1, start));
   writes.pipeline.observe(1, 100ms);
@@ -167,7 +167,7 @@ TEST_CASE("More writes in flight shorten the estimate") {
   CHECK(writes.enter(8, start, start + 101ms) == Enter::queued);
 }
 
-TEST_CASE("Without an idea how long writes take none is too late") {
+TEST_CASE("Without an idea how long writes take none is refused") {
   Writes writes;
   for (std::uint64_t i = 0; i < 10; ++i) CHECK(writes.enter(i, start, start + 1ns) != Enter::misses_deadline);
 }
@@ -242,7 +242,7 @@ TEST_CASE("The starts of writes are spaced, and so are their requests") {
   CHECK(writes.pipeline.next_send(1) == start + 25ms);
 }
 
-TEST_CASE("A write whose start by spacing is past its deadline behind another one is too late") {
+TEST_CASE("A write whose start by spacing is past its deadline behind another one is refused") {
   Writes writes{{.in_flight_per_shard = 8, .spacing = 100ms}};
   static_cast<void>(writes.enter(1, start));
   CHECK(writes.enter(2, start, start + 1ms) == Enter::queued);  // behind nobody that waits

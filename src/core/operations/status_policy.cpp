@@ -27,7 +27,7 @@ Verdict refused(Failure failure, ErrorCode code) { return verdict_of(failure, co
 Verdict uncertain(Failure failure, ErrorCode code, Effect effect) {
   return verdict_of(failure, code, effect == Effect::write, true);
 }
-// A status that gRPC itself makes when a connection breaks or time runs out: no sign of life from the node.
+// A status that gRPC itself makes when a connection breaks or time runs out: no answer of the node.
 Verdict silent(ErrorCode code, Effect effect) {
   return verdict_of(Failure::ambiguous, code, effect == Effect::write, false);
 }

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "core/cluster/cluster_state.hpp"
+#include "core/environment.hpp"
+#include "core/operations/operations.hpp"
+
+namespace norikv::test {
+
+/// What a part of the core needs to be tested without a session: three nodes, and operations on shard 0.
+struct CoreParts {
+  static constexpr TimePoint start{std::chrono::hours{1}};
+
+  static ClientOptions options() {
+    ClientOptions options;
+    options.nodes = {"a:1", "b:1", "c:1"};
+    options.total_shards = 4;
+    options.limits.in_flight_per_node = 2;
+    return options;
+  }
+
+  /// A get of "key", or a put of "new" there.
+  core::Operation& add(wire::Method method) {
+    core::Request request;
+    request.id = core::OpId{++last_id};
+    request.method = method;
+    request.payload = std::make_shared<const std::string>(
+        method == wire::Method::get ? wire::encode_get("key") : wire::encode(wire::PutRequest{"key", "new"}));
+    request.deadline = start + std::chrono::seconds{5};
+    return operations.add(std::move(request), {}, core::Operation::Origin::user);
+  }
+
+  void set_leader(std::size_t node) { static_cast<void>(cluster.on_leader_answer(0, node, start, start)); }
+
+  core::Environment env{options(), 1};
+  core::ClusterState cluster{env.options.nodes, env.options.total_shards};
+  core::Operations operations{env.options.total_shards, env.out, &env.memory};
+  std::uint64_t last_id = 0;
+};
+
+}  // namespace norikv::test

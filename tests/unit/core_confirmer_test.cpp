@@ -1,0 +1,59 @@
+#include "core/writes/confirmer.hpp"
+
+#include "support/catch.hpp"
+#include "support/core_parts.hpp"
+
+namespace norikv::core_confirmer_test {
+
+using namespace norikv::core;
+using namespace std::chrono_literals;
+
+struct Part : test::CoreParts {
+  static CallRecord call(TimePoint started) {
+    CallRecord record;
+    record.started = started;
+    return record;
+  }
+
+  Confirmer confirmer{env, cluster};
+  core::Operation& put = add(wire::Method::put);
+};
+
+TEST_CASE_METHOD(Part, "Writes read their key unless their leader has answered with a real term") {
+  set_leader(0);
+  CHECK_FALSE(confirmer.proves_reliable(0, {0, 5}));
+  CHECK(confirmer.proves_reliable(1, {3, 5}));
+  CHECK(confirmer.reads_first(put));
+  set_leader(1);
+  CHECK_FALSE(confirmer.reads_first(put));
+  CHECK_FALSE(confirmer.reads_back(put, {3, 6}));
+  CHECK(confirmer.reads_back(put, {0, 6}));
+}
+
+TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back to that timer") {
+  confirmer.on_sent(put, start);
+  CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 10ms).at == start + 10ms);
+  CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 1s).at == start + 25ms);
+}
+
+TEST_CASE_METHOD(Part, "A slow read proves nothing of a write without an answer") {
+  put.read_back(std::nullopt);
+  confirmer.on_read(call(start), start + 1ms);
+  CHECK_FALSE(confirmer.read_again_at(put, call(start), start + 2ms));
+  CHECK(confirmer.read_again_at(put, call(start), start + 1s) == start + 1s + env.options.writes.lane_settle);
+}
+
+TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was read back") {
+  put.writing.before = Before{};
+  confirmer.on_sent(put, start);
+  put.read_back(confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms));
+  CHECK(confirmer.judge(put, std::nullopt, start + 21ms).fate == Fate::lost);
+  Entry found;
+  found.value = "new";
+  found.version = {1, 9};
+  const Confirmer::Finding finding = confirmer.judge(put, found, start + 21ms);
+  CHECK(finding.fate == Fate::kept);
+  CHECK(finding.version == found.version);
+}
+
+}  // namespace norikv::core_confirmer_test

@@ -1,0 +1,46 @@
+#include "core/routing/router.hpp"
+
+#include "support/catch.hpp"
+#include "support/core_parts.hpp"
+
+namespace norikv::core_router_test {
+
+using namespace norikv::core;
+
+struct Part : test::CoreParts {
+  std::optional<std::size_t> target(core::Operation& op) { return router.next_target(op, start, std::nullopt).node; }
+  CallId send(std::size_t node) { return calls.add({OpId{1}, node}, true); }
+
+  Calls calls{env, 3};
+  Router router{env, cluster, calls};
+};
+
+TEST_CASE_METHOD(Part, "An operation that needs the leader has no node until the leader is known") {
+  auto& op = add(wire::Method::put);
+  CHECK_FALSE(target(op));
+  set_leader(2);
+  CHECK(target(op) == 2U);
+}
+
+TEST_CASE_METHOD(Part, "The router leads a search past a full node") {
+  auto& op = add(wire::Method::get);
+  op.route.searching = true;
+  send(0);
+  send(0);
+  CHECK(target(op) == 1U);
+}
+
+TEST_CASE_METHOD(
+    Part, "Without moved_patience a write with an idempotency key would wait for a former leader until it times out") {
+  auto& op = add(wire::Method::put);
+  op.request.has_idempotency_key = true;
+  set_leader(0);
+  op.add_call(send(0));
+  CHECK_FALSE(router.second_request_after(op));
+  set_leader(1);
+  CHECK(router.second_request_after(op) == env.options.retry.moved_patience);
+  op.request.has_idempotency_key = false;
+  CHECK_FALSE(router.second_request_after(op));
+}
+
+}  // namespace norikv::core_router_test
