@@ -4,7 +4,7 @@ project('norikv', 'cpp',
   meson_version: '>=1.0.0',
   # A few sources of a library together compile in a third of the time: most of it goes into headers that all of them use.
   default_options: ['cpp_std=c++20', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false',
-                    'pkgconfig.relocatable=true', 'unity=on', 'unity_size=8'])
+                    'pkgconfig.relocatable=true', 'unity=on', 'unity_size=16'])
 
 cpp = meson.get_compiler('cpp')
 fs = import('fs')

@@ -22,14 +22,17 @@ if prometheus_enabled
     example_programs += {'metrics': [dependency('norikv-prometheus'), norikv_testing_user_dep, prometheus_pull_dep]}
   endif
 endif
+# They spend their time in the library, and compile faster without optimisation.
+example_options = ['optimization=0']
 examples = {}
 foreach name, needed : example_programs
   # All others start a cluster of norikv-testing.
   if testing_enabled or name == 'quickstart'
-    examples += {name: executable('example_' + name, name + '.cpp', dependencies: needed)}
+    examples += {name: executable('example_' + name, name + '.cpp', dependencies: needed, override_options: example_options)}
   endif
 endforeach
 
 if testing_enabled
-  norikv_demo = executable('norikv-demo', 'demo.cpp', dependencies: [norikv_user_dep, norikv_testing_user_dep])
+  norikv_demo = executable('norikv-demo', 'demo.cpp', dependencies: [norikv_user_dep, norikv_testing_user_dep],
+    override_options: example_options)
 endif

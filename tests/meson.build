@@ -2,9 +2,11 @@ tests_include = include_directories('.')
 
 # Link a test program to catch_dep alone: it brings the main function, with Catch2 version 2 as with 3.
 catch_dep = dependency('catch2', version: '>=2.13')
-# Test code has to compile quickly, not to run quickly: without optimisation, and with its largest headers precompiled. Each
-# test has a namespace of its own, because eight files are compiled together.
-test_options = ['optimization=0']
+# Test code has to compile quickly, not to run quickly: without optimisation, and many files together, because most of the
+# time goes into headers and templates that they share. So each file has a namespace of its own.
+test_options = ['optimization=0', 'unity_size=36']
+# For tests that only compute: they run beside those that wait, and must not delay them.
+nice = find_program('nice')
 catch_main = static_library('catch_main', 'support/main.cpp', include_directories: tests_include,
   dependencies: catch_dep, override_options: test_options + ['warning_level=0', 'werror=false'], build_by_default: false)
 catch_dep = declare_dependency(link_with: catch_main, dependencies: catch_dep)

@@ -17,8 +17,6 @@ constexpr std::uint64_t idle_check = 2;  // milliseconds
   std::abort();
 }
 
-TimePoint now() { return std::chrono::steady_clock::now(); }
-
 std::string describe(const uv_handle_t* handle) {
   const char* name = uv_handle_type_name(handle->type);
   std::string text = name != nullptr ? name : "unknown";
@@ -78,10 +76,10 @@ LoopRunner::~LoopRunner() {
 uv_loop_s* LoopRunner::loop() noexcept { return &state_->loop; }
 
 bool LoopRunner::run_until(UniqueFunction<bool()> condition, Duration limit) {
-  const TimePoint end = now() + limit;
+  const TimePoint end = TimePoint::clock::now() + limit;
   state_->start_timer(Duration{0}, idle_check);
   bool met = condition();
-  while (!met && now() < end) {
+  while (!met && TimePoint::clock::now() < end) {
     uv_run(&state_->loop, UV_RUN_ONCE);
     met = condition();
   }
@@ -90,8 +88,8 @@ bool LoopRunner::run_until(UniqueFunction<bool()> condition, Duration limit) {
 }
 
 void LoopRunner::run_for(Duration time) {
-  const TimePoint end = now() + time;
-  for (TimePoint at = now(); at < end; at = now()) {
+  const TimePoint end = TimePoint::clock::now() + time;
+  for (TimePoint at = TimePoint::clock::now(); at < end; at = TimePoint::clock::now()) {
     state_->start_timer(end - at, 0);
     uv_run(&state_->loop, UV_RUN_DEFAULT);
   }
@@ -99,11 +97,11 @@ void LoopRunner::run_for(Duration time) {
 }
 
 bool LoopRunner::run_until_idle(Duration limit) {
-  const TimePoint end = now() + limit;
+  const TimePoint end = TimePoint::clock::now() + limit;
   auto* const timer = reinterpret_cast<uv_handle_t*>(&state_->timer);
   uv_unref(timer);
   bool alive = true;
-  for (TimePoint at = now(); alive && at < end; at = now()) {
+  for (TimePoint at = TimePoint::clock::now(); alive && at < end; at = TimePoint::clock::now()) {
     state_->start_timer(end - at, 0);
     alive = uv_run(&state_->loop, UV_RUN_DEFAULT) != 0;
   }

@@ -22,7 +22,7 @@ constexpr int no_signal = 0;  // The socket has been told (sockets.cpp).
 
 /// A connection that was ended in order waits so long for the other sides to do likewise: closing before would reset
 /// it if they still send. One that is to be reset or forgotten waits as long for them to take what was sent.
-constexpr Duration linger = std::chrono::seconds{1};
+constexpr Duration linger_time = std::chrono::seconds{1};
 
 bool would_block() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
 
@@ -271,7 +271,7 @@ bool Relay::write(Connection& connection, Direction direction, TimePoint now) {
       if (cut.left == 0) {
         // Both others take back what has not arrived.
         if (cut.plan.ending != Ending::fin && sockets::under_way(to.socket) > 0) {
-          if (!connection.cut_by) connection.cut_by = now + linger;
+          if (!connection.cut_by) connection.cut_by = now + linger_time;
           if (now < *connection.cut_by) return true;
         }
         ++*cut.plan.hits;
@@ -301,7 +301,7 @@ void Relay::pass_end(Side& from, Side& to, const Flow& flow) {
 }
 
 void Relay::end(Connection& connection, Ending ending) {
-  if (ending == Ending::fin) connection.lingers_until = std::chrono::steady_clock::now() + linger;
+  if (ending == Ending::fin) connection.lingers_until = std::chrono::steady_clock::now() + linger_time;
   for (Side* side : {&connection.client, &connection.server}) {
     if (side->socket < 0) continue;
     switch (ending) {

@@ -55,7 +55,7 @@ def compile_alone(compiler, source):
                           text=True)
 
 
-class Headers(unittest.TestCase):
+class Compiles(unittest.TestCase):
     def check_all(self, *compilers):
         compiler = next((c for c in compilers if shutil.which(c)), None)
         if compiler is None:
@@ -65,6 +65,14 @@ class Headers(unittest.TestCase):
             done = pool.map(lambda header: compile_alone(compiler, if_there(header, f"#include <{name(header)}>\n" * 2)), HEADERS)
         self.assertEqual([result.stderr for result in done if result.returncode != 0], [])
 
+
+class Clang(Compiles):
+    def test_clang(self):
+        """each public header compiles alone with clang++"""
+        self.check_all("clang++-14", "clang++")
+
+
+class Headers(Compiles):
     def test_gcc(self):
         """each public header compiles alone with g++"""
         self.check_all("g++")
@@ -74,10 +82,6 @@ class Headers(unittest.TestCase):
         macros = "#include <bits/stdc++.h>\n#include <tl/expected.hpp>\n#define min(a, b) no\n#define max(a, b) no\n"
         done = compile_alone("c++", macros + "#include <norikv/norikv.hpp>\n#include <norikv/testing/cluster.hpp>\n")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
-
-    def test_clang(self):
-        """each public header compiles alone with clang++"""
-        self.check_all("clang++-14", "clang++")
 
     def test_includes(self):
         """public headers include only the standard library, tl/expected.hpp and each other"""

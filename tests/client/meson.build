@@ -4,7 +4,7 @@ client_tests = executable('client_tests',
         'observer_test.cpp', 'options_test.cpp', 'order_test.cpp', 'process.cpp', 'scenario_test.cpp',
         'scope_test.cpp', 'silence_test.cpp',
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
-  include_directories: tests_include, build_by_default: false, override_options: test_options, cpp_pch: '../support/pch.hpp',
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
 test('client', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180)
 test('client at length', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180)
@@ -12,13 +12,13 @@ test('client at length', client_tests, args: '[slow]', suite: ['client', 'long']
 # TLS and tokens, with certificates that the command `openssl` makes.
 security_tests = executable('security_tests',
   files('security_options_test.cpp', 'tls_test.cpp', 'tokens_test.cpp', '../support/certificates.cpp'),
-  include_directories: tests_include, build_by_default: false, override_options: test_options, cpp_pch: '../support/pch.hpp',
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('security', security_tests, suite: 'client', timeout: 180)
 
 # On their own: small and quickly built.
 client_fault_tests = executable('client_fault_tests', files('faults_test.cpp'),
-  include_directories: tests_include, build_by_default: false, override_options: test_options, cpp_pch: '../support/pch.hpp',
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, threads_dep])
 test('client faults', client_fault_tests, suite: 'client', timeout: 180)
 
@@ -26,7 +26,7 @@ test('client faults', client_fault_tests, suite: 'client', timeout: 180)
 adapter_tests = executable('adapter_tests',
   files('blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
         '../support/allocations.cpp'),
-  include_directories: tests_include, build_by_default: false, override_options: test_options, cpp_pch: '../support/pch.hpp',
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('adapters', adapter_tests, suite: 'client', timeout: 180)
 

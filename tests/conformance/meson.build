@@ -2,8 +2,7 @@
 conformance_tests = executable('conformance_tests',
   files('cold_test.cpp', 'routing_test.cpp', 'lifecycle_test.cpp', 'storage_test.cpp', 'options_test.cpp',
         'failure_test.cpp', 'topology_test.cpp', 'concurrency_test.cpp', 'services_test.cpp', 'endpoint.cpp'),
-  include_directories: tests_include, build_by_default: false, override_options: test_options,
-  cpp_pch: '../support/pch.hpp', dependencies: [test_paths_dep, norikv_testing_package_dep, catch_dep, uv_dep, threads_dep])
+  include_directories: tests_include, build_by_default: false, override_options: test_options, dependencies: [test_paths_dep, norikv_testing_package_dep, catch_dep, uv_dep, threads_dep])
 test('conformance', conformance_tests, suite: 'conformance', timeout: 300)
 if h2_enabled
   test('conformance over h2', conformance_tests, suite: 'conformance', timeout: 300,

@@ -26,7 +26,8 @@ foreach name, dependencies : fuzz_targets
   target = executable(name + '_fuzz', name + '.cpp', fuzz_sources.get(name, []),
     include_directories: [public_include, source_include, include_directories('..')], build_by_default: false,
     cpp_args: fuzz_enabled ? ['-fsanitize=fuzzer'] : [], link_args: fuzz_enabled ? ['-fsanitize=fuzzer'] : [],
-    link_with: fuzz_enabled ? [] : fuzz_replay, dependencies: dependencies)
+    link_with: fuzz_enabled ? [] : fuzz_replay, dependencies: dependencies,
+    override_options: fuzz_enabled ? [] : test_options)
   if not fuzz_enabled
     test('fuzz - ' + name, target, args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
   endif

@@ -5,6 +5,6 @@ loop_tests = executable('loop_tests',
         'seams.cpp', 'timer_test.cpp', 'turn_test.cpp', 'walking_host_test.cpp'),
   include_directories: tests_include, dependencies: [norikv_loop_dep, catch_dep],
   link_args: '-Wl,--wrap=' + ',--wrap='.join(loop_seams), build_by_default: false,
-  override_options: test_options, cpp_pch: '../support/pch.hpp')
+  override_options: test_options)
 test('loop', loop_tests, suite: 'loop', timeout: 120)
 test('loop - the fixture fails a test that leaks a handle', loop_tests, args: '[leak]', suite: 'loop', should_fail: true)

@@ -22,8 +22,6 @@ std::string brought_by(const AttemptRecord& answered) {
          confirmations[static_cast<std::size_t>(answered.confirmation)];
 }
 
-std::uint64_t number(core::CallId id) { return static_cast<std::uint64_t>(id); }
-
 }  // namespace
 
 Host::Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& trace, Servers& servers,

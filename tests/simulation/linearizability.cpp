@@ -11,10 +11,10 @@
 namespace norikv::simulation {
 namespace {
 
-constexpr std::size_t max_steps = 20'000'000;
+constexpr std::size_t max_search_steps = 20'000'000;
 constexpr Value nobody_saw_it = UINT64_MAX;
 
-bool writes(const Access& access) {
+bool stores(const Access& access) {
   return access.kind == Access::Kind::put || access.kind == Access::Kind::replace ||
          access.kind == Access::Kind::insert;
 }
@@ -51,7 +51,7 @@ void simplify(std::vector<Access>& history) {
   const bool any_mismatch = std::any_of(history.begin(), history.end(),
                                         [](const Access& access) { return access.kind == Access::Kind::mismatch; });
   for (Access& write : history) {
-    if (!open(write) || !writes(write)) continue;
+    if (!open(write) || !stores(write)) continue;
     write.end = write.expires;
     for (const Access& reader : history) {
       // A mismatch is no sign that the value was ever there.
@@ -62,7 +62,7 @@ void simplify(std::vector<Access>& history) {
   // A value that nobody saw may still be the reason for a mismatch.
   if (any_mismatch) return;
   std::erase_if(history, [&](const Access& write) {
-    return open(write) && writes(write) && std::none_of(history.begin(), history.end(), [&](const Access& reader) {
+    return open(write) && stores(write) && std::none_of(history.begin(), history.end(), [&](const Access& reader) {
              return sees(reader, write.value);
            });
   });
@@ -156,7 +156,7 @@ class Search {
   Linearizability run() {
     std::size_t event = next_choice();
     for (std::size_t steps = 0; unplaced_ > 0; ++steps) {
-      if (steps == max_steps) return Linearizability::undecided;
+      if (steps == max_search_steps) return Linearizability::undecided;
       if (event != 0 && events_[event].begins) {
         event = try_place(events_[event].access) ? next_choice() : events_[event].next;
         continue;
@@ -183,7 +183,7 @@ class Search {
     std::vector<std::uint64_t> urgent(history_.size());
     for (std::size_t i = 0; i < history_.size(); ++i) {
       urgent[i] = history_[i].end;
-      if (!writes(history_[i])) continue;
+      if (!stores(history_[i])) continue;
       for (const Access& reader : history_) {
         if (sees(reader, history_[i].value)) urgent[i] = std::min(urgent[i], reader.end);
       }
@@ -210,7 +210,7 @@ class Search {
       const std::size_t index = events_[event].access;
       const Access& access = history_[index];
       const bool looks =
-          !writes(access) && access.kind != Access::Kind::remove && access.kind != Access::Kind::remove_if;
+          !stores(access) && access.kind != Access::Kind::remove && access.kind != Access::Kind::remove_if;
       event = events_[event].next;
       if (looks && next_state(index) == state_) {
         place(index, {index, state_, false});

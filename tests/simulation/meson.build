@@ -3,6 +3,7 @@ simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.c
   'host_users.cpp', 'judge.cpp', 'judge_confirm.cpp', 'judge_end.cpp', 'judge_look.cpp', 'judge_retries.cpp', 'judge_tokens.cpp',
   'judge_wire.cpp', 'linearizability.cpp', 'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp',
   'world.cpp', include_directories: tests_include, build_by_default: false,
+  override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])
 simulation_dep = declare_dependency(link_with: simulation,
   dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
@@ -11,8 +12,9 @@ simulate = executable('simulate', 'main.cpp', include_directories: tests_include
   dependencies: simulation_dep)
 
 simulation_tests = executable('simulation_tests', 'linearizability_test.cpp', 'simulation_test.cpp',
-  include_directories: tests_include, build_by_default: false, dependencies: [simulation_dep, catch_dep])
-test('simulation', simulation_tests, timeout: 600)
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
+  dependencies: [simulation_dep, catch_dep])
+test('simulation', nice, args: simulation_tests, timeout: 600)
 
 # The same client with deliberate defects.
 mutants = executable('mutants', 'mutants.cpp', include_directories: tests_include, build_by_default: false,

@@ -13,9 +13,6 @@ constexpr int deadline_exceeded = 4;
 constexpr int unavailable = 14;
 constexpr int unauthenticated = 16;
 
-std::uint64_t number(core::CallId id) { return static_cast<std::uint64_t>(id); }
-std::uint64_t number(core::WatchId id) { return static_cast<std::uint64_t>(id); }
-
 }  // namespace
 
 Network::Network(const Scenario& scenario, std::size_t client, Agenda& agenda, Trace& trace, Servers& servers,

@@ -5,9 +5,13 @@
 
 #include <fmt/format.h>
 
+#include "core/ids.hpp"
 #include "simulation/agenda.hpp"
 
 namespace norikv::simulation {
+
+inline std::uint64_t number(core::CallId id) { return static_cast<std::uint64_t>(id); }
+inline std::uint64_t number(core::WatchId id) { return static_cast<std::uint64_t>(id); }
 
 /// What happened, line by line, for people; empty and free of cost unless it is asked for.
 class Trace {

@@ -5,6 +5,6 @@ cluster_tests = executable('cluster_tests',
         'replicated_model_test.cpp', 'replicated_test.cpp', 'shapes_test.cpp', 'stream_faults_test.cpp',
         'vector_model_test.cpp', 'vector_service_test.cpp', 'write_loss_test.cpp'),
   include_directories: tests_include, dependencies: [norikv_testing_dep, proto_grpc_dep, catch_dep],
-  build_by_default: false, override_options: test_options, cpp_pch: '../support/pch.hpp')
+  build_by_default: false, override_options: test_options)
 test('cluster', cluster_tests, suite: 'testing', timeout: 180)
 test('cluster - a leaked handle ends the process', cluster_tests, args: '[leak]', suite: 'testing', should_fail: true)

@@ -5,7 +5,7 @@ transport_tests = executable('transport_tests',
         'unary_test.cpp',
         '../support/certificates.cpp'), h2_enabled ? files('h2_connection_test.cpp', 'h2_dial_test.cpp', 'names.cpp') : [],
   include_directories: [public_include, source_include, tests_include], cpp_args: [foreign_enum_args, transport_args],
-  build_by_default: false, override_options: test_options, cpp_pch: '../support/pch.hpp',
+  build_by_default: false, override_options: test_options,
   dependencies: [transport_deps, norikv_tls_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
 test('transport', transport_tests, args: '~[slow]~[.]', timeout: 180)
 test('transport at length', transport_tests, args: '[slow]', timeout: 180, suite: 'long')
