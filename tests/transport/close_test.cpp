@@ -16,8 +16,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
-
 const std::string a_view = "\x08\x01";
 
 // Answers some calls, keeps others, refuses others; streams get one view after the other for every further call.

@@ -16,8 +16,6 @@ using namespace std::chrono_literals;
 
 constexpr int unavailable = 14;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
-
 TEST_CASE("a node is reached under every form of address") {
   for (const Form form : usable_forms()) {
     INFO(to_string(form));

@@ -22,8 +22,6 @@ using core::TlsMaterial;
 constexpr int unavailable = 14;
 constexpr int invalid_argument = 3;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
-
 ServerTls serving(const Identity& identity, const std::string& client_ca = {}) {
   return {identity.certificate, identity.key, client_ca};
 }

@@ -26,7 +26,6 @@ constexpr int goaway = 7;
 const std::string goaway_of_all{"\0\0\0\0\0\0\0\0", 8};  // last stream 0, NO_ERROR
 const std::string refused_stream{"\0\0\0\x07", 4};
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
 bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
 // Checks one failure under every form of address, as the form decides what the peer is called.

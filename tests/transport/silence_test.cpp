@@ -20,8 +20,6 @@ using namespace std::chrono_literals;
 
 constexpr int data = 0;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
-
 void answer_until(RawConnection& connection, const std::atomic<bool>& silent) {
   if (!take_request(connection)) return;
   do {

@@ -16,8 +16,6 @@ constexpr int cancelled = 1;
 constexpr int internal = 13;
 constexpr int unavailable = 14;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
-
 std::string varint(std::uint64_t value) {
   std::string bytes;
   for (; value >= 0x80; value >>= 7) bytes += static_cast<char>(value | 0x80);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "support/catch.hpp"
 #include "transport/grpc/grpc_transport.hpp"
 #ifdef NORIKV_WITH_H2
 #include "transport/h2/h2_transport.hpp"
@@ -32,6 +33,8 @@ const std::vector<TransportKind>& transport_kinds() {
   };
   return kinds;
 }
+
+TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
 
 TestClient::TestClient(const TransportKind& kind, std::vector<std::string> addresses, ConnectionOptions options,
                        const std::optional<core::TlsMaterial>& tls) {

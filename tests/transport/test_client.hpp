@@ -24,6 +24,8 @@ struct TransportKind {
 };
 
 [[nodiscard]] const std::vector<TransportKind>& transport_kinds();
+/// Has the test case run once for each of them.
+[[nodiscard]] TransportKind each_kind();
 
 /// What a call needs that is not always the same.
 struct CallSpec {

@@ -21,7 +21,6 @@ using Options = std::vector<std::string>;
 
 constexpr int unavailable = 14;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
 bool is_h2(const TransportKind& kind) { return std::string_view{kind.name} == "h2"; }
 bool holds(const std::string& text, std::string_view words) { return text.find(words) != std::string::npos; }
 

@@ -24,8 +24,6 @@ constexpr int invalid_argument = 3;
 constexpr int deadline_exceeded = 4;
 constexpr int unavailable = 14;
 
-TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
-
 Duration elapsed_since(TimePoint start) { return std::chrono::steady_clock::now() - start; }
 
 TEST_CASE("a request reaches the server as it was encoded, its suffix behind it, and the reply comes back") {
