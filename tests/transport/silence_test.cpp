@@ -19,6 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int data = 0;
+constexpr int settings = 4;
 
 void answer_until(RawConnection& connection, const std::atomic<bool>& silent) {
   if (!take_request(connection)) return;
@@ -74,6 +75,29 @@ TEST_CASE("a load balancer that leads the first new connection nowhere costs one
   CHECK(client.call(balancer.address()).status == 0);
   CHECK(std::chrono::steady_clock::now() - start < 3s + 10 * lateness.worst());
   CHECK(connections == 3);
+}
+
+// If calls that wait for a stream do not count as unanswered, no other connection is dialled after the first one.
+TEST_CASE("a forgotten connection is replaced also when calls that ran out of time hold all of its streams") {
+  std::atomic<int> connections{0};
+  std::atomic<bool> forgotten{false};
+  const std::atomic<bool> never{false};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    const int number = ++connections;
+    if (number == 2 || number == 3) return connection.reset();  // the node is not back yet
+    const std::string four_streams{"\0\x03\0\0\0\x04", 6};
+    connection.write_frame(settings, 0, 0, four_streams);
+    answer_until(connection, number == 1 ? forgotten : never);
+  });
+  TestClient client(each_kind(), {peer.address()});
+  REQUIRE(client.call(peer.address()).status == 0);
+  forgotten = true;
+  // The first ones are reset, the next four keep their streams.
+  for (int i = 0; i < 20; ++i) REQUIRE(client.call(peer.address(), {.timeout = 20ms}).status != 0);
+  REQUIRE(client.run_until([&] { return peer.finished() > 0; }));
+
+  CHECK(client.call(peer.address(), {.timeout = 8s}).status != 4);
+  CHECK(client.call(peer.address(), {.timeout = 2s}).status == 0);
 }
 
 TEST_CASE("a peer that is frozen for a while keeps its connection and the calls on it", "[slow]") {

@@ -80,6 +80,8 @@ class Connection final : private SocketOwner, private SessionListener {
 
   /// Needs room. False: it has none any more.
   [[nodiscard]] bool open(Exchange& exchange, TimePoint now);
+  /// A request waits for room. A silent connection never gets any, so this counts as a request without an answer.
+  void on_queued(TimePoint now) noexcept { silence_.on_request(now); }
   /// Takes an exchange off before its end.
   void abandon(Exchange& exchange);
   /// Lets the peer send as much again as was taken out of a topology stream.
@@ -89,8 +91,10 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] bool pinged_too_often() const noexcept;
   /// What became of the connection that was dialled because this one is silent: the peer sent its SETTINGS on it ...
   void on_replacement_ready(TimePoint now) noexcept { silence_.on_replacement_ready(now); }
-  /// ... or there is none.
-  void on_replacement_failed(TimePoint now) noexcept { silence_.on_replacement_failed(now, exchanges_.calls()); }
+  /// ... or there is none. `queued` calls wait for room on this one.
+  void on_replacement_failed(TimePoint now, std::size_t queued) noexcept {
+    silence_.on_replacement_failed(now, exchanges_.calls() + queued);
+  }
 
   /// Writes everything that waits, in as few calls of the system as it takes.
   void flush();

@@ -43,6 +43,7 @@ void Line::submit(Exchange& exchange, TimePoint now) {
     on_draining(*current_);
   }
   waiting_.push_back(exchange);
+  if (current_ != nullptr) current_->on_queued(now);
   if (idle()) begin();
 }
 
@@ -145,7 +146,7 @@ void Line::discard(std::unique_ptr<Connection> connection) {
 
 void Line::give_up(const std::string& why) {
   dialling_ = false;
-  if (current_ != nullptr) return current_->on_replacement_failed(now());
+  if (current_ != nullptr) return current_->on_replacement_failed(now(), waiting_.calls());
   const Backoff& options = shared_.options.reconnect;
   const auto longer = std::chrono::duration_cast<Duration>(pause_ * growth);
   pause_ = std::min(std::max(longer, options.base), options.cap);
@@ -194,7 +195,7 @@ void Line::go_on() {
 }
 
 void Line::on_silent(Connection& connection) {
-  if (&connection != current_.get()) return connection.on_replacement_failed(now());  // it gets no new requests anyway
+  if (&connection != current_.get()) return connection.on_replacement_failed(now(), 0);  // it gets no new requests
   begin();
 }
 
