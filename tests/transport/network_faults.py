@@ -7,6 +7,7 @@ Each case prints the longest time that an operation took, per transport: docs/pe
 """
 
 import contextlib
+import ctypes
 import json
 import os
 import signal
@@ -26,6 +27,7 @@ import report  # noqa: E402
 SERVER = 7447
 TRANSPORTS = ("grpc", "h2")
 NAME = "kv.example"
+SO_ATTACH_FILTER = 26
 
 
 class Relay:
@@ -37,6 +39,7 @@ class Relay:
         self.leads_nowhere = 0
         self.open = []
         self.forgotten = set()
+        self.ended = set()
         self.listener = socket.create_server((address, port))
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -61,12 +64,20 @@ class Relay:
                     return
                 target.sendall(data)
         if pair not in self.forgotten:
+            self.ended.add(pair)
             for end in pair:
                 with contextlib.suppress(OSError):
                     end.shutdown(socket.SHUT_RDWR)
 
     def forget(self):
         self.forgotten.update(self.open)
+
+    def vanish(self):
+        """As a machine that is lost: its sockets drop every packet, so that nothing is acknowledged or refused."""
+        self.forget()
+        drop_all = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))  # BPF: return 0
+        for end in (self.listener, *(client for client, _ in self.open)):
+            end.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", 1, ctypes.addressof(drop_all)))
 
     def cut(self):
         for pair in self.open:
@@ -83,10 +94,10 @@ class Relay:
 
 
 class NameServer:
-    """Answers A with `address`. AAAA has no address, or no answer. Or nothing has an answer."""
+    """Answers A with `addresses`. AAAA has no address, or no answer. Or nothing has an answer."""
 
     def __init__(self):
-        self.address = "127.0.0.1"
+        self.addresses = ["127.0.0.1"]
         self.silent = self.silent_about_ipv6 = False
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 53))
@@ -99,8 +110,9 @@ class NameServer:
             (kind,) = struct.unpack("!H", query[end - 4 : end - 2])
             if self.silent or (kind == 28 and self.silent_about_ipv6):
                 continue
-            answer = b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 1, 4) + socket.inet_aton(self.address) if kind == 1 else b""
-            self.socket.sendto(query[:2] + b"\x81\x80" + struct.pack("!HHHH", 1, kind == 1, 0, 0) + query[12:end] + answer, peer)
+            found = self.addresses if kind == 1 else []
+            answer = b"".join(b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 1, 4) + socket.inet_aton(address) for address in found)
+            self.socket.sendto(query[:2] + b"\x81\x80" + struct.pack("!HHHH", 1, len(found), 0, 0) + query[12:end] + answer, peer)
 
 
 class NetworkFaults(unittest.TestCase):
@@ -167,23 +179,55 @@ class NetworkFaults(unittest.TestCase):
 
     def test_name_that_moves(self):
         """A name whose address moves is reached again within three seconds"""
-        self.names.address = "127.0.0.2"
+        self.names.addresses = ["127.0.0.2"]
         old = self.relay("127.0.0.2", 7000)
         clients = {transport: self.client(transport, f"{NAME}:7000", 8, "--timeout", "10s") for transport in TRANSPORTS}
         time.sleep(2)
         self.assertGreater(old.connections, 0)
         old.end()
         time.sleep(1)
-        self.names.address = "127.0.0.3"
+        self.names.addresses = ["127.0.0.3"]
         new = self.relay("127.0.0.3", 7000)
         gaps = self.longest_gaps("name that moves after a second", clients)
         self.assertGreater(new.connections, 0)
         for transport in TRANSPORTS:
             self.assertLess(gaps[transport], 1 + 3)
 
+    def test_name_that_returns(self):
+        """A name that had no address for a while is reached within three seconds, also by a client that never found it"""
+        absence = 8
+        self.names.addresses = ["127.0.0.2"]
+        old = self.relay("127.0.0.2", 7000)
+        clients = {transport: self.client(transport, f"{NAME}:7000", 14, "--timeout", "20s") for transport in TRANSPORTS}
+        time.sleep(2)
+        self.names.addresses = []
+        old.end()
+        late = [self.client(transport, f"{NAME}:7001", 1, "--timeout", "20s") for transport in TRANSPORTS]
+        time.sleep(absence)
+        self.relay("127.0.0.3", 7000)
+        for_late = self.relay("127.0.0.3", 7001)
+        self.names.addresses = ["127.0.0.3"]
+        time.sleep(3)
+        self.assertEqual(for_late.connections, len(late))
+        for client in late:
+            client.communicate(timeout=60)
+        for gap in self.longest_gaps(f"name without an address for {absence} s", clients).values():
+            self.assertLess(gap, absence + 3)
+
+    def test_lost_machine(self):
+        """If the machine at the first address of a name is lost, the second one takes over within three seconds"""
+        self.names.addresses = ["127.0.0.4", "127.0.0.5"]
+        first, second = (self.relay(address, 7000) for address in self.names.addresses)
+        clients = {transport: self.client(transport, f"{NAME}:7000", 7) for transport in TRANSPORTS}
+        time.sleep(2)
+        self.assertEqual((first.connections, second.connections), (len(TRANSPORTS), 0))
+        first.vanish()
+        for gap in self.longest_gaps("lost machine at the first of two addresses", clients).values():
+            self.assertLess(gap, 3)
+
     def test_silent_about_ipv6(self):
         """A name server that is silent about IPv6 hides no node, within the usual time-out"""
-        self.names.address = "127.0.0.1"
+        self.names.addresses = ["127.0.0.1"]
         self.names.silent_about_ipv6 = True
         self.addCleanup(setattr, self.names, "silent_about_ipv6", False)
         for transport in TRANSPORTS:
@@ -196,7 +240,7 @@ class NetworkFaults(unittest.TestCase):
 
     def test_silent_name_server(self):
         """A node whose connection ends while the name server is silent is reached again at its last address"""
-        self.names.address = "127.0.0.1"
+        self.names.addresses = ["127.0.0.1"]
         relay = self.relay("127.0.0.1", 7000)
         clients = {transport: self.client(transport, f"{NAME}:7000", 5) for transport in TRANSPORTS}
         time.sleep(2)
@@ -265,6 +309,9 @@ class NetworkFaults(unittest.TestCase):
         self.server.send_signal(signal.SIGSTOP)
         time.sleep(10)
         self.server.send_signal(signal.SIGCONT)
+        time.sleep(1)
+        for relay in relays.values():
+            self.assertEqual([pair for pair in relay.open if pair not in relay.ended], relay.open[:1], "only the first one is open")
         self.longest_gaps("server frozen for 10 s", clients)
         for transport, relay in relays.items():
             print(f"new connections over {transport}: {relay.connections - before[transport]}", flush=True)

@@ -250,7 +250,9 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void dial_beside(const std::shared_ptr<Link>& link) {
     auto other = std::make_shared<Link>(link->address(), options_, link->security());
     // gRPC would try again and again, and a peer that is frozen is not to find many connections when it goes on.
-    other->sockets().limit(options_.connect_timeout / 2);
+    // One that is out of reach finds none, and its name may have other addresses, which gRPC tries one after the other.
+    const std::optional<tcp::Traffic> traffic = link->sockets().traffic();
+    if (!traffic || !traffic->unreachable) other->sockets().limit(options_.connect_timeout / 2);
     ask(std::move(other), link);
   }
 
