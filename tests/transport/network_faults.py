@@ -195,10 +195,10 @@ class NetworkFaults(unittest.TestCase):
 
     def test_name_that_returns(self):
         """A name that had no address for a while is reached within three seconds, also by a client that never found it"""
-        absence = 8
+        absence = 11  # gRPC by itself asks again after about 9 and 16 s
         self.names.addresses = ["127.0.0.2"]
         old = self.relay("127.0.0.2", 7000)
-        clients = {transport: self.client(transport, f"{NAME}:7000", 14, "--timeout", "20s") for transport in TRANSPORTS}
+        clients = {transport: self.client(transport, f"{NAME}:7000", absence + 6, "--timeout", "20s") for transport in TRANSPORTS}
         time.sleep(2)
         self.names.addresses = []
         old.end()
@@ -253,6 +253,20 @@ class NetworkFaults(unittest.TestCase):
         self.assertGreater(relay.connections, before)
         for transport in TRANSPORTS:
             self.assertLess(gaps[transport], 3)
+
+    def test_restart_without_name_server(self):
+        """A node that refuses connections for a while is reached at its last address if the name server is silent"""
+        self.names.addresses = ["127.0.0.1"]
+        relay = self.relay("127.0.0.1", 7000)
+        clients = {transport: self.client(transport, f"{NAME}:7000", 8, "--timeout", "10s") for transport in TRANSPORTS}
+        time.sleep(2)
+        self.names.silent = True
+        self.addCleanup(setattr, self.names, "silent", False)
+        relay.end()
+        time.sleep(2)
+        self.relay("127.0.0.1", 7000)
+        for gap in self.longest_gaps("restart of 2 s while the name server is silent", clients).values():
+            self.assertLess(gap, 2 + 4)
 
     def test_outage(self):
         """A node is reached again within two seconds of an outage in which nothing arrived, and no connection was reset"""

@@ -93,9 +93,9 @@ void UnaryCall::start() {
 }
 
 void UnaryCall::time_out() {
-  if (link_->channel()->GetState(false) == GRPC_CHANNEL_READY) {
+  if (link_->connected()) {
     timed_out_ = "No answer in time";
-  } else if (!link_->sockets().any() && grpc_target(link_->address()).starts_with("dns:")) {
+  } else if (!link_->sockets().any() && link_->named()) {
     timed_out_ = "The node's name was not looked up in time";
   } else {
     timed_out_ = "No connection in time";

@@ -62,6 +62,8 @@ class UnaryCall {
   [[nodiscard]] core::Reply take_reply();
   /// After `on_done`: whether gRPC found no address for the node's name.
   [[nodiscard]] bool found_no_name() const { return found_no_address(status_.error_message()); }
+  /// After `on_done`: whether it got no connection, for this or another reason.
+  [[nodiscard]] bool found_no_node() const { return found_no_connection(status_.error_message()); }
   /// After `on_done`: whether it did not end by our own will.
   [[nodiscard]] bool answered() const { return status_.error_code() != grpc::StatusCode::CANCELLED; }
 
@@ -105,6 +107,8 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   /// After `on_done`.
   [[nodiscard]] core::StreamEnd take_end();
   [[nodiscard]] bool found_no_name() const { return found_no_address(status_.error_message()); }
+  /// After `on_done`: whether it got no connection, for this or another reason.
+  [[nodiscard]] bool found_no_node() const { return found_no_connection(status_.error_message()); }
 
  private:
   void OnReadDone(bool ok) override;

@@ -164,6 +164,8 @@ Link::Link(std::string_view address, const ConnectionOptions& options, std::shar
 
 Link::~Link() { retire(std::move(channel_), longest_attempt_); }
 
+bool Link::connected() const { return channel_->GetState(false) == GRPC_CHANNEL_READY; }
+
 NodeChannels::NodeChannels(std::string_view address, const ConnectionOptions& options,
                            std::shared_ptr<const Security> security) {
   for (std::uint32_t i = 0; i < std::max(options.per_node, 1U); ++i)

@@ -66,9 +66,13 @@ class Link {
   [[nodiscard]] const std::shared_ptr<const Security>& security() const noexcept { return security_; }
   [[nodiscard]] const std::string& address() const noexcept { return address_; }
   [[nodiscard]] ChannelSockets& sockets() const noexcept { return *sockets_; }
+  [[nodiscard]] bool connected() const;
+  /// Whether its address is a name that has to be looked up.
+  [[nodiscard]] bool named() const { return grpc_target(address_).starts_with("dns:"); }
 
   const TimePoint made = std::chrono::steady_clock::now();
   const Duration lookup_time;
+  TimePoint looked_up = made;  ///< When its name was last looked up by a new channel.
   tcp::SilenceDetector silence;
   tcp::ResetAllowance resets;
   std::size_t waiting = 0;            ///< Calls on it whose answer is wanted.

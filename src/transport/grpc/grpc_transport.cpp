@@ -133,7 +133,11 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void on_done(UnaryCall& call) override {
     const std::shared_ptr<Link> link = call.link();
     const bool answered = call.answered();
-    if (call.found_no_name()) renew(*link);
+    if (call.found_no_name()) {
+      renew(*link);
+    } else if (call.found_no_node()) {
+      look_up_beside(link);
+    }
     if (abandoned_.contains(call.id())) {
       abandoned_.erase(call.id());
       if (answered) on_answer(link);
@@ -159,7 +163,11 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   void on_done(ViewStream& stream) override {
-    if (stream.found_no_name()) renew(*stream.link());
+    if (stream.found_no_name()) {
+      renew(*stream.link());
+    } else if (stream.found_no_node()) {
+      look_up_beside(stream.link());
+    }
     core::StreamEnd end = stream.take_end();
     streams_.erase(stream.id());
     sink_.on_stream_end(std::move(end));
@@ -169,7 +177,9 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void on_done(HealthCheck& check) override {
     const std::shared_ptr<Link> about = check.about();
     const TimePoint now = std::chrono::steady_clock::now();
-    if (check.link() != about && check.answered()) {
+    if (check.link() != about && check.answered() && !about->connected() && !about->silence.suspects()) {
+      replace(*about, check.link());  // there is no connection to compare it with
+    } else if (check.link() != about && check.answered()) {
       about->replacement = check.link();
       about->silence.on_replacement_ready(now);
     } else if (check.link() != about) {
@@ -190,6 +200,23 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     constexpr Duration pause = std::chrono::seconds{1};
     NodeChannels* const node = find(link.address());
     if (node != nullptr && std::chrono::steady_clock::now() - link.made >= pause) node->renew(link, options_);
+  }
+
+  // A channel that once had addresses hides failed look-ups, and goes on dialling the old addresses. Those may still be
+  // right, so it stays until the node answers on a new one.
+  void look_up_beside(const std::shared_ptr<Link>& link) {
+    // With the pauses between retries, a name that returns is reached within three seconds by default.
+    const Duration pause = std::max<Duration>(std::chrono::milliseconds{500}, options_.reconnect.cap / 4);
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (now - link->looked_up < pause || !link->named() || link->connected() || !is_retained(*link)) return;
+    if (std::ranges::any_of(health_checks_, [&](const auto& check) { return check->about() == link; })) return;
+    link->looked_up = now;
+    ask(std::make_shared<Link>(link->address(), options_, link->security(), link->lookup_time), link);
+  }
+
+  void replace(const Link& link, std::shared_ptr<Link> other) {
+    other->sockets().limit(Duration::max());
+    if (NodeChannels* const node = find(link.address())) node->replace(link, std::move(other));
   }
 
   // To end a call gRPC sends a reset, which is not always good: then the client is told `reply`.
@@ -241,9 +268,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
         return drop_replacement(link);
       case Step::replace:
         link->sockets().reset();  // gRPC ends what is on it
-        link->replacement->sockets().limit(Duration::max());
-        if (NodeChannels* const node = find(link->address())) node->replace(*link, std::move(link->replacement));
-        return;
+        return replace(*link, std::move(link->replacement));
     }
   }
 
