@@ -2,7 +2,7 @@ import { EventEmitter, on } from 'node:events';
 
 import { checkOptions, sizeOf } from './checks';
 import type { ClientEvents, ClusterState, Stats, TopologyEvent } from './cluster';
-import { aborted, NorikvError, toError, unsent } from './errors';
+import { aborted, invalid, NorikvError, toError, unsent } from './errors';
 import { Gate } from './gate';
 import { asText, NativeClientClass, withVersion, type NativeClient } from './native';
 import type {
@@ -41,7 +41,6 @@ export class Client extends EventEmitter {
 
   constructor(options: ClientOptions) {
     super();
-    checkOptions(options);
     try {
       this.#native = new NativeClientClass(nativeOptions(options));
     } catch (error) {
@@ -54,6 +53,7 @@ export class Client extends EventEmitter {
   get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>;
   get(key: Bytes, options?: GetOptions): Promise<Buffer | null>;
   async get(key: Bytes, options: GetOptions = {}): Promise<unknown> {
+    checkOptions('get', options);
     return await this.#get(key, options, 0);
   }
 
@@ -61,12 +61,15 @@ export class Client extends EventEmitter {
   getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>;
   getEntry(key: Bytes, options?: GetOptions): Promise<Entry | null>;
   async getEntry(key: Bytes, options: GetOptions = {}): Promise<unknown> {
+    checkOptions('getEntry', options);
     return await this.#get(key, options, withVersion);
   }
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Version> {
+    checkOptions('put', options);
     const { timeout, ttl, ifAbsent, ifVersion, idempotencyKey } = options;
+    if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
     const condition = ifAbsent ? null : ifVersion;
     return await this.#run(this.#writes, sizeOf('key', key) + sizeOf('value', value), options, (call) =>
       this.#native.put(key, value, timeout, call, ttl, condition, idempotencyKey));
@@ -74,9 +77,10 @@ export class Client extends EventEmitter {
 
   /** Removes a key, if it is there. */
   async remove(key: Bytes, options: RemoveOptions = {}): Promise<void> {
-    if ('ifVersion' in options) throw new NorikvError(unsent('INVALID_ARGUMENT', 'remove has no condition: ifVersion'));
+    checkOptions('remove', options);
+    const { timeout, idempotencyKey } = options;
     await this.#run(this.#writes, sizeOf('key', key), options, (call) =>
-      this.#native.remove(key, options.timeout, call, options.idempotencyKey));
+      this.#native.remove(key, timeout, call, idempotencyKey));
   }
 
   /**
@@ -89,6 +93,7 @@ export class Client extends EventEmitter {
          options?: UpdateOptions): Promise<Entry | null>;
   async update(key: Bytes, change: (value: never) => Bytes | undefined,
                options: UpdateOptions = {}): Promise<Entry<unknown> | null> {
+    checkOptions('update', options);
     const { timeout, ttl, idempotencyKey, encoding } = options;
     const decode = (value: Bytes) => {
       const bytes = Buffer.from(value as string);
@@ -118,7 +123,7 @@ export class Client extends EventEmitter {
 
   /** Resolves once a node has answered, or all nodes have. */
   async ready(options: { timeout?: number; allNodes?: boolean } = {}): Promise<this> {
-    checkOptions(options);
+    checkOptions('ready', options);
     try {
       await this.#native.ready(options.timeout, options.allNodes ?? false);
     } catch (error) {
@@ -138,6 +143,7 @@ export class Client extends EventEmitter {
 
   /** The events `topology`, one after the other, until the client closes. Keeps the program running. */
   async *watch(options: { signal?: AbortSignal } = {}): AsyncGenerator<TopologyEvent, void, undefined> {
+    checkOptions('watch', options);
     const { signal } = options;
     if (signal?.aborted) throw aborted(signal);
     const end = new AbortController();
@@ -178,7 +184,7 @@ export class Client extends EventEmitter {
    * with `CLOSED`. May be called again; the first `grace` that is over counts.
    */
   async close(options: { grace?: number } = {}): Promise<void> {
-    checkOptions(options);
+    checkOptions('close', options);
     this.#closed ??= this.#finish();
     const timer = setTimeout(() => {
       this.#refuses = true;
@@ -215,7 +221,6 @@ export class Client extends EventEmitter {
 
   async #run<T>(gate: Gate, size: number, options: CallOptions, start: (call: number) => Promise<T>): Promise<T> {
     if (this.#closed !== undefined) throw closed();
-    checkOptions(options);
     const { signal } = options;
     try {
       if (signal === undefined) return await gate.run(size, () => this.#start(0, start));

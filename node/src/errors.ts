@@ -76,6 +76,10 @@ export function unsent(code: ErrorCode, message: string): NativeError {
   return { code, message, node: null, shard: null, maybeApplied: false, advice: 'do_not_retry', attempts: [] };
 }
 
+export function invalid(message: string): NorikvError {
+  return new NorikvError(unsent('INVALID_ARGUMENT', message));
+}
+
 export function aborted(signal: AbortSignal, error = unsent('CANCELLED', 'the call was aborted')): AbortError {
   return new AbortError(error, { cause: signal.reason });
 }

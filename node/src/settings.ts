@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs';
 import * as tls from 'node:tls';
 
+import { checkOptions } from './checks';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
-/** The options as the add-on takes them. */
+/** The options as the add-on takes them. Throws for wrong ones. */
 export function nativeOptions(options: ClientOptions): NativeOptions {
+  checkOptions('Client', options);
   const { nodes, totalShards, timeout, maxEntrySize, allowPlaintextToken } = options;
   return {
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
@@ -18,7 +20,9 @@ export function nativeOptions(options: ClientOptions): NativeOptions {
   };
 }
 
-function nativeTls({ ca, cert, key, serverName }: TlsOptions): NativeOptions['tls'] {
+function nativeTls(options: TlsOptions): NativeOptions['tls'] {
+  checkOptions('tls', options);
+  const { ca, cert, key, serverName } = options;
   return {
     ca: ca === undefined ? defaultAuthorities() : [ca].flat().join('\n'),
     cert: cert?.toString(),

@@ -101,10 +101,32 @@ test('an option that the types do not allow is refused, not ignored', async (t) 
   await assert.rejects(client.get('refused', { consistency: 'strong' }), { message: /^consistency must be one of lease, .* not 'strong'$/ });
   assert.equal(await client.get('refused'), null);
   for (const totalShards of ['16', 1e12]) assert.throws(() => new Client({ ...options, totalShards }), { message: /^totalShards must be/ });
-  await assert.rejects(client.put('refused', '', { TTL: 5 }), { message: 'there is no option TTL' });
-  await assert.rejects(client.remove('refused', { ifVersion: '1:1' }), { message: 'remove has no condition: ifVersion' });
-  assert.throws(() => new Client({ ...options, tls: 'certificate' }), { message: /^tls must be/ });
+  await assert.rejects(client.put('refused', '', { TTL: 5 }), { message: /^put has no option TTL; it takes .*ttl/ });
   await assert.rejects(client.close(100), { message: 'the options must be an object, not 100' });
+});
+
+test('an option of another call is refused, and nothing is written', async (t) => {
+  const client = support.client(t, options);
+  const version = await client.put('stays', 'x');
+  const refused = (call, message) => assert.rejects(call, { code: 'INVALID_ARGUMENT', message });
+  await refused(client.remove('stays', { ifVersion: version }), /^remove has no option ifVersion/);
+  await refused(client.remove('stays', { ifAbsent: true }), /^remove has no option ifAbsent/);
+  await refused(client.update('stays', () => 'y', { ifAbsent: true }), /^update has no option ifAbsent/);
+  await refused(client.put('stays', 'y', { ifAbsent: true, ifVersion: version }), /not both$/);
+  await refused(client.put('stays', 'y', null), /^the options must be an object, not null$/);
+  await refused(client.get('stays', { ttl: 5 }), /^get has no option ttl/);
+  await refused(client.ready({ signal: AbortSignal.abort() }), /^ready has no option signal/);
+  await refused(client.watch({ timeout: 5 }).next(), /^watch has no option timeout/);
+  await refused(client.close({ timeout: 5 }), /^close has no option timeout; it takes grace$/);
+  assert.throws(() => new Client({ ...options, ttl: 5 }), { message: /^Client has no option ttl/ });
+  assert.equal((await client.getEntry('stays')).version, version);
+});
+
+test('wrong options of TLS are refused, not replaced by defaults', () => {
+  const refused = (tls, message) => assert.throws(() => new Client({ ...options, tls }), { code: 'INVALID_ARGUMENT', message });
+  for (const tls of ['certificate', Buffer.from('certificate'), null]) refused(tls, /^tls must be/);
+  refused({ servername: 'db' }, /^tls has no option servername; it takes .*serverName/);
+  refused({ ca: null }, /^ca must be/);
 });
 
 test('a signal ends a call before, while it waits, and under way', async (t) => {
