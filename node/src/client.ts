@@ -201,9 +201,9 @@ export class Client extends EventEmitter {
     return this.close();
   }
 
-  override removeAllListeners(name?: string | symbol): this {
-    super.removeAllListeners(name);
-    if (name === undefined) this.#followListeners();
+  override removeAllListeners(...name: [name?: string | symbol]): this {
+    super.removeAllListeners(...name);  // it takes an undefined argument for the name of an event
+    if (name.length === 0) this.#followListeners();
     return this;
   }
 

@@ -44,3 +44,9 @@ test('events go on after removeAllListeners', async (t) => {
   client.removeAllListeners();
   await once(client.ref(), 'connection');
 });
+
+test('removeAllListeners without a name removes those of every event', (t) => {
+  const client = support.client(t, options);
+  client.on('topology', () => {}).on('close', () => {}).removeAllListeners();
+  assert.deepEqual([client.listenerCount('topology'), client.listenerCount('close')], [0, 0]);
+});
