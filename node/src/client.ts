@@ -10,6 +10,7 @@ import type {
 } from './options';
 import { nativeOptions } from './settings';
 import { onAbort } from './signals';
+import { processWarnings } from './warnings';
 
 const maxBytes = 64 * 1024 * 1024;
 const maxReads = 4096;
@@ -33,6 +34,7 @@ export class Client extends EventEmitter {
   readonly #native: NativeClient;
   readonly #reads = new Gate(maxReads, maxBytes);
   readonly #writes = new Gate(maxWrites, maxBytes);
+  readonly #warnProcess = processWarnings();
   #calls = 0;
   #watchers = 0;
   #referenced = false;
@@ -258,15 +260,21 @@ export class Client extends EventEmitter {
     this.#native.hold(this.#referenced || this.#watchers > 0);
   }
 
-  /** Events cost something, and keep the client from being collected: they are only asked for while somebody listens. */
+  /**
+   * Events cost something, and keep the client from being collected: they are only asked for while somebody listens.
+   * Warnings without a listener go to the process.
+   */
   #followListeners(): void {
     const events = ['topology', 'connection', 'warning'];
+    this.#native.subscribe('warning', this.#warnProcess);
     super.on('newListener', (name: string) => {
       if (events.includes(name) && this.listenerCount(name) === 0)
         this.#native.subscribe(name, (event) => this.emit(name, event));
     });
     super.on('removeListener', (name: string) => {
-      if (events.includes(name) && this.listenerCount(name) === 0) this.#native.unsubscribe(name);
+      if (!events.includes(name) || this.listenerCount(name) > 0) return;
+      if (name === 'warning') this.#native.subscribe(name, this.#warnProcess);
+      else this.#native.unsubscribe(name);
     });
   }
 }

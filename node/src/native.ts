@@ -38,6 +38,7 @@ export interface NativeClient {
   cancel(call: number): void;
   cluster(): ClusterState;
   stats(): Stats;
+  /** Replaces the event's listener, if it has one. */
   subscribe(name: string, listener: (event: unknown) => void): void;
   unsubscribe(name: string): void;
   /** Whether to keep the event loop alive without pending calls. */

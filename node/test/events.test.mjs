@@ -50,3 +50,17 @@ test('removeAllListeners without a name removes those of every event', (t) => {
   client.on('topology', () => {}).on('close', () => {}).removeAllListeners();
   assert.deepEqual([client.listenerCount('topology'), client.listenerCount('close')], [0, 0]);
 });
+
+test('a wrong totalShards is printed once, unless somebody listens for warnings', async () => {
+  const outputAfter = async (prepare) => (await support.run(`
+    import { Client } from 'norikv';
+    const client = new Client(JSON.parse(process.argv[2])).ref();
+    const end = () => client.ready({ allNodes: true }).then(() => client.close(), () => {});
+    process.on('warning', end);
+    ${prepare}`, { ...options, totalShards: 2 })).output;
+  for (const prepare of ['', `client.on('warning', end).off('warning', end)`]) {
+    const output = await outputAfter(prepare);
+    assert.equal(output.match(/\[NORIKV_SHARD_COUNT_MISMATCH\] NorikvWarning: totalShards is 2/g)?.length, 1, output);
+  }
+  assert.equal(await outputAfter(`client.on('warning', ({ kind }) => { console.log(kind); process.exit(); })`), 'shard_count_mismatch\n');
+});
