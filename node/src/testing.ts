@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
 import type { ClientOptions } from './options';
@@ -53,7 +54,9 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     throw missing ? new Error(`can't start ${command}: install norikv-cpp, or name its command`, { cause: error }) : error;
   }
-  child.unref();  // a program that forgets to close the cluster ends nevertheless
+  // A program that forgets to close the cluster ends nevertheless.
+  child.unref();
+  (child.stdout as Socket).unref();
 
   const close = async () => {
     process.off('exit', kill);

@@ -35,6 +35,10 @@ test('a program with an idle client ends by itself', async () => {
   await succeeds(`const client = new Client(options); await client.put('a', 'b'); client.on('topology', () => {});`, options);
 });
 
+test('a program that does not close its cluster ends by itself', async () => {
+  await succeeds(`import { serve } from 'norikv/testing'; await serve();`);
+});
+
 test('a cluster ends with the program that has started it, even if that is killed', async () => {
   // The run ends when nobody has its output any more, and the cluster inherits that.
   const { signal } = await support.run(`
