@@ -47,7 +47,8 @@ function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
     try {
       const given = typeof token === 'string' ? token : await token(reason);
       if (typeof given === 'string') answer(given);
-      else answer(given.token, given.expiresIn);
+      else if (typeof given?.token === 'string') answer(given.token, given.expiresIn);
+      else answer(undefined, 'it must return a string or { token, expiresIn }');
     } catch (error) {
       answer(undefined, error instanceof Error ? error.message : String(error));
     }

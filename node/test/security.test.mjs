@@ -34,3 +34,11 @@ test('a token is not sent in plain text unless that is allowed', async (t) => {
   const client = support.client(t, { ...options, token: 'secret', allowPlaintextToken: true });
   assert.equal(await client.get('key'), null);
 });
+
+test('a function that returns no token is told what to return', async (t) => {
+  const options = await support.maybeSecure(t, false);
+  for (const wrong of [undefined, { access_token: 'secret' }]) {
+    const client = support.client(t, { ...options, token: () => wrong, allowPlaintextToken: true });
+    await assert.rejects(client.get('key'), { code: 'UNAUTHENTICATED', message: /must return a string or/ });
+  }
+});
