@@ -18,8 +18,8 @@ def output(*command: str, cwd: Path) -> str:
     return subprocess.run(command, cwd=cwd, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
-def install_compiler(folder: Path) -> None:
-    """Installs TypeScript, unless the folder has it in this version."""
+def install_tools(folder: Path) -> None:
+    """Installs TypeScript and the linter, unless the folder has them in these versions."""
     lock, installed = SOURCE / "package-lock.json", folder / "node_modules" / "installed.json"
     if installed.exists() and installed.read_bytes() == lock.read_bytes():
         return
@@ -38,7 +38,7 @@ def make(folder: Path, addon: Path, licenses: Path | None = None) -> Path:
     shutil.copytree(SOURCE.parent / "docs", folder / "docs")
     readme = folder / "README.md"
     readme.write_text(readme.read_text().replace("](../docs/", "](docs/"))
-    install_compiler(folder)
+    install_tools(folder)
     output("node_modules/.bin/tsc", cwd=folder)
     platform = output("node", "-p", "`${process.platform}-${process.arch}`", cwd=folder)
     output("strip", "-o", f"dist/{platform}.node", str(addon.resolve()), cwd=folder)

@@ -30,6 +30,7 @@ export interface Client {
  * A client of one cluster. It connects by itself, and lets the program end while no call is pending. Of any number of
  * calls some are under way at a time; the others wait.
  */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only narrows methods of EventEmitter
 export class Client extends EventEmitter {
   readonly #native: NativeClient;
   readonly #reads = new Gate(maxReads, maxBytes);
@@ -239,7 +240,8 @@ export class Client extends EventEmitter {
   async #runUntilAborted<T>(gate: Gate, size: number, signal: AbortSignal,
                             start: (call: number) => Promise<T>): Promise<T> {
     if (signal.aborted) throw aborted(signal);
-    const call = (this.#calls = (this.#calls % 0xffff_ffff) + 1);
+    this.#calls = (this.#calls % 0xffff_ffff) + 1;
+    const call = this.#calls;
     let forget = () => {};
     try {
       return await new Promise<T>((resolve, reject) => {

@@ -7,7 +7,9 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   if (all === undefined) {
     const added = new Set<() => void>();
     listeners.set(signal, added);
-    signal.addEventListener('abort', () => added.forEach((each) => each()), { once: true });
+    signal.addEventListener('abort', () => {
+      for (const each of added) each();
+    }, { once: true });
     all = added;
   }
   const own = all.add(listener);

@@ -57,6 +57,14 @@ def types(app):
     return "TypeScript accepts what the types allow, and nothing else", done.returncode == 0, done.stdout
 
 
+def lint():
+    """Runs the linter, with its recommended rules, on the sources, the tests and the benchmark."""
+    biome = folder / "package" / "node_modules" / ".bin" / "biome"
+    command = [biome, "lint", "--error-on-warnings", "--colors=off", "src", "test", ROOT / "bench" / "node"]
+    done = subprocess.run(command, check=False, cwd=ROOT / "node", capture_output=True, text=True)
+    return "Biome finds nothing in the TypeScript and JavaScript", done.returncode == 0, done.stdout + done.stderr
+
+
 class NodeTest(unittest.TestCase):
     """One test that Node has run."""
 
@@ -81,7 +89,7 @@ def load_tests(_loader, _tests, _pattern):
         return unittest.TestSuite([NodeTest("the package for Node", skipped="Node 18 or later with its headers is not installed")])
     app = install()
     ran = [outcome for file in sorted(app.glob("*.test.mjs")) for outcome in outcomes(file)]
-    return unittest.TestSuite(NodeTest(*outcome) for outcome in [types(app), *ran])
+    return unittest.TestSuite(NodeTest(*outcome) for outcome in [lint(), types(app), *ran])
 
 
 if __name__ == "__main__":
