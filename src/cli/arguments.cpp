@@ -136,7 +136,10 @@ Entry serve_entry(CLI::App& program) {
         config.total_shards = settings.shards(own);
         config.port = 7447;
         config.commit_delay = is_given(delay);
-        if (config.commit_delay) config.write_loss = testing::WriteLoss::measured;
+        if (config.commit_delay)
+          config.write_loss = testing::WriteLoss::measured;
+        else
+          config.overlap_window = {};  // a lost write can be recognised only if commits take time
         if (const auto text = given(nodes))
           config.nodes = checked("--nodes", parse_number(*text, 1, most_served_nodes));
         if (const auto text = given(port)) {

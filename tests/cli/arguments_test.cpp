@@ -278,6 +278,7 @@ TEST_CASE("serve serves one node of the norikv profile at port 7447, with as man
   CHECK(serve.config.total_shards == 1024);
   CHECK(serve.config.profile == testing::Profile::norikv);
   CHECK_FALSE(serve.config.commit_delay);
+  CHECK(serve.config.overlap_window == Duration{0});
   CHECK_FALSE(serve.until_stdin_closes);
 }
 
