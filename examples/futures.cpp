@@ -17,6 +17,7 @@ int main() {
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   std::vector<std::jthread> workers;
+  workers.reserve(4);
   for (int worker = 0; worker < 4; ++worker) {
     workers.emplace_back([&client, key = "worker:" + std::to_string(worker)] {
       const auto written = norikv::future::put(*client, key, "done").get();
@@ -26,6 +27,7 @@ int main() {
   workers.clear();  // waits for all of them
 
   std::vector<std::future<norikv::Result<std::optional<norikv::Entry>>>> reads;  // all at the same time
+  reads.reserve(4);
   for (int worker = 0; worker < 4; ++worker)
     reads.push_back(norikv::future::get(*client, "worker:" + std::to_string(worker)));
   for (auto& read : reads) {

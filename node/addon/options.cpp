@@ -29,7 +29,7 @@ napi_value answer(napi_env env, TokenReply reply) {
   napi_value function = nullptr;
   if (napi_create_function(env, "answer", NAPI_AUTO_LENGTH, on_token, owned.get(), &function) == napi_ok &&
       napi_add_finalizer(env, function, owned.get(), on_collected, nullptr, nullptr) == napi_ok)
-    owned.release();
+    static_cast<void>(owned.release());  // the finalizer owns it
   return function;
 }
 

@@ -24,7 +24,7 @@ namespace {
 using Clock = TimePoint::clock;
 
 /// Much more than a client sends; a device may never end.
-constexpr std::size_t most_bytes = 64 * 1024;
+constexpr std::size_t most_bytes = std::size_t{64} * 1024;
 
 struct Descriptor {
   explicit Descriptor(int opened) : number(opened) {}

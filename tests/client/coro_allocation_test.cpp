@@ -23,7 +23,8 @@ std::size_t least_allocations(Guest& guest, Start start) {
     bool ended = false;
     least = std::min(least, allocations_of([&] {
                        const auto kept = start(ended);
-                       while (!ended) uv_run(guest.loop().loop(), UV_RUN_ONCE);
+                       // NOLINTNEXTLINE(bugprone-infinite-loop): a callback sets it
+while (!ended) uv_run(guest.loop().loop(), UV_RUN_ONCE);
                      }));
   }
   return least;

@@ -141,8 +141,8 @@ TEST_CASE("a peer that hangs and then finds many requests reset ends the connect
   testing::Fault hang = proxy.hold();
 
   const core::CallId patient = client.start(address, {.timeout = 20s});
-  std::vector<core::CallId> calls;
-  for (int i = 0; i < 60; ++i) calls.push_back(client.start(address, {.timeout = 300ms}));
+  std::vector<core::CallId> calls(60);
+  for (core::CallId& call : calls) call = client.start(address, {.timeout = 300ms});
   for (const core::CallId id : calls) CHECK(client.reply_of(id).status == 4);
   const core::CallId last = client.start(address, {.timeout = 20s});
   for (int i = 0; i < 10; ++i) client.turn();

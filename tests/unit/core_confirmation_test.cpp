@@ -20,20 +20,20 @@ std::optional<Entry> entry(std::string value, std::uint64_t index) {
 }
 
 /// A write of "mine" to a key that had "old" in version 3.
-Acknowledged put(std::optional<Entry> before = entry("old", 3)) {
+Acknowledged put(const std::optional<Entry>& before = entry("old", 3)) {
   Acknowledged write;
   write.before = before_of(before);
   write.sent = sent;
   write.at = acknowledged;
   return write;
 }
-Acknowledged conditional_put(std::optional<Entry> before = entry("old", 3)) {
-  Acknowledged write = put(std::move(before));
+Acknowledged conditional_put(const std::optional<Entry>& before = entry("old", 3)) {
+  Acknowledged write = put(before);
   write.conditional = true;
   return write;
 }
-Acknowledged remove(std::optional<Entry> before = entry("old", 3)) {
-  Acknowledged write = put(std::move(before));
+Acknowledged remove(const std::optional<Entry>& before = entry("old", 3)) {
+  Acknowledged write = put(before);
   write.removes = true;
   return write;
 }

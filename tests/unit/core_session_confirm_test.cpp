@@ -20,7 +20,7 @@ struct Confirming : Script {
   void before(Answer answer) { this->answer(expect(a_get), std::move(answer)); }
   /// The write, acknowledged after the time that it takes.
   OnWire acknowledge(std::uint64_t index) {
-    const OnWire request = expect(a_put);
+    OnWire request = expect(a_put);
     wait(150ms);
     answer(request, written(index));
     return request;
@@ -352,7 +352,7 @@ TEST_CASE("A lost put of the value that was there says nothing of the server's c
 TEST_CASE("The same bytes of an earlier write are somebody else's, and no update after that is applied twice") {
   Confirming script;
   const auto raise = [&](std::uint64_t before, std::uint64_t acknowledged, std::uint64_t found_as) {
-    const auto update = script.update(0, store_more);
+    auto update = script.update(0, store_more);
     script.wait(150ms);
     script.before(found("", before));
     script.acknowledge(acknowledged);

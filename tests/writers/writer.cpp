@@ -149,7 +149,7 @@ class Writer {
   void put() {
     if (next_ == count_) return;
     const std::string key = arguments_.words.at(2) + ":" + std::to_string(next_++);
-    client_.put(key, "of " + key, {.timeout = time_limit}, [this, key](norikv::Result<norikv::Written> written) {
+    client_.put(key, "of " + key, {.timeout = time_limit}, [this, key](const norikv::Result<norikv::Written>& written) {
       if (tell(written)) {
         // The first ones look for the shards' leaders and for what the server is like.
         if (++succeeded_ == arguments_.together) start_ = std::chrono::steady_clock::now();
@@ -167,7 +167,7 @@ class Writer {
       return norikv::Change::store(arguments_.plain ? number : number + " by " + arguments_.words.at(2));
     };
     client_.update("counter", {.timeout = time_limit, .max_rounds = 1000}, raise,
-                   [this](norikv::Result<norikv::Updated> updated) {
+                   [this](const norikv::Result<norikv::Updated>& updated) {
                      if (tell(updated)) ++succeeded_;
                      update();
                    });

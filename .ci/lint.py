@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Lints the C++ and Python files that are newer than the first release. Older files are left as they are.
+
+usage: lint.py BUILD CLANG-FORMAT CLANG-TIDY    (`./dev lint --new` calls it)
+"""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+FIRST_RELEASE = "a301804"
+PYTHON_TOOLS = ["ruff==0.17.8", "mypy==2.5.0"]
+
+Command = list[str | Path]
+Flags = tuple[str, ...]
+
+
+def git(*arguments: str) -> list[str]:
+    return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).splitlines()
+
+
+def new_files(*patterns: str) -> list[Path]:
+    try:
+        added = git("diff", "--name-only", "--find-renames", "--diff-filter=A", FIRST_RELEASE, "--", *patterns)
+    except subprocess.CalledProcessError:
+        sys.exit(f"the history back to {FIRST_RELEASE} is missing: git fetch --unshallow")
+    return [ROOT / name for name in added + git("ls-files", "--others", "--exclude-standard", "--", *patterns)]
+
+
+def python_checks(files: list[Path], build: Path) -> list[Command]:
+    tools = build / "lint" / "python" / "bin"
+    if not (tools / "pip").exists():
+        subprocess.run([sys.executable, "-m", "venv", tools.parent], check=True)
+    subprocess.run([tools / "pip", "install", "--quiet", "--disable-pip-version-check", *PYTHON_TOOLS], check=True)
+    typed = [file for file in files if not file.is_relative_to(ROOT / "tests")]
+    return [[tools / "ruff", "check", "--isolated", "--select", "E4,E7,E9,F,PLW", *files], [tools / "mypy", "--strict", *typed]]
+
+
+def compiler_flags(build: Path) -> dict[Path, Flags]:
+    """The flags of each source that is built. Meson's compilation database lists only the units that include them."""
+    flags: dict[Path, Flags] = {}
+    for unit in json.loads((build / "compile_commands.json").read_text()):
+        words = shlex.split(unit["command"].replace("-isystem ", "-isystem"))
+        for source in re.findall(r"#include<(.*)>", (build / unit["file"]).read_text()):
+            flags[Path(source).resolve()] = tuple(word for word in words if word.startswith(("-I", "-isystem", "-D", "-std")))
+    return flags
+
+
+def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
+    """One run for all files of a target, because most of the time goes into the headers that they share."""
+    flags = compiler_flags(build)
+
+    def flags_of(file: Path) -> Flags:
+        """Its own, or those of the nearest source."""
+        return flags[max(flags, key=lambda source: len(os.path.commonprefix([source, file])))]
+
+    units: dict[tuple[Flags, Path | None], list[Path]] = defaultdict(list)
+    for file in files:
+        if file.is_relative_to(ROOT / "node") and not any(source.parent == file.parent for source in flags):
+            print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because Node's headers are not installed")
+        else:
+            units[flags_of(file), file if file.suffix == ".cpp" and file not in flags else None].append(file)
+    only_new = "(" + "|".join(str(file.relative_to(ROOT)) for file in files) + ")$"
+    commands: list[Command] = []
+    for number, ((unit_flags, _), members) in enumerate(units.items()):
+        unit = build / "lint" / f"unit{number}.cpp"
+        unit.write_text("".join(f'#include "{file}"  // NOLINT(bugprone-suspicious-include)\n' for file in members))
+        commands.append([tidy, "--quiet", f"--config-file={ROOT / '.clang-tidy'}", f"--header-filter={only_new}", unit,
+                         "--", *unit_flags, f"-I{ROOT / 'include'}", f"-I{ROOT / 'src'}"])
+    return commands
+
+
+def main() -> int:
+    build, formatter, tidy = Path(sys.argv[1]).resolve(), sys.argv[2], sys.argv[3]
+    (build / "lint").mkdir(exist_ok=True)
+    sources, scripts = new_files("*.cpp", "*.hpp"), new_files("*.py")
+    checks: list[Command] = [[formatter, "--dry-run", "--Werror", *sources], *python_checks(scripts, build), *tidy_checks(sources, build, tidy)]
+
+    def fails(command: Command) -> bool:
+        done = subprocess.run(command, cwd=build, check=False, capture_output=True, text=True)
+        if done.returncode != 0:
+            print(done.stdout + done.stderr, flush=True)
+        return done.returncode != 0
+
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        failed = sum(pool.map(fails, checks))
+    print(f"lint of {len(sources) + len(scripts)} files: {failed} of {len(checks)} checks have findings")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
