@@ -205,7 +205,9 @@ bool RpcServer::start(const std::shared_ptr<grpc::ServerCredentials>& credential
   grpc::ServerBuilder builder;
   // The real server's own limit and time-out answer with other statuses than gRPC's (services.cpp, engine.cpp).
   builder.SetMaxReceiveMessageSize(-1);
+#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // newer versions always check
   builder.AddChannelArgument(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
+#endif
   core_->acceptor = builder.experimental().AddExternalConnectionAcceptor(
       grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, credentials);
   return run(builder);

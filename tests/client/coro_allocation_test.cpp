@@ -24,7 +24,7 @@ std::size_t least_allocations(Guest& guest, Start start) {
     least = std::min(least, allocations_of([&] {
                        const auto kept = start(ended);
                        // NOLINTNEXTLINE(bugprone-infinite-loop): a callback sets it
-while (!ended) uv_run(guest.loop().loop(), UV_RUN_ONCE);
+                       while (!ended) uv_run(guest.loop().loop(), UV_RUN_ONCE);
                      }));
   }
   return least;

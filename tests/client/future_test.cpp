@@ -54,7 +54,7 @@ TEST_CASE("Several threads wait for futures of one client") {
   std::array<std::string, 4> values;
   {
     std::vector<std::jthread> threads;
-threads.reserve(values.size());
+    threads.reserve(values.size());
     for (std::string& value : values) {
       threads.emplace_back([&client, &value, key = std::to_string(&value - values.data())] {
         if (!future::put(client, key, key).get()) return;

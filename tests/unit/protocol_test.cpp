@@ -21,11 +21,14 @@ namespace protobuf = google::protobuf;
 
 namespace {
 
+// A string_view from protobuf 30 on.
+std::string name_of(const auto& descriptor) { return std::string{descriptor.name()}; }
+
 std::string type_of(const protobuf::FieldDescriptor& field) {
   if (field.is_map()) {
     return "map<" + type_of(*field.message_type()->field(0)) + "," + type_of(*field.message_type()->field(1)) + ">";
   }
-  std::string type = field.type_name();
+  std::string type{field.type_name()};
   if (field.message_type() != nullptr) type = field.message_type()->name();
   if (field.enum_type() != nullptr) type = field.enum_type()->name();
   return field.is_repeated() ? "repeated " + type : type;
@@ -45,24 +48,24 @@ std::set<std::string> defined() {
     const protobuf::Descriptor& message = *file->message_type(m);
     for (int f = 0; f < message.field_count(); ++f) {
       const protobuf::FieldDescriptor& field = *message.field(f);
-      lines.insert("field " + message.name() + " " + std::to_string(field.number()) + " " + type_of(field) + " " +
-                   field.name());
+      lines.insert("field " + name_of(message) + " " + std::to_string(field.number()) + " " + type_of(field) + " " +
+                   name_of(field));
     }
   }
   for (int e = 0; e < file->enum_type_count(); ++e) {
     const protobuf::EnumDescriptor& type = *file->enum_type(e);
     for (int v = 0; v < type.value_count(); ++v) {
-      lines.insert("value " + type.name() + " " + std::to_string(type.value(v)->number()) + " " +
-                   type.value(v)->name());
+      lines.insert("value " + name_of(type) + " " + std::to_string(type.value(v)->number()) + " " +
+                   name_of(*type.value(v)));
     }
   }
   for (int s = 0; s < file->service_count(); ++s) {
     const protobuf::ServiceDescriptor& service = *file->service(s);
     for (int c = 0; c < service.method_count(); ++c) {
       const protobuf::MethodDescriptor& call = *service.method(c);
-      lines.insert("call " + service.name() + " " + call.name() + " " + (call.client_streaming() ? "stream " : "") +
-                   call.input_type()->name() + " " + (call.server_streaming() ? "stream " : "") +
-                   call.output_type()->name());
+      lines.insert("call " + name_of(service) + " " + name_of(call) + " " + (call.client_streaming() ? "stream " : "") +
+                   name_of(*call.input_type()) + " " + (call.server_streaming() ? "stream " : "") +
+                   name_of(*call.output_type()));
     }
   }
   return lines;

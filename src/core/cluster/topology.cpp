@@ -261,7 +261,7 @@ void Topology::apply(const ClusterState::Change& change, TimePoint now) {
   event.cause = change.cause;
   const auto addresses = [this](const std::vector<std::size_t>& nodes) {
     std::vector<std::string> found;
- found.reserve(nodes.size());
+    found.reserve(nodes.size());
     for (const std::size_t node : nodes) found.push_back(cluster_.address(node));
     return found;
   };

@@ -90,7 +90,9 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
   }
   arguments.SetInt(GRPC_ARG_CLIENT_IDLE_TIMEOUT_MS, INT_MAX);
   // The transport ends calls at their deadline. A timer of gRPC for each costs two allocations and 5 % of a call.
+#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // newer versions always check
   arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
+#endif
   // What it counts for each call, `Client::stats()` tells per node.
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   // What gRPC calls the minimum back-off is the time that a connection attempt is given.
