@@ -24,8 +24,9 @@ norikv_core_sources = files(
     'token_cache.cpp',
     'writes/collision_detector.cpp',
     'writes/conditional.cpp',
-    'writes/confirmation.cpp',
     'writes/confirmer.cpp',
+    'writes/entry_owners.cpp',
+    'writes/fate.cpp',
     'writes/write_pipeline.cpp')
 norikv_core = static_library('norikv_core', norikv_core_sources,
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,

@@ -147,7 +147,7 @@ class Session {
   void start_writes(std::uint32_t lane, TimePoint now);
   void start_write(Operation& op, TimePoint now);
   void leave_place(const WritePipeline::Place& place, bool outcome_unknown, TimePoint now);
-  void start_round(Operation& op, TimePoint now);
+  void begin_stages(Operation& op, TimePoint now);
   void on_key_read(Operation& op, const CallRecord& call, std::optional<Entry> found, TimePoint now);
   void on_first_read(Operation& op, std::optional<Entry> found, TimePoint now);
   void store(Operation& op, const Change& change, std::optional<Version> version, std::string_view idempotency_key);
@@ -157,7 +157,8 @@ class Session {
   void on_read_back(Operation& op, const std::optional<Entry>& found, TimePoint now);
   [[nodiscard]] Operation::Decision on_stage_failed(Operation& op, const CallRecord& call, const Verdict& verdict,
                                                     Operation::Decision decision, TimePoint now);
-  void on_unreadable(Operation& op, TimePoint now);
+  void on_first_read_failed(Operation& op, TimePoint now);
+  void on_read_back_failed(Operation& op, TimePoint now);
   void complete(Operation& op, Version version, TimePoint now);
   void end_with(Operation& op, const Error& wrong, TimePoint now);
 

@@ -76,7 +76,7 @@ void Session::on_success(Operation& op, const CallRecord& call, Success success,
   const std::uint32_t shard = op.request.shard;
   calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);
-  stop_waiting(op);  // a second request of it may have waited for a place
+  stop_waiting(op);  // a second request of it may have waited for a slot
   const Version* const version = std::get_if<Version>(&success);
   if (effect_of(call.method) == Effect::write) op.writing.settled = {};
   if (version != nullptr) {
@@ -104,8 +104,8 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict, metadata);
   op.route.hinted = hint;
   Operation::Situation situation{env_.options.retry, router_.rounds(), call.node, hint.has_value(), call.token};
-  const bool in_doubt = confirmer_.reads_before_retry(op, verdict);
-  situation.settle = writes_.unlimited() && !in_doubt ? Duration{0} : env_.options.writes.lane_settle;
+  const bool reads_before_retry = confirmer_.reads_before_retry(op, verdict);
+  situation.settle = writes_.unlimited() && !reads_before_retry ? Duration{0} : env_.options.writes.lane_settle;
   situation.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
                     router_.has_moved(op.request.shard, call.node);
   situation.now = now;
@@ -117,7 +117,7 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
     op.route.reason = hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry;
     observer_.on_retry(op, call, verdict, decision, now);
   }
-  if (in_doubt && decision.kind != Kind::finish) op.read_back(std::nullopt);
+  if (reads_before_retry && decision.kind != Kind::finish) op.read_back(std::nullopt);
   if (verdict.failure == Failure::unknown_level && !op.request.consistency_text) calls_.on_dialect_refused(call);
   if (!verdict.node_answered) calls_.on_no_answer(call.node, now);
 
@@ -147,17 +147,17 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   switch (verdict.failure) {
     case Failure::not_leader:
       env_.counters.not_leader.add();
-      if (!hint) return topology_.on_refusal(shard, call.node, "refusal of", call.started, now);
+      if (!hint) return topology_.forget_leader(shard, call.node, "refusal of", call.started, now);
       env_.counters.hints_followed.add();
       return topology_.on_hint(shard, *hint, call.started, now);
     case Failure::unavailable:
-      if (!verdict.node_answered) topology_.on_refusal(shard, call.node, "no connection to", call.started, now);
+      if (!verdict.node_answered) topology_.forget_leader(shard, call.node, "no connection to", call.started, now);
       return;
     case Failure::ambiguous:
       if (verdict.node_answered) break;
       // A lost connection says so at once; silence only the second time.
       if (verdict.code == ErrorCode::deadline_exceeded) return on_silence(call, now);
-      return topology_.on_refusal(shard, call.node, "no answer of", call.started, now);
+      return topology_.forget_leader(shard, call.node, "no answer of", call.started, now);
     case Failure::throttled:
       return;
     case Failure::unknown_level:
@@ -180,7 +180,7 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
 }
 
 void Session::on_silence(const CallRecord& call, TimePoint now) {
-  if (calls_.on_timeout(call.node)) topology_.on_refusal(call.shard, call.node, "no answer of", call.started, now);
+  if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
 }
 
 void Session::carry_out(Operation& op, const CallRecord& call, const Operation::Decision& decision, TimePoint now) {
@@ -197,9 +197,10 @@ void Session::carry_out(Operation& op, const CallRecord& call, const Operation::
     case Operation::Decision::Kind::wait:
       return retry_at(op, decision.until, now);
     case Operation::Decision::Kind::read_again:
-      return start_round(op, now);
+      return begin_stages(op, now);
     case Operation::Decision::Kind::finish:
-      if (op.reads_for_write()) return on_unreadable(op, now);
+      if (op.stage == Operation::Stage::read_back) return on_read_back_failed(op, now);
+      if (op.reads_for_write()) return on_first_read_failed(op, now);
       return finish(op.request.id, tl::make_unexpected(op.last_error()), now);
   }
 }

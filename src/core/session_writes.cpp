@@ -13,14 +13,17 @@ namespace {
 // it every 50 ms: this long after an answer a write does not run into the next commit, where the server compares
 // against what the commit is about to change.
 constexpr Duration spread = std::chrono::milliseconds{90};
-constexpr Duration commit_interval = std::chrono::milliseconds{150};
+
+std::string advice(const WriteOptions& options) {
+ return options.in_flight_per_shard == 1 ? "; norikv::pipelined is faster" : "";
+}
 
 std::optional<Version> version_of(const std::optional<Entry>& entry) {
   return entry ? std::optional{entry->version} : std::nullopt;
 }
 
 Error changed(const std::optional<Version>& expected, const std::optional<Entry>& found) {
-  return *judge(expected ? Conditional::Kind::unchanged : Conditional::Kind::absent, expected, found);
+  return *check_condition(expected ? Conditional::Kind::unchanged : Conditional::Kind::absent, expected, found);
 }
 
 // Whether a write that failed may read its key again instead: nothing of it was applied, and it is told now that the
@@ -51,12 +54,12 @@ void Session::await_turn(Operation& op, TimePoint now) {
     case WritePipeline::Entry::full:
       op.request.ticket.refused = true;
       return fail(id, ErrorCode::overloaded,
-                  "too many writes wait for this shard (WriteOptions::queued_per_shard); norikv::pipelined is faster",
+                  "too many writes wait for this shard (WriteOptions::queued_per_shard)" + advice(env_.options.writes),
                   now);
     case WritePipeline::Entry::misses_deadline:
       op.request.ticket.refused = true;
       return fail(id, ErrorCode::overloaded,
-                  "the writes that wait for this shard would outlast the operation's time; norikv::pipelined is faster",
+                  "the write would time out in this shard's queue" + advice(env_.options.writes),
                   now);
   }
 }
@@ -65,13 +68,13 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
   const WritePipeline::Turns turns = writes_.take_ready(lane, now);
   for (const OpId id : turns.started) start_write(*operations_.find(id), now);
   for (const OpId id : turns.late)
-    fail(id, ErrorCode::overloaded, "the writes before it in this shard left it too little time", now);
+    fail(id, ErrorCode::overloaded, "the write waited in this shard's queue until too little time was left", now);
 }
 
 void Session::start_write(Operation& op, TimePoint now) {
   op.writing.has_place = true;
   const Duration settle = env_.options.writes.lane_settle;
-  if (op.request.method != wire::Method::snapshot_shard || settle == Duration{0}) return start_round(op, now);
+  if (op.request.method != wire::Method::snapshot_shard || settle == Duration{0}) return begin_stages(op, now);
   // The server acknowledges a write before it applies it, and a snapshot cuts off what is not applied.
   pause(op, now + settle, Operation::Waits::turn);
 }
@@ -83,7 +86,7 @@ void Session::leave_place(const WritePipeline::Place& place, bool outcome_unknow
 
 // --- the first read ---
 
-void Session::start_round(Operation& op, TimePoint now) {
+void Session::begin_stages(Operation& op, TimePoint now) {
   op.enter(confirmer_.reads_first(op) ? Operation::Stage::first_read : Operation::Stage::request);
   if (op.reads_for_write()) op.route.reason = AttemptReason::confirm;
   const std::uint32_t commits = confirmer_.commits_to_spread(op, writes_.contention(op.request.place(), now), now);
@@ -101,7 +104,7 @@ void Session::on_key_read(Operation& op, const CallRecord& call, std::optional<E
   op.route.prefer.reset();
   confirmer_.on_read(call, now);
   if (op.stage == Operation::Stage::first_read) return on_first_read(op, std::move(found), now);
-  if (const std::optional<TimePoint> again = confirmer_.read_again_at(op, call, now))
+  if (const std::optional<TimePoint> again = confirmer_.postpone_verdict(op, call, now))
     return pause(op, *again, Operation::Waits::pause);
   on_read_back(op, found, now);
 }
@@ -112,7 +115,7 @@ void Session::on_first_read(Operation& op, std::optional<Entry> found, TimePoint
   if (!op.request.conditional) return write(op);
   Conditional& conditional = *op.request.conditional;
   if (conditional.kind != Conditional::Kind::update) {
-    if (const std::optional<Error> wrong = judge(conditional.kind, op.request.expected, found))
+    if (const std::optional<Error> wrong = check_condition(conditional.kind, op.request.expected, found))
       return end_with(op, *wrong, now);
     return write(op);
   }
@@ -214,24 +217,26 @@ void Session::on_read_back(Operation& op, const std::optional<Entry>& found, Tim
         op.writing.read_at = now;
         return write(op);
       }
+      op.writing.acknowledged.reset();
       env_.counters.lost_writes_repeated.add();
       writes_.on_lost(request.place(), now);
       if (request.has_idempotency_key) op.writing.new_idempotency_key = env_.random.token();
-      return start_round(op, now);
+      return begin_stages(op, now);
     case Fate::conflict:
       writes_.on_conflict(request.place(), now);
-      op.enter(Operation::Stage::first_read);  // not applied for certain: `ended` tells by the stage
+      op.writing.acknowledged.reset();
       if (request.conditional && request.conditional->may_decide_again()) {
         op.request.conditional->decided = false;
-        return start_round(op, now);
+        return begin_stages(op, now);
       }
       return end_with(op, changed(request.expected, found), now);
     case Fate::unknown: {
       if (!answered) return finish(op.request.id, tl::make_unexpected(op.error_of(op.writing.unanswered)), now);
-      writes_.on_lost(request.place(), now);  // or the server is so busy that it can't be told: both want more distance
+      // It is lost, or the server is so busy that it can't be told: both call for more distance.
+      if (op.writing.acknowledged->version.term == 0) writes_.on_lost(request.place(), now);
       Error wrong;
       wrong.code = request.has_condition() ? ErrorCode::precondition_failed : ErrorCode::aborted;
-      wrong.message = "the server acknowledged the write, and the key does not have it";
+      wrong.message = "the key does not show this write";
       if (request.has_condition()) wrong.mismatch = VersionMismatch{request.expected, version_of(found)};
       return end_with(op, wrong, now);
     }
@@ -251,28 +256,31 @@ Operation::Decision Session::on_stage_failed(Operation& op, const CallRecord& ca
     if (!confirmer_.trusts_leader(op)) writes_.on_conflict(op.request.place(), now);
     return {Operation::Decision::Kind::read_again, now};
   }
-  // A server that fails to read again and again may still write: `on_unreadable` goes on without the first read.
+  // A server that fails to read again and again may still write: see `on_first_read_failed`.
   constexpr std::uint32_t enough = 3;
   const bool gives_up = op.stage == Operation::Stage::first_read && op.reads_for_write() &&
                         verdict.failure == Failure::ambiguous && verdict.node_answered && op.history.made >= enough;
   return gives_up ? Operation::Decision{} : decision;
 }
 
-/// A write can't read its key: not in time, or not at all.
-void Session::on_unreadable(Operation& op, TimePoint now) {
+/// The first read is not tried again. If the node itself has refused it, the write goes on without.
+void Session::on_first_read_failed(Operation& op, TimePoint now) {
   const Verdict& verdict = op.last_verdict();
-  const bool forbidden = verdict.code == ErrorCode::permission_denied;
-  const bool written = op.stage == Operation::Stage::read_back;
   const bool server_fails = verdict.failure == Failure::permanent || verdict.failure == Failure::ambiguous;
-  // Behind a write only a server that forbids reading makes it go on without.
-  if (written ? !forbidden : !(verdict.node_answered && server_fails)) {
-    const bool unanswered = written && !op.writing.acknowledged;
-    return finish(op.request.id, tl::make_unexpected(unanswered ? op.error_of(op.writing.unanswered) : op.last_error()),
-                  now);
+  if (!verdict.node_answered || !server_fails) return finish(op.request.id, tl::make_unexpected(op.last_error()), now);
+  if (verdict.code == ErrorCode::permission_denied) confirmer_.on_read_forbidden(op);
+  write(op);
+}
+
+/// The read-back is not tried again, as when the node has died and no leader is found in time: the write ends with
+/// `maybe_applied`. Only if the server forbids reading does it go on without.
+void Session::on_read_back_failed(Operation& op, TimePoint now) {
+  if (op.last_verdict().code != ErrorCode::permission_denied) {
+    Error error = op.writing.acknowledged ? op.last_error() : op.error_of(op.writing.unanswered);
+    return finish(op.request.id, tl::make_unexpected(std::move(error)), now);
   }
-  if (forbidden) confirmer_.on_read_forbidden(op);
-  op.writing.unreadable = forbidden;
-  if (written && op.writing.acknowledged) return complete(op, op.writing.acknowledged->version, now);
+  confirmer_.on_read_forbidden(op);
+  if (op.writing.acknowledged) return complete(op, op.writing.acknowledged->version, now);
   write(op);
 }
 

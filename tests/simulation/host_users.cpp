@@ -129,7 +129,7 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
   if (operation.looks == Looks::never) return request;
   core::Conditional& conditional = request.conditional.emplace();
   conditional.key = operation.key;
-  conditional.look = operation.look;
+  conditional.get_payload = operation.look;
   conditional.kind = operation.looks == Looks::absent      ? core::Conditional::Kind::absent
                      : operation.looks == Looks::unchanged ? core::Conditional::Kind::unchanged
                                                            : core::Conditional::Kind::update;

@@ -59,19 +59,24 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
   // Only the server whose versions have no term is known to commit by ticks.
   const bool news = agenda_.now() - write.arrived <= std::min<Duration>(tells_for, usual_write_.value_or(150ms)) &&
                     write.arrived - write.started - round_trip <= prompt && !unsure && write.version->term == 0;
+  const bool expired = operation.ttl && agenda_.now() >= write.started + *operation.ttl;
   // Under a key that its user chose the server may have taken it for another write.
-  const Confirmation not_applied = operation.users_key ? Confirmation::unknown : Confirmation::lost;
+  const Confirmation not_applied = operation.users_key || expired ? Confirmation::unknown : Confirmation::lost;
 
   if (operation.method == wire::Method::remove && gone) return Confirmation::kept;
   const bool there = operation.method == wire::Method::put && read.value == write.value;
-  if (there && (!unchanged || operation.users_key)) return Confirmation::kept;
-  if (gone && operation.ttl && agenda_.now() >= write.started + *operation.ttl) return Confirmation::kept;
+  const bool submitted_before = operation.users_key && (!operation.ttl || write.version == read.version);
+  if (there && (!unchanged || submitted_before)) return Confirmation::kept;
+  if (gone && expired) return Confirmation::kept;
   if (unchanged && (!gone || news)) return not_applied;
   if (is_conditional(operation)) return news ? Confirmation::conflict : Confirmation::unknown;
   if (gone) return news ? not_applied : Confirmation::unknown;
   if (look == nullptr) return Confirmation::unknown;
-  // A server that was started again may tell another version of what was there before.
-  return news || read.value != look->value ? Confirmation::kept : Confirmation::unknown;
+  // A server that was started again may tell another version of what was there before, or an expired entry.
+  const bool interrupted = std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
+    return &other > &write && other.ended && !other.succeeded();
+  });
+  return news || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
 }
 
 bool Judge::takes_too_long(const AttemptRecord& read) { return *read.ended - read.started - read.round_trip > prompt; }
@@ -91,7 +96,8 @@ bool Judge::says_nothing(const OperationRecord& operation, const AttemptRecord& 
 Confirmation Judge::told_by_silent(const OperationRecord& operation, const AttemptRecord& write,
                                    const AttemptRecord& read) {
   const AttemptRecord& look = *operation.look_answered();
-  if (read.version == look.version) return Confirmation::absent;
+  const bool expired = operation.ttl && *read.ended >= write.started + *operation.ttl;
+  if (read.version == look.version) return expired ? Confirmation::unknown : Confirmation::absent;
   if (is_conditional(operation)) return Confirmation::unknown;
   const Value own = operation.method == wire::Method::put ? write.value : missing;
   return read.value == own ? Confirmation::kept : Confirmation::unknown;

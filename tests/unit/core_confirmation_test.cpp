@@ -1,5 +1,6 @@
-#include "core/writes/confirmation.hpp"
+#include "core/writes/fate.hpp"
 
+#include "core/writes/entry_owners.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_confirmation_test {
@@ -20,25 +21,25 @@ std::optional<Entry> entry(std::string value, std::uint64_t index) {
 }
 
 /// A write of "mine" to a key that had "old" in version 3.
-Acknowledged put(const std::optional<Entry>& before = entry("old", 3)) {
-  Acknowledged write;
+WriteFacts put(const std::optional<Entry>& before = entry("old", 3)) {
+  WriteFacts write;
   write.before = before_of(before);
   write.sent = sent;
   write.at = acknowledged;
   return write;
 }
-Acknowledged conditional_put(const std::optional<Entry>& before = entry("old", 3)) {
-  Acknowledged write = put(before);
+WriteFacts conditional_put(const std::optional<Entry>& before = entry("old", 3)) {
+  WriteFacts write = put(before);
   write.conditional = true;
   return write;
 }
-Acknowledged remove(const std::optional<Entry>& before = entry("old", 3)) {
-  Acknowledged write = put(before);
+WriteFacts remove(const std::optional<Entry>& before = entry("old", 3)) {
+  WriteFacts write = put(before);
   write.removes = true;
   return write;
 }
 
-Fate fate(const Acknowledged& write, const std::optional<Entry>& found, TimePoint now = in_time) {
+Fate fate(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now = in_time) {
   return fate_of(write, found, !write.removes && found && found->value == "mine", now);
 }
 
@@ -86,25 +87,25 @@ TEST_CASE("A write that others may have built on is not called lost, and no conf
   CHECK(fate(conditional_put(), missing, late) == Fate::unknown);
   CHECK(fate(conditional_put(missing), missing, late) == Fate::unknown);
   SECTION("because its acknowledgement was late itself, as in a loop that was blocked") {
-    Acknowledged write = conditional_put();
+    WriteFacts write = conditional_put();
     write.at = sent + 201ms;
     CHECK(fate(write, entry("other", 4), write.at + 1ms) == Fate::unknown);
   }
   SECTION("because writes are faster here than its second read") {
-    Acknowledged write = conditional_put();
-    write.usual = 1ms;
+    WriteFacts write = conditional_put();
+    write.typical_latency = 1ms;
     CHECK(fate(write, entry("other", 4), write.at + 2ms) == Fate::unknown);
     CHECK(fate(write, entry("other", 4), write.at + 1ms) == Fate::conflict);
   }
   SECTION("because an attempt before this one may have taken effect long ago") {
-    Acknowledged write = conditional_put();
+    WriteFacts write = conditional_put();
     write.may_be_built_on = true;
     CHECK(fate(write, entry("other", 4)) == Fate::unknown);
   }
 }
 
 TEST_CASE("A time to live that may be over explains a missing key") {
-  Acknowledged write = put();
+  WriteFacts write = put();
   write.ttl = 151ms;
   CHECK(fate(write, missing, in_time) == Fate::kept);
   write.ttl = 152ms;
@@ -112,12 +113,33 @@ TEST_CASE("A time to live that may be over explains a missing key") {
 }
 
 TEST_CASE("A write under a key of the user's is not sent again, and may be the work of an operation before it") {
-  Acknowledged write = put();
-  write.repeatable = false;
+  WriteFacts write = put();
+  write.has_user_key = true;
   CHECK(fate(write, entry("old", 3)) == Fate::unknown);
   CHECK(fate(write, entry("mine", 4)) == Fate::kept);
   write.before = before_of(entry("mine", 3));
   CHECK(fate(write, entry("mine", 3)) == Fate::kept);
+}
+
+TEST_CASE("Equal bytes under a key of the user's do not show that a time to live was renewed") {
+  WriteFacts write = put(entry("mine", 3));
+  write.has_user_key = true;
+  write.ttl = 30s;
+  write.version = {0, 4};
+  CHECK(fate(write, entry("mine", 3)) == Fate::unknown);
+  write.version = {0, 3};  // the server has recognised the repetition
+  CHECK(fate(write, entry("mine", 3)) == Fate::kept);
+}
+
+TEST_CASE("A write that may have expired is not repeated") {
+  WriteFacts write = put();
+  write.ttl = 100ms;
+  CHECK(fate(write, entry("old", 3)) == Fate::unknown);
+  write.answered = false;
+  write.before = Before{};
+  CHECK(fate(write, missing) == Fate::unknown);
+  write.ttl = 1h;
+  CHECK(fate(write, missing) == Fate::lost);
 }
 
 TEST_CASE("What was there before, under another version after a restart, is not somebody else's value") {
@@ -125,14 +147,14 @@ TEST_CASE("What was there before, under another version after a restart, is not 
 }
 
 TEST_CASE("A key that was not read before tells only whether the write is there") {
-  Acknowledged write = put();
+  WriteFacts write = put();
   write.before.reset();
   CHECK(fate(write, entry("mine", 4)) == Fate::kept);
   CHECK(fate(write, entry("other", 4)) == Fate::unknown);
 }
 
 TEST_CASE("A write without an answer is lost only if the key is as it was") {
-  const auto unanswered = [](Acknowledged write) {
+  const auto unanswered = [](WriteFacts write) {
     write.answered = false;
     write.at = {};
     return write;
@@ -155,7 +177,7 @@ TEST_CASE("A write without an answer is lost only if the key is as it was") {
 }
 
 TEST_CASE("A way to the server that takes long explains a late acknowledgement") {
-  Acknowledged write = conditional_put();
+  WriteFacts write = conditional_put();
   write.at = sent + 220ms;
   CHECK(fate(write, entry("other", 4), write.at + 70ms) == Fate::unknown);
   write.round_trip = 70ms;
@@ -174,13 +196,13 @@ TEST_CASE("The same bytes of somebody else are told apart by the distance betwee
   TimePoint now{1h};
   const auto own = [&](std::uint64_t acknowledged, std::uint64_t found, std::optional<Version> before = {}) {
     now += 200ms;
-    return owners.is_own(1, before, {0, acknowledged}, {0, found}, stream, now - 150ms, now);
+    return owners.owner_of(1, before, {0, acknowledged}, {0, found}, stream, now - 150ms, now) == EntryOwners::Owner::self;
   };
-  CHECK_FALSE(owners.in_doubt(1, now));  // nobody has written yet
+  CHECK_FALSE(owners.may_be_in_lockstep(1, now));  // nobody has written yet
   CHECK(own(5, 12));
   CHECK(own(6, 13));
-  CHECK(owners.in_doubt(1, now));
-  CHECK_FALSE(owners.in_doubt(1, now + 200ms));  // nobody is in step with the next write
+  CHECK(owners.may_be_in_lockstep(1, now));
+  CHECK_FALSE(owners.may_be_in_lockstep(1, now + 200ms));  // nobody is in step with the next write
   SECTION("once it was seen three times") {
     CHECK(own(7, 15));
     CHECK(own(8, 15));
@@ -189,7 +211,7 @@ TEST_CASE("The same bytes of somebody else are told apart by the distance betwee
   }
   SECTION("or is the smallest that is possible: an entry before the write is older") {
     CHECK(own(7, 14, Version{0, 13}));
-    CHECK_FALSE(owners.in_doubt(1, now));
+    CHECK_FALSE(owners.may_be_in_lockstep(1, now));
     CHECK_FALSE(own(8, 16));
     CHECK_FALSE(own(9, 15));  // an earlier write: this one was lost
     CHECK(own(10, 17));
@@ -226,7 +248,7 @@ TEST_CASE("The same bytes of somebody else are told apart by the distance betwee
   }
   SECTION("each shard has a distance of its own") {
     CHECK(own(7, 14));
-    CHECK(owners.is_own(2, std::nullopt, {0, 1}, {0, 30}, stream, now, now));
+    CHECK(owners.owner_of(2, std::nullopt, {0, 1}, {0, 30}, stream, now, now) == EntryOwners::Owner::self);
   }
 }
 

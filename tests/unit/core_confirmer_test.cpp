@@ -39,8 +39,8 @@ TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back
 TEST_CASE_METHOD(Part, "A slow read proves nothing of a write without an answer") {
   put.read_back(std::nullopt);
   confirmer.on_read(call(start), start + 1ms);
-  CHECK_FALSE(confirmer.read_again_at(put, call(start), start + 2ms));
-  CHECK(confirmer.read_again_at(put, call(start), start + 1s) == start + 1s + env.options.writes.lane_settle);
+  CHECK_FALSE(confirmer.postpone_verdict(put, call(start), start + 2ms));
+  CHECK(confirmer.postpone_verdict(put, call(start), start + 1s) == start + 1s + env.options.writes.lane_settle);
 }
 
 TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was read back") {

@@ -359,6 +359,14 @@ TEST_CASE("The same bytes of an earlier write are somebody else's, and no update
     script.read_back(found("+", found_as));
     return update;
   };
+  SECTION("if that was the client's first write") {
+    raise(6, 8, 7);
+    const auto next = raise(7, 9, 9);
+    REQUIRE(next.failed_with(ErrorCode::precondition_failed));
+    CHECK(next.error().maybe_applied);
+    CHECK(raise(9, 10, 10).succeeded());
+  }
+  SECTION("after a write of its own") {
   CHECK(raise(4, 5, 5).succeeded());
   const auto lost = raise(6, 9, 8);  // to a write of another key
   CHECK(lost.pending());
@@ -368,6 +376,20 @@ TEST_CASE("The same bytes of an earlier write are somebody else's, and no update
   script.read_back(found("++", 10));
   CHECK(lost.succeeded());
   CHECK(raise(8, 12, 12).succeeded());
+}
+}
+
+TEST_CASE("An entry that is found after the node was gone may be older than the acknowledged put") {
+  Confirming script;
+  const auto put = script.put(0);
+  script.before(missing());
+  script.acknowledge(4);
+  script.read_back(lost());
+  script.wait(500ms);
+  script.read_back(found("had expired", 2));
+  REQUIRE(put.failed_with(ErrorCode::aborted));
+  CHECK(put.error().maybe_applied);
+  CHECK(put.error().message.ends_with("the write was acknowledged, but could not be confirmed"));
 }
 
 TEST_CASE("A write that was not answered is repeated at the leader that does not have it") {

@@ -77,11 +77,11 @@ void Topology::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
 void Topology::take_news_of(std::size_t node, const ClusterState::Change& change, TimePoint now) {
   if (change.shard_out_of_range) {
     warn_of_shard_count(node, *change.shard_out_of_range,
-                        "it has a shard beyond them: operations go to the wrong shards");
+                        "the server has more shards: operations go to the wrong shards");
   }
   if (change.shard_not_listed) {
     warn_of_shard_count(node, *change.shard_not_listed,
-                        "it carried out a write to this shard and does not have it: the server seems to have fewer, "
+                        "the server seems to have fewer shards, "
                         "and writes that meet in one of them are not kept apart");
   }
   if (change.empty()) cluster_.publish(change);  // the same state, but fresh
@@ -234,7 +234,7 @@ void Topology::on_answer(std::size_t node, TimePoint now) {
   apply(cluster_.on_health(node, NodeHealth::up, "answer of " + cluster_.address(node)), now);
 }
 
-void Topology::on_refusal(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now) {
+void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now) {
   std::string cause{why};
   cause += " " + cluster_.address(node);
   apply(cluster_.on_refusal(shard, node, std::move(cause), asked, now), now);

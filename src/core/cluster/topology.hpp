@@ -66,8 +66,8 @@ class Topology {
   void on_hint(std::uint32_t shard, std::size_t leader, TimePoint asked, TimePoint now) {
     apply(cluster_.on_hint(shard, leader, asked, now), now);
   }
-  /// `why`: "refusal of", followed by the node.
-  void on_refusal(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
+  /// If the node was taken for the leader. `why`: "refusal of", followed by the node.
+  void forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
   void on_written(std::uint32_t shard, std::size_t node, TimePoint now) { cluster_.on_written(shard, node, now); }
 
   /// What has changed since it was asked last; none = nothing.

@@ -10,6 +10,7 @@ namespace {
 
 using Kind = Operation::Decision::Kind;
 
+constexpr Operation::Decision give_up{Kind::finish};
 constexpr std::size_t first_attempts_kept = 4;
 constexpr std::size_t max_detail = 200;  // of a foreign text, in an error of ours
 
@@ -33,7 +34,7 @@ void Operation::enter(Stage next) {
     failures_.ambiguous = 0;  // what its reads have met says nothing of where its idempotency key may be known
     return;
   }
-  if (request.conditional) read_ = request.conditional->look;
+  if (request.conditional) read_ = request.conditional->get_payload;
   if (!read_) read_ = std::make_shared<const std::string>(wire::encode_get_of(*request.payload));
   step = {wire::Method::get, read_};
 }
@@ -78,7 +79,7 @@ Operation::Decision Operation::after(const Verdict& verdict, const Situation& si
   const RetryOptions& retry = situation.retry;
   const Decision go_on{Kind::go_on, situation.now};
   if (verdict.failure != Failure::unknown_level) std::erase(heard_.level_refusals, situation.node);
-  if (verdict.pause > Duration{0}) push_back(situation.node, situation.now + verdict.pause);
+  if (verdict.pause > Duration{0}) note_pushback(situation.node, situation.now + verdict.pause);
 
   if (verdict.code == ErrorCode::unauthenticated && situation.token != 0) {
     route.refused_token = std::max(route.refused_token, situation.token);  // an older one may be refused later
@@ -103,7 +104,7 @@ Operation::Decision Operation::after(const Verdict& verdict, const Situation& si
       // (One that was full was passed by, and may have it.)
       if (!heard_.shard_exists && std::ranges::all_of(situation.rounds.candidates(situation.now),
                                                       [this](std::size_t each) { return refused_by(each); }))
-        return {};
+        return give_up;
       return wait(retry.not_leader, failures_.refused - 1, Duration{0}, situation);
     case Failure::unavailable:
       ++failures_.unreachable;
@@ -111,13 +112,13 @@ Operation::Decision Operation::after(const Verdict& verdict, const Situation& si
       return wait(retry.unavailable, failures_.unreachable - 1, Duration{0}, situation);
     case Failure::ambiguous:
     case Failure::throttled: {
-      if (!repeatable()) return {};
+      if (!repeatable()) return give_up;
       ++failures_.ambiguous;
       // The same node first: its memory of idempotency keys is its own.
       if (failures_.ambiguous == 1 && !route.searching && !situation.moved) route.prefer = situation.node;
       // Another node may say that it is the leader: then it is given time.
       if (around && verdict.failure == Failure::throttled)
-        push_back(situation.node, situation.now + retry.throttled.base);
+        note_pushback(situation.node, situation.now + retry.throttled.base);
       if (round_goes_on) return go_on;
       const Backoff& backoff = verdict.failure == Failure::throttled ? retry.throttled : retry.ambiguous;
       const Duration settled = verdict.applied_unknown ? situation.settle : Duration{0};
@@ -129,7 +130,7 @@ Operation::Decision Operation::after(const Verdict& verdict, const Situation& si
       // Each node has its own dialect: of two that are asked at once both may refuse the first one.
       failures_.every_dialect_refused =
           std::ranges::find(heard_.level_refusals, situation.node) != heard_.level_refusals.end();
-      if (request.consistency_text || failures_.every_dialect_refused) return {};
+      if (request.consistency_text || failures_.every_dialect_refused) return give_up;
       heard_.level_refusals.push_back(situation.node);
       return {Kind::repeat, situation.now};
     case Failure::permanent:
@@ -139,11 +140,11 @@ Operation::Decision Operation::after(const Verdict& verdict, const Situation& si
         if (round_goes_on) return go_on;
         if (failures_.refused > 0) return wait(retry.not_leader, failures_.refused - 1, Duration{0}, situation);
       }
-      return {};
+      return give_up;
     case Failure::missing:
-      return {};
+      return give_up;
   }
-  return {};
+  return give_up;
 }
 
 Operation::Decision Operation::wait(const Backoff& backoff, std::uint32_t retry, Duration at_least,
@@ -155,7 +156,7 @@ Operation::Decision Operation::wait(const Backoff& backoff, std::uint32_t retry,
   const Duration random = std::min(backoff_delay(backoff, retry, situation.fraction), longest);
   const TimePoint until = situation.now + std::max(random, at_least);
   // A retry that the deadline can't fit is not waited for.
-  if (until >= request.deadline) return {};
+  if (until >= request.deadline) return give_up;
   return {Kind::wait, until};
 }
 
@@ -177,7 +178,7 @@ TimePoint Operation::not_before(std::size_t node) const {
   return found == heard_.pushbacks.end() ? TimePoint{} : found->not_before;
 }
 
-void Operation::push_back(std::size_t node, TimePoint not_before) {
+void Operation::note_pushback(std::size_t node, TimePoint not_before) {
   const auto known = std::ranges::find(heard_.pushbacks, node, &Pushback::node);
   if (known == heard_.pushbacks.end())
     heard_.pushbacks.push_back({node, not_before});
@@ -217,9 +218,8 @@ Error Operation::ended(ErrorCode code, std::string_view why) const {
   error.shard = request.shard;
   error.phase = phase();
   if (!history.attempts.empty()) error.node = history.attempts.back().node;
-  // A write that is on the wire at this moment may still arrive; one that was acknowledged may be there.
-  error.maybe_applied =
-      writing.outcome_unknown || stage == Stage::read_back || (on_wire() && effect() == Effect::write);
+  error.maybe_applied = may_be_applied();
+  if (writing.acknowledged) error.message += "; the write was acknowledged, but could not be confirmed";
   // A user may have submitted it before, under the same key: then this may be what it did, and the server has
   // forgotten.
   if (code == ErrorCode::precondition_failed && request.user_idempotency_key) error.maybe_applied = true;

@@ -15,7 +15,7 @@
 #include "core/operations/status_policy.hpp"
 #include "core/routing/rounds.hpp"
 #include "core/timer_queue.hpp"
-#include "core/writes/confirmation.hpp"
+#include "core/writes/fate.hpp"
 
 namespace norikv::core {
 
@@ -39,6 +39,7 @@ class Operation {
     TimePoint at{};
     std::optional<WatchId> stream{};  ///< To its node, which was open then.
     Duration round_trip{};            ///< To its node, at least.
+ bool interrupted = false;  ///< A read-back has failed since.
   };
   /// Enters the last stage. None: the write has had no answer.
   void read_back(const std::optional<Acknowledgement>& acknowledgement);
@@ -95,6 +96,10 @@ class Operation {
   [[nodiscard]] bool writes() const { return request.effect() == Effect::write; }
   /// What the attempt at hand does to the server.
   [[nodiscard]] Effect effect() const { return effect_of(step.method); }
+  /// Whether a write may have taken effect: it is on the wire, had no answer, or was acknowledged.
+  [[nodiscard]] bool may_be_applied() const {
+    return (on_wire() && effect() == Effect::write) || writing.outcome_unknown || writing.acknowledged;
+  }
   /// Whether carrying the attempt out twice is the same as once.
   [[nodiscard]] bool repeatable() const { return effect() == Effect::read || request.has_idempotency_key; }
   /// Whether only a leader answers the attempt with success.
@@ -153,7 +158,7 @@ class Operation {
     std::optional<std::size_t> prefer{};     ///< Ask this node once more: it may know the idempotency key.
     std::optional<std::size_t> hinted{};     ///< The node that one which refused has named, until it is asked.
     std::optional<std::size_t> asked{};      ///< The last one.
-    std::optional<std::size_t> queued_at{};  ///< Where it waits for a place.
+    std::optional<std::size_t> queued_at{};  ///< Where it waits for a slot.
     Rotation rotation{};
     AttemptReason reason{};           ///< Why the next attempt is made.
     std::uint64_t refused_token = 0;  ///< The last token that it was refused; 0 = none.
@@ -168,7 +173,7 @@ class Operation {
     TimePoint read_at{};                            ///< ... at this time.
     TimePoint sent{};                               ///< The last time.
     TimePoint turn_ends{};                          ///< Of the turn in which it has read its key again.
-    std::optional<Acknowledgement> acknowledged{};  ///< In stage `read_back`; none: there was no answer.
+    std::optional<Acknowledgement> acknowledged{};  ///< Until a read-back shows that it had no effect.
     std::string new_idempotency_key{};  ///< In place of the one in its payload: the server takes that write for done.
   };
   struct Timers {
@@ -225,7 +230,7 @@ class Operation {
 
   [[nodiscard]] Decision wait(const Backoff& backoff, std::uint32_t retry, Duration at_least,
                               const Situation& situation) const;
-  void push_back(std::size_t node, TimePoint not_before);
+  void note_pushback(std::size_t node, TimePoint not_before);
 
   wire::Payload read_;  // of its key
   Heard heard_;

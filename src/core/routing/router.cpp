@@ -33,7 +33,7 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
   }
   if (route.prefer && !cluster_.present(*route.prefer)) route.prefer.reset();
   const bool answers = route.prefer && calls_.answers(*route.prefer);
-  // A repeated write goes where its idempotency key may be known, past a new leader even. It waits for a place at a
+  // A repeated write goes where its idempotency key may be known, past a new leader even. It waits for a slot at a
   // node that is well, and not behind all those that try one that is down.
   if (route.prefer && op.effect() == Effect::write && (answers || calls_.has_slot(*route.prefer, now)))
     return {route.prefer};
@@ -44,8 +44,8 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
   const bool may_try = route.searching || !route.wants_leader;
   if (leader && may_try && !op.refused_by(*leader) && takes(op, *leader, now)) return {leader};
   if (answers) return {route.prefer};
-  if (!may_try) return {};
-  // Who has waited for a place takes it: the next node may be one to wait for, too.
+  if (!may_try) return {};  // it waits for the search
+  // Who has waited for a slot takes it: the next node may be one to wait for, too.
   if (admitted_at && !op.refused_by(*admitted_at) && takes(op, *admitted_at, now)) return {admitted_at};
   const std::size_t next = next_in_round(op, now);
   // A new round waits for its pause if it began only because all others are unfit.

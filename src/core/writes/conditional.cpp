@@ -2,7 +2,7 @@
 
 namespace norikv::core {
 
-std::optional<Error> judge(Conditional::Kind kind, const std::optional<Version>& expected,
+std::optional<Error> check_condition(Conditional::Kind kind, const std::optional<Version>& expected,
                            const std::optional<Entry>& found) {
   Error error;
   error.code = ErrorCode::precondition_failed;
@@ -11,7 +11,7 @@ std::optional<Error> judge(Conditional::Kind kind, const std::optional<Version>&
       return std::nullopt;
     case Conditional::Kind::absent:
       if (!found) return std::nullopt;
-      error.message = "the key is there already";
+      error.message = "the key already exists";
       error.mismatch = VersionMismatch{std::nullopt, found->version};
       return error;
     case Conditional::Kind::unchanged:

@@ -10,7 +10,7 @@
 
 namespace norikv::core {
 
-/// A write that looks at its key first: it reads, decides, and then writes, and holds its place all the time.
+/// A write that reads its key, decides, and then writes, and holds its place all the time.
 struct Conditional {
   enum class Kind : std::uint8_t {
     absent,     ///< Writes if the key is missing.
@@ -19,7 +19,7 @@ struct Conditional {
   };
   Kind kind{};
   std::string key;
-  wire::Payload look;            ///< The encoded GetRequest.
+  wire::Payload get_payload;            ///< The encoded GetRequest.
   UpdateFunction update;         ///< With `update`; empty while it is with the driver.
   std::uint32_t max_rounds = 1;  ///< With `update`.
   std::uint32_t rounds = 0;      ///< Times `update` was asked for.
@@ -29,9 +29,9 @@ struct Conditional {
   [[nodiscard]] bool may_decide_again() const { return kind == Kind::update && rounds < max_rounds; }
 };
 
-/// What the look at a key means for a conditional write whose decision is not the user's: the error it ends with, or
+/// What the first read means for a conditional write whose decision is not the user's: the error it ends with, or
 /// none if it may write.
-[[nodiscard]] std::optional<Error> judge(Conditional::Kind kind, const std::optional<Version>& expected,
+[[nodiscard]] std::optional<Error> check_condition(Conditional::Kind kind, const std::optional<Version>& expected,
                                          const std::optional<Entry>& found);
 
 }  // namespace norikv::core

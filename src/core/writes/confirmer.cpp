@@ -52,7 +52,7 @@ bool Confirmer::reads_before_retry(const Operation& op, const Verdict& verdict) 
 std::uint32_t Confirmer::commits_to_spread(const Operation& op, std::uint32_t contention, TimePoint now) const {
   const Request& request = op.request;
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
-  if (compares_bytes && !request.user_idempotency_key && owners_.in_doubt(request.shard, now))
+  if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))
     contention = std::max(contention, 2U);
   return contention == 0 || leader_is_reliable(op) ? 0 : contention;
 }
@@ -76,8 +76,9 @@ void Confirmer::on_failure(Operation& op, const CallRecord& call, const Verdict&
   if (effect_of(call.method) == Effect::write)
     writing.settled = verdict.applied_unknown ? now + env_.options.writes.lane_settle : TimePoint{};
   if (verdict.applied_unknown) writing.unanswered = verdict;
+  if (writing.acknowledged) writing.acknowledged->interrupted = true;
   if (op.stage == Operation::Stage::read_back && !writing.acknowledged && verdict.code == ErrorCode::deadline_exceeded)
-    writing.settled = TimePoint::max();  // the server may be frozen
+    writing.settled = TimePoint::max();  // the server may be frozen: the next read proves nothing either
 }
 
 bool Confirmer::proves_reliable(std::size_t node, Version acknowledged) {
@@ -99,7 +100,7 @@ void Confirmer::on_read(const CallRecord& call, TimePoint now) {
 
 // --- what the read-back shows ---
 
-std::optional<TimePoint> Confirmer::read_again_at(Operation& op, const CallRecord& call, TimePoint now) {
+std::optional<TimePoint> Confirmer::postpone_verdict(Operation& op, const CallRecord& call, TimePoint now) {
   if (op.writing.acknowledged) return std::nullopt;
   const Duration took = now - call.started;
   std::optional<Duration>& round_trip = nodes_[call.node].round_trip;
@@ -113,16 +114,18 @@ std::optional<TimePoint> Confirmer::read_again_at(Operation& op, const CallRecor
 Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Entry>& found, TimePoint now) {
   const Request& request = op.request;
   const Operation::Acknowledgement acknowledged = op.writing.acknowledged.value_or(Operation::Acknowledgement{});
-  Acknowledged write;
+  WriteFacts write;
   write.answered = op.writing.acknowledged.has_value();
   write.removes = request.method == wire::Method::remove;
   write.conditional = request.has_condition();
-  write.repeatable = !request.user_idempotency_key;
+  write.has_user_key = request.user_idempotency_key;
+write.interrupted = acknowledged.interrupted;
+write.version = acknowledged.version;
   write.before = op.writing.before;
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
   write.sent = op.writing.sent;
   write.at = acknowledged.at;
-  write.usual = usual_.value_or(write.usual);
+  write.typical_latency = typical_latency_.value_or(commit_interval);
   write.round_trip = acknowledged.round_trip;
   // A server that loses no writes may commit at once, and then others have built on the write at once.
   write.may_be_built_on = op.writing.outcome_unknown || acknowledged.version.term != 0;
@@ -132,9 +135,11 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
   // Without a condition it does not matter whose bytes they are. Nothing is learned from what may be older than this
   // write: what the key had before, and after an unknown outcome, or under a key of the user's, another attempt's.
   const bool is_new = own && write.before && write.before->version != found->version;
-  if (is_new && write.conditional && write.repeatable && !op.writing.outcome_unknown) {
-    own = owners_.is_own(request.shard, write.before->version, acknowledged.version, found->version,
-                         acknowledged.stream, write.sent, write.at);
+  if (is_new && write.conditional && !write.has_user_key && !op.writing.outcome_unknown) {
+    const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version, found->version, acknowledged.stream, write.sent, write.at);
+    own = owner == EntryOwners::Owner::self;
+    // With a wrong number of shards the differences of several shards are mixed up.
+    if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.shard_count_mismatches.value() > 0)) return {Fate::unknown};
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
@@ -142,14 +147,15 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
   if (finding.fate == Fate::kept && own && write.answered) {
     const Duration took = write.at - write.sent;
-    usual_ = usual_ ? (*usual_ * 7 + took) / 8 : took;
+    typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
   }
   return finding;
 }
 
 // --- writes that are not read back ---
 
-void Confirmer::on_read_forbidden(const Operation& op) {
+void Confirmer::on_read_forbidden(Operation& op) {
+ op.writing.unreadable = true;
   if (std::exchange(warned_, true)) return;
   WarningEvent event;
   event.kind = WarningKind::writes_unconfirmed;

@@ -9,7 +9,8 @@
 #include "core/operations/operation.hpp"
 #include "core/routing/calls.hpp"
 #include "core/writes/collision_detector.hpp"
-#include "core/writes/confirmation.hpp"
+#include "core/writes/fate.hpp"
+#include "core/writes/entry_owners.hpp"
 
 namespace norikv::core {
 
@@ -53,7 +54,7 @@ class Confirmer {
 
   // What the read-back shows.
   /// When to read once more, because a write without an answer may still be applied; none: this read can be judged.
-  [[nodiscard]] std::optional<TimePoint> read_again_at(Operation& op, const CallRecord& call, TimePoint now);
+  [[nodiscard]] std::optional<TimePoint> postpone_verdict(Operation& op, const CallRecord& call, TimePoint now);
   struct Finding {
     Fate fate{};
     Version version{};  ///< For the user, if the write has succeeded.
@@ -62,8 +63,8 @@ class Confirmer {
   [[nodiscard]] Finding judge(const Operation& op, const std::optional<Entry>& found, TimePoint now);
 
   // Writes that are not read back.
-  /// Warns, once.
-  void on_read_forbidden(const Operation& op);
+  /// Its acknowledgement counts. Warns, once.
+  void on_read_forbidden(Operation& op);
   /// Warns if another write of this client got the same version. `writes_in_shard`: under way, this one included.
   void detect_collision(const Operation& op, const CallRecord& call, Version version, std::size_t writes_in_shard,
                         TimePoint now);
@@ -84,7 +85,7 @@ class Confirmer {
   std::vector<Node> nodes_;
   EntryOwners owners_;
   CollisionDetector collisions_;
-  std::optional<Duration> usual_;  // how long writes take that take effect: a moving average
+  std::optional<Duration> typical_latency_;  // how long writes take that take effect: a moving average
   TimePoint last_sent_{};          // of the writes that are to be confirmed
   TimerId loop_check_;
   bool warned_ = false;

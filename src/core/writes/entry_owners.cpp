@@ -1,0 +1,40 @@
+#include "core/writes/entry_owners.hpp"
+
+#include <algorithm>
+
+namespace norikv::core {
+
+EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optional<Version>& before, Version acknowledged, Version found,
+                         std::optional<WatchId> stream, TimePoint sent, TimePoint at) {
+  Shard& state = shards_[shard];
+  // A stream that was opened since may lead to a new process, and versions go back only in a restart.
+  const bool same_process = stream == state.stream && (stream || sent - state.seen <= restart);
+  const bool went_back = before && found.index <= before->index;
+  if (!same_process || went_back) state = {};
+  state.stream = stream;
+  state.seen = at;
+  const auto to_acknowledged = [&](Version version) {
+    return static_cast<std::int64_t>(version.index - acknowledged.index);
+  };
+  if (before && !went_back) state.lower_bound = std::max(state.lower_bound, to_acknowledged(*before) + 1);
+  const std::int64_t difference = to_acknowledged(found);
+  std::map<std::int64_t, std::uint32_t>& seen = state.differences;
+  seen.erase(seen.begin(), seen.lower_bound(state.lower_bound));
+  if (difference < state.lower_bound) return Owner::other;
+  ++seen[difference];
+  const auto less_often = [](const auto& a, const auto& b) { return a.second < b.second; };
+  if (seen.size() > most_differences) seen.erase(std::ranges::min_element(seen, less_often));
+  const std::uint32_t most = std::ranges::max_element(seen, less_often)->second;
+  const auto usual = std::ranges::find_if(seen, [&](const auto& each) { return each.second >= most / 4; });
+  state.is_known = usual->second >= enough || usual->first == state.lower_bound;
+  if (difference <= usual->first || !state.is_known) return Owner::self;
+  // A few sightings at the lower bound may have been lost writes behind equal ones of others.
+  return usual->second >= enough ? Owner::other : Owner::unknown;
+}
+
+bool EntryOwners::may_be_in_lockstep(std::uint32_t shard, TimePoint now) const {
+  const auto found = shards_.find(shard);
+  return found != shards_.end() && !found->second.is_known && now - found->second.seen <= lockstep_window;
+}
+
+}  // namespace norikv::core

@@ -1,0 +1,59 @@
+#include "core/writes/fate.hpp"
+
+#include <norikv/routing.hpp>
+
+#include <algorithm>
+
+namespace norikv::core {
+
+Before before_of(const std::optional<Entry>& entry) {
+  if (!entry) return {};
+  return {entry->version, key_hash(entry->value)};
+}
+
+namespace {
+
+/// Whether the key is as it was. (After a restart another entry can have the same version.)
+bool is_unchanged(const Before& before, const std::optional<Entry>& found) {
+  if (!found) return !before.version;
+  return before.version == found->version && (!before.value || before.value == key_hash(found->value));
+}
+
+bool may_have_expired(const WriteFacts& write, TimePoint now) { return write.ttl && now - write.sent >= *write.ttl; }
+
+Fate fate_of_unanswered(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now) {
+  if (is_unchanged(*write.before, found)) return may_have_expired(write, now) ? Fate::unknown : Fate::lost;
+  if (write.conditional) return Fate::unknown;  // the same bytes may be somebody else's
+  // What else is there may have come after the write or in its place.
+  return own || (write.removes && !found) ? Fate::kept : Fate::unknown;
+}
+
+/// Whether the read came so soon that nobody can have overwritten the write.
+bool is_conclusive(const WriteFacts& write, TimePoint now) {
+  const Duration took = write.at - write.sent - std::min(write.round_trip, read_back_window);
+  return now - write.at <= std::min(read_back_window, write.typical_latency) && took <= slowest_prompt_answer && !write.may_be_built_on;
+}
+
+}  // namespace
+
+Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now) {
+  if (!write.answered) return fate_of_unanswered(write, found, own, now);
+  const bool unchanged = write.before && is_unchanged(*write.before, found);
+  const bool conclusive = is_conclusive(write, now);
+  const Fate lost = write.has_user_key || may_have_expired(write, now) ? Fate::unknown : Fate::lost;
+
+  if (!found && (write.removes || may_have_expired(write, now))) return Fate::kept;
+  if (own && !unchanged) return Fate::kept;
+  // The user may have submitted it before. Equal bytes do not show that a time to live was renewed; the version does.
+  if (own && write.has_user_key && (!write.ttl || write.version == found->version)) return Fate::kept;
+  // A key that is missing still may have been written and removed; one with the same version has not been written.
+  if (unchanged && (found || conclusive)) return lost;
+  if (write.conditional) return conclusive ? Fate::conflict : Fate::unknown;
+  if (!found) return conclusive ? lost : Fate::unknown;
+  if (!write.before) return Fate::unknown;
+  // A restart brings expired entries back, and may give another version to what was there before.
+  const bool may_be_older = write.interrupted || write.before->value == key_hash(found->value);
+  return may_be_older && !conclusive ? Fate::unknown : Fate::replaced;
+}
+
+}  // namespace norikv::core
