@@ -52,7 +52,7 @@ enum class ErrorCode : int {
 
 /// How far an operation had come when it ended.
 enum class Phase : std::uint8_t {
-  queued,           ///< Behind others: in the mailbox, the writes of its shard or key, or for a full node.
+  queued,           ///< Behind others: not yet at the loop, or in the queue of its shard, key or node.
   awaiting_leader,  ///< Its shard had no known leader.
   backing_off,      ///< Between two attempts.
   sent,             ///< An attempt was on the wire.

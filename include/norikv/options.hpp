@@ -138,7 +138,7 @@ struct ConnectionOptions {
   /// Keeps gRPC's threads awake: with gRPC up to 1.70 a reply that comes after a second of silence can be read up to
   /// 100 ms late. 0 = off. Ignored where gRPC does not need it.
   Duration heartbeat = std::chrono::milliseconds{500};
-  /// The largest reply accepted, in bytes. At least 64 KiB and 128 bytes for each of `ClientOptions::total_shards` are,
+  /// The largest reply accepted, in bytes. It is raised to at least 64 KiB plus 128 bytes per shard,
   /// because topology views are replies too. A larger value can't be written either, since writes are read back.
   std::size_t max_reply_size = 16 * 1024 * 1024;
   /// Whether to follow the environment's http:// proxy: grpc_proxy, https_proxy, http_proxy; no_grpc_proxy, no_proxy.
@@ -174,7 +174,7 @@ struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
   std::vector<std::string> nodes{};
   /// The server's number of shards, 1 to 1,048,576. The client can't query it; a wrong number sends requests to the
-  /// wrong nodes and voids `writes`.
+  /// wrong nodes and breaks the order and the confirmation of writes.
   std::uint32_t total_shards = 1024;
   /// An operation's time, all attempts and waiting included, unless the operation says otherwise.
   Duration timeout = std::chrono::seconds{5};

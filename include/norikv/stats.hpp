@@ -93,7 +93,7 @@ struct Stats {
   std::uint64_t hedges = 0;             ///< Second requests of reads that any replica may answer.
   std::uint64_t budget_waits = 0;       ///< Retries that were put off because of RetryOptions::budget.
   std::uint64_t breaker_opens = 0;      ///< Times a node's breaker opened.
-  std::uint64_t moved_attempts = 0;     ///< Requests that a former leader did not answer, and others were sent for.
+  std::uint64_t moved_attempts = 0;     ///< Requests sent again because the leader had changed.
   std::uint64_t shard_count_mismatches = 0;  ///< See WarningKind::shard_count_mismatch.
   std::vector<NodeStats> nodes;              ///< One for each of `cluster()`'s, in their order.
   std::uint64_t confirmations = 0;           ///< Of `attempts`: reads that belong to a write (AttemptReason::confirm).

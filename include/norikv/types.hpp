@@ -76,7 +76,8 @@ struct Precondition {
   bool is_absent = false;          ///< The key must not be there.
 };
 
-/// The write takes effect only if the key is there with this version.
+/// The write takes effect only if the key is there with this version. NoriKV 0.1.0 does not compare and write
+/// atomically: rarely, two writes on one version both succeed (docs/server.md, "Limits of confirmation").
 [[nodiscard]] constexpr Precondition at(Version version) noexcept { return Precondition{version, false}; }
 
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
@@ -91,7 +92,7 @@ inline constexpr Precondition absent{std::nullopt, true};
 enum class Confirm : std::uint8_t {
   automatic,  ///< As long as acknowledgements carry term 0, as those of NoriKV 0.1.0 do, which loses writes.
   always,     ///< Whatever the server says.
-  never,      ///< An acknowledgement counts. With NoriKV 0.1.0 acknowledged writes get lost.
+  never,      ///< Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost.
 };
 
 /// The option's value as it is written above.

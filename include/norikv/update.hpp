@@ -33,7 +33,7 @@ class Change {
   std::optional<Duration> ttl_;
 };
 
-/// How an update ended well.
+/// The result of a successful update.
 struct Updated {
   /// The version that was written, or that of the entry that was kept; none if the key is missing and stays so.
   std::optional<Version> version;

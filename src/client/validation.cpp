@@ -132,7 +132,7 @@ std::optional<Error> check(const ClientOptions& options) {
   checker.at_least("WriteOptions::queued_per_shard", options.writes.queued_per_shard, 1);
   checker.not_negative("WriteOptions::lane_settle", options.writes.lane_settle);
   if (to_string(options.writes.confirm) == "unknown")
-    checker.fail("WriteOptions::confirm is none of automatic, always and never");
+    checker.fail("WriteOptions::confirm must be automatic, always or never");
   checker.backoff("RetryOptions::not_leader", options.retry.not_leader);
   checker.backoff("RetryOptions::unavailable", options.retry.unavailable);
   checker.backoff("RetryOptions::ambiguous", options.retry.ambiguous);
@@ -198,8 +198,8 @@ std::optional<Error> check_remove_precondition(const Precondition& precondition,
     return invalid("RemoveOptions::precondition has no version; use norikv::at(version)");
   if (unenforced) return std::nullopt;
   return make_error(ErrorCode::not_supported,
-                    "the server ignores conditions on removes; RemoveOptions::unenforced = true lets the client look "
-                    "before it removes, which other clients can get in between");
+                    "the server ignores conditions on removes; RemoveOptions::unenforced = true makes the client compare "
+                    "the version first, which is not atomic");
 }
 
 std::optional<Error> check_update(const UpdateOptions& options, bool has_function) {
@@ -208,7 +208,7 @@ std::optional<Error> check_update(const UpdateOptions& options, bool has_functio
   checker.at_least("UpdateOptions::max_rounds", options.max_rounds, 1);
   if (!options.idempotency_key.text().empty())
     checker.fail(
-        "UpdateOptions::idempotency_key is a text; each round stores something else, so only `automatic` fits");
+        "UpdateOptions::idempotency_key must be `automatic` or unset, because each round stores another value");
   return checker.take();
 }
 

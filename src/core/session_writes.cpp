@@ -15,7 +15,7 @@ namespace {
 constexpr Duration spread = std::chrono::milliseconds{90};
 
 std::string advice(const WriteOptions& options) {
- return options.in_flight_per_shard == 1 ? "; norikv::pipelined is faster" : "";
+  return options.in_flight_per_shard == 1 ? "; norikv::pipelined is faster" : "";
 }
 
 std::optional<Version> version_of(const std::optional<Entry>& entry) {
@@ -59,8 +59,7 @@ void Session::await_turn(Operation& op, TimePoint now) {
     case WritePipeline::Entry::misses_deadline:
       op.request.ticket.refused = true;
       return fail(id, ErrorCode::overloaded,
-                  "the write would time out in this shard's queue" + advice(env_.options.writes),
-                  now);
+                  "the write would time out in this shard's queue" + advice(env_.options.writes), now);
   }
 }
 

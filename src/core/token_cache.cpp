@@ -85,7 +85,7 @@ std::string TokenCache::why_useless(const Token& token, TimePoint now) const {
   if (token.text.size() > longest_token) return "the token source gave a token of more than 8192 bytes";
   if (const auto wrong = util::wrong_in_token(token.text, "Token::text"))
     return "the token source gave a token that can't be sent: " + *wrong;
-  if (token.expires && *token.expires <= now) return "the token source gave a token that had ended already";
+  if (token.expires && *token.expires <= now) return "the token source gave an expired token";
   return {};
 }
 

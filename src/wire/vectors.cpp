@@ -39,7 +39,7 @@ Decoded<bool> decode_flag(std::string_view reply, std::string_view name, std::ui
   Message message;
   if (auto error = parse(message, reply, name)) return tl::make_unexpected(std::move(*error));
   const bool set = read(message);
-  if (!set && !consists_of(reply, {number_tag(1), meta})) return failed(name, "holds neither a yes nor a no");
+  if (!set && !consists_of(reply, {number_tag(1), meta})) return failed(name, "has no valid boolean result");
   return set;
 }
 

@@ -76,7 +76,7 @@ TEST_CASE("a stream that the server refuses ends with its code and text") {
   CHECK(end.message == "Cluster view not available");
 }
 
-TEST_CASE("a message that is no view ends the stream with INTERNAL, and the server notices") {
+TEST_CASE("an invalid ClusterView ends the stream with INTERNAL, and the server notices") {
   ScriptedServer server([](ServerCall& call) {
     call.send(view_bytes(1));
     call.send("\xff\xff garbage");

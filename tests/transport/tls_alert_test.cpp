@@ -94,7 +94,7 @@ TEST_CASE("tls: an alert about the client's certificate names its authority, or 
 TEST_CASE("tls: a server that only has old versions of TLS") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   check_refusal({"-tls1_1", "-cipher", "ALL:@SECLEVEL=0"}, nobody(), "alert protocol version",
-                "the server has no version of TLS from 1.2 on");
+                "the server does not support TLS 1.2 or later");
 }
 
 TEST_CASE("tls: a server with one of the versions that are spoken is reached") {

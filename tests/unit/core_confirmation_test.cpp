@@ -196,7 +196,8 @@ TEST_CASE("The same bytes of somebody else are told apart by the distance betwee
   TimePoint now{1h};
   const auto own = [&](std::uint64_t acknowledged, std::uint64_t found, std::optional<Version> before = {}) {
     now += 200ms;
-    return owners.owner_of(1, before, {0, acknowledged}, {0, found}, stream, now - 150ms, now) == EntryOwners::Owner::self;
+    return owners.owner_of(1, before, {0, acknowledged}, {0, found}, stream, now - 150ms, now) ==
+           EntryOwners::Owner::self;
   };
   CHECK_FALSE(owners.may_be_in_lockstep(1, now));  // nobody has written yet
   CHECK(own(5, 12));

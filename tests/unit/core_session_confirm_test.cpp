@@ -367,16 +367,16 @@ TEST_CASE("The same bytes of an earlier write are somebody else's, and no update
     CHECK(raise(9, 10, 10).succeeded());
   }
   SECTION("after a write of its own") {
-  CHECK(raise(4, 5, 5).succeeded());
-  const auto lost = raise(6, 9, 8);  // to a write of another key
-  CHECK(lost.pending());
-  script.wait(150ms);
-  script.before(found("+", 8));
-  script.acknowledge(10);
-  script.read_back(found("++", 10));
-  CHECK(lost.succeeded());
-  CHECK(raise(8, 12, 12).succeeded());
-}
+    CHECK(raise(4, 5, 5).succeeded());
+    const auto lost = raise(6, 9, 8);  // to a write of another key
+    CHECK(lost.pending());
+    script.wait(150ms);
+    script.before(found("+", 8));
+    script.acknowledge(10);
+    script.read_back(found("++", 10));
+    CHECK(lost.succeeded());
+    CHECK(raise(8, 12, 12).succeeded());
+  }
 }
 
 TEST_CASE("An entry that is found after the node was gone may be older than the acknowledged put") {

@@ -311,8 +311,8 @@ TEST_CASE("What can't be sent is a failure that does not tell the token") {
       {{"secret\nsecret"}, "character 7 of Token::text is a line break"},
       {{" secret\xc3\xa9"}, "character 7 of Token::text is 0xc3"},
       {{std::string(8193, 's')}, "more than 8192 bytes"},
-      {{"secret", start}, "had ended already"},
-      {{"secret", TimePoint::min()}, "had ended already"},
+      {{"secret", start}, "an expired token"},
+      {{"secret", TimePoint::min()}, "an expired token"},
   };
   for (const auto& [token, why] : bad) {
     Tokens tokens;

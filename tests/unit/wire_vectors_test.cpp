@@ -154,9 +154,9 @@ TEST_CASE("A reply to creating an index may have a meta map") {
 
 TEST_CASE("A reply of another kind is an error, not a no") {
   const std::string other = from_hex("0a 02 10 07");
-  CHECK(error_of(wire::decode_index_created(other)) == "CreateVectorIndexResponse holds neither a yes nor a no");
-  CHECK(error_of(wire::decode_index_dropped(other)) == "DropVectorIndexResponse holds neither a yes nor a no");
-  CHECK(error_of(wire::decode_vector_removed(other)) == "VectorDeleteResponse holds neither a yes nor a no");
+  CHECK(error_of(wire::decode_index_created(other)) == "CreateVectorIndexResponse has no valid boolean result");
+  CHECK(error_of(wire::decode_index_dropped(other)) == "DropVectorIndexResponse has no valid boolean result");
+  CHECK(error_of(wire::decode_vector_removed(other)) == "VectorDeleteResponse has no valid boolean result");
 }
 
 TEST_CASE("The reply to an insert gives its flag and version") {

@@ -234,7 +234,8 @@ void Topology::on_answer(std::size_t node, TimePoint now) {
   apply(cluster_.on_health(node, NodeHealth::up, "answer of " + cluster_.address(node)), now);
 }
 
-void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now) {
+void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked,
+                             TimePoint now) {
   std::string cause{why};
   cause += " " + cluster_.address(node);
   apply(cluster_.on_refusal(shard, node, std::move(cause), asked, now), now);

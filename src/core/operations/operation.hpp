@@ -39,7 +39,7 @@ class Operation {
     TimePoint at{};
     std::optional<WatchId> stream{};  ///< To its node, which was open then.
     Duration round_trip{};            ///< To its node, at least.
- bool interrupted = false;  ///< A read-back has failed since.
+    bool interrupted = false;         ///< A read-back has failed since.
   };
   /// Enters the last stage. None: the write has had no answer.
   void read_back(const std::optional<Acknowledgement>& acknowledgement);

@@ -3,7 +3,7 @@
 namespace norikv::core {
 
 std::optional<Error> check_condition(Conditional::Kind kind, const std::optional<Version>& expected,
-                           const std::optional<Entry>& found) {
+                                     const std::optional<Entry>& found) {
   Error error;
   error.code = ErrorCode::precondition_failed;
   switch (kind) {

@@ -19,7 +19,7 @@ struct Conditional {
   };
   Kind kind{};
   std::string key;
-  wire::Payload get_payload;            ///< The encoded GetRequest.
+  wire::Payload get_payload;     ///< The encoded GetRequest.
   UpdateFunction update;         ///< With `update`; empty while it is with the driver.
   std::uint32_t max_rounds = 1;  ///< With `update`.
   std::uint32_t rounds = 0;      ///< Times `update` was asked for.
@@ -32,6 +32,6 @@ struct Conditional {
 /// What the first read means for a conditional write whose decision is not the user's: the error it ends with, or
 /// none if it may write.
 [[nodiscard]] std::optional<Error> check_condition(Conditional::Kind kind, const std::optional<Version>& expected,
-                                         const std::optional<Entry>& found);
+                                                   const std::optional<Entry>& found);
 
 }  // namespace norikv::core

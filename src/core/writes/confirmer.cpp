@@ -119,8 +119,8 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
   write.removes = request.method == wire::Method::remove;
   write.conditional = request.has_condition();
   write.has_user_key = request.user_idempotency_key;
-write.interrupted = acknowledged.interrupted;
-write.version = acknowledged.version;
+  write.interrupted = acknowledged.interrupted;
+  write.version = acknowledged.version;
   write.before = op.writing.before;
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
   write.sent = op.writing.sent;
@@ -136,10 +136,12 @@ write.version = acknowledged.version;
   // write: what the key had before, and after an unknown outcome, or under a key of the user's, another attempt's.
   const bool is_new = own && write.before && write.before->version != found->version;
   if (is_new && write.conditional && !write.has_user_key && !op.writing.outcome_unknown) {
-    const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version, found->version, acknowledged.stream, write.sent, write.at);
+    const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
+                                                      found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
     // With a wrong number of shards the differences of several shards are mixed up.
-    if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.shard_count_mismatches.value() > 0)) return {Fate::unknown};
+    if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.shard_count_mismatches.value() > 0))
+      return {Fate::unknown};
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
@@ -155,7 +157,7 @@ write.version = acknowledged.version;
 // --- writes that are not read back ---
 
 void Confirmer::on_read_forbidden(Operation& op) {
- op.writing.unreadable = true;
+  op.writing.unreadable = true;
   if (std::exchange(warned_, true)) return;
   WarningEvent event;
   event.kind = WarningKind::writes_unconfirmed;

@@ -9,8 +9,8 @@
 #include "core/operations/operation.hpp"
 #include "core/routing/calls.hpp"
 #include "core/writes/collision_detector.hpp"
-#include "core/writes/fate.hpp"
 #include "core/writes/entry_owners.hpp"
+#include "core/writes/fate.hpp"
 
 namespace norikv::core {
 
@@ -86,7 +86,7 @@ class Confirmer {
   EntryOwners owners_;
   CollisionDetector collisions_;
   std::optional<Duration> typical_latency_;  // how long writes take that take effect: a moving average
-  TimePoint last_sent_{};          // of the writes that are to be confirmed
+  TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimerId loop_check_;
   bool warned_ = false;
 };

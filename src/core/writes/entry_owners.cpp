@@ -4,8 +4,9 @@
 
 namespace norikv::core {
 
-EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optional<Version>& before, Version acknowledged, Version found,
-                         std::optional<WatchId> stream, TimePoint sent, TimePoint at) {
+EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optional<Version>& before,
+                                         Version acknowledged, Version found, std::optional<WatchId> stream,
+                                         TimePoint sent, TimePoint at) {
   Shard& state = shards_[shard];
   // A stream that was opened since may lead to a new process, and versions go back only in a restart.
   const bool same_process = stream == state.stream && (stream || sent - state.seen <= restart);

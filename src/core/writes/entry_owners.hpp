@@ -30,17 +30,17 @@ class EntryOwners {
     other,
     unknown,  ///< Probably another one, but the evidence is too weak to repeat the write.
   };
-  /// Who made an entry that has the bytes of a write. `before`: what the first read found. `stream`: that to the shard's
-  /// leader when the write was acknowledged, `at`.
+  /// Who made an entry that has the bytes of a write. `before`: what the first read found. `stream`: that to the
+  /// shard's leader when the write was acknowledged, `at`.
   [[nodiscard]] Owner owner_of(std::uint32_t shard, const std::optional<Version>& before, Version acknowledged,
-                            Version found, std::optional<WatchId> stream, TimePoint sent, TimePoint at);
+                               Version found, std::optional<WatchId> stream, TimePoint sent, TimePoint at);
   /// Whether the difference is not known, and the shard's last write, a moment ago, may have been somebody
   /// else's. Clients that go on in step would take each other's writes for their own again and again.
   [[nodiscard]] bool may_be_in_lockstep(std::uint32_t shard, TimePoint now) const;
 
  private:
   struct Shard {
-    std::map<std::int64_t, std::uint32_t> differences{};            // and how often each was seen
+    std::map<std::int64_t, std::uint32_t> differences{};                  // and how often each was seen
     std::int64_t lower_bound = std::numeric_limits<std::int64_t>::min();  // of the difference
     std::optional<WatchId> stream{};
     TimePoint seen{};
@@ -48,8 +48,8 @@ class EntryOwners {
   };
   static constexpr Duration restart = std::chrono::milliseconds{500};
   static constexpr Duration lockstep_window = std::chrono::milliseconds{100};  // who is in step writes again at once
-  static constexpr std::size_t most_differences = 16;               // of a shard
-  static constexpr std::uint32_t enough = 3;                        // sightings of a difference rule out a larger one
+  static constexpr std::size_t most_differences = 16;                          // of a shard
+  static constexpr std::uint32_t enough = 3;  // sightings of a difference rule out a larger one
   std::unordered_map<std::uint32_t, Shard> shards_;
 };
 

@@ -31,7 +31,8 @@ Fate fate_of_unanswered(const WriteFacts& write, const std::optional<Entry>& fou
 /// Whether the read came so soon that nobody can have overwritten the write.
 bool is_conclusive(const WriteFacts& write, TimePoint now) {
   const Duration took = write.at - write.sent - std::min(write.round_trip, read_back_window);
-  return now - write.at <= std::min(read_back_window, write.typical_latency) && took <= slowest_prompt_answer && !write.may_be_built_on;
+  return now - write.at <= std::min(read_back_window, write.typical_latency) && took <= slowest_prompt_answer &&
+         !write.may_be_built_on;
 }
 
 }  // namespace

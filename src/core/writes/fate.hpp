@@ -22,16 +22,16 @@ struct Before {
 struct WriteFacts {
   bool answered = true;
   bool removes = false;
-  bool conditional = false;  ///< It took effect only if nobody else has written meanwhile.
+  bool conditional = false;   ///< It took effect only if nobody else has written meanwhile.
   bool has_user_key = false;  ///< Under an idempotency key that the user chose: it is never sent under another.
-  bool interrupted = false;  ///< A read-back has failed: the node may have been restarted.
-  Version version{};  ///< That it was acknowledged with.
+  bool interrupted = false;   ///< A read-back has failed: the node may have been restarted.
+  Version version{};          ///< That it was acknowledged with.
   std::optional<Duration> ttl{};
   std::optional<Before> before{};  ///< None: the key was not read.
   Duration round_trip{};           ///< How long the way to the server and back takes, at least.
   TimePoint sent{};
-  TimePoint at{};                                   ///< When the acknowledgement came, at the earliest.
-  bool may_be_built_on = false;                     ///< An attempt before this one may have taken effect, at any time.
+  TimePoint at{};                              ///< When the acknowledgement came, at the earliest.
+  bool may_be_built_on = false;                ///< An attempt before this one may have taken effect, at any time.
   Duration typical_latency = commit_interval;  ///< How long writes take here that take effect.
 };
 

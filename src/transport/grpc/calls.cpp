@@ -168,7 +168,7 @@ void ViewStream::cancel() {
 std::optional<wire::LeaderView> ViewStream::take_view() {
   if (cancelled_) return std::nullopt;
   if (decoded_) return std::move(*decoded_);
-  broken_ = cut("The topology stream sent a message that is no view: " + decoded_.error());
+  broken_ = cut("The topology stream sent an invalid ClusterView: " + decoded_.error());
   cancel();
   return std::nullopt;
 }

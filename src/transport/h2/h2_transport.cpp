@@ -247,7 +247,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   void tell_view(Exchange& exchange) {
     wire::Decoded<wire::LeaderView> view = std::exchange(exchange.decoder, nullptr)->take();
     if (view) return sink_.on_view(core::WatchId{exchange.id}, std::move(*view));
-    exchange.failure = {Status::internal, "The topology stream sent a message that is no view: " + view.error()};
+    exchange.failure = {Status::internal, "The topology stream sent an invalid ClusterView: " + view.error()};
     break_off(exchange);
   }
 

@@ -41,7 +41,7 @@ inline constexpr std::string_view speaks_no_tls =
 inline constexpr std::string_view speaks_no_http2 = "the server does not agree to speak HTTP/2 (ALPN)";
 
 /// Before a version was chosen, the server said that it has none of ours.
-inline constexpr std::string_view speaks_old_tls = "the server has no version of TLS from 1.2 on";
+inline constexpr std::string_view speaks_old_tls = "the server does not support TLS 1.2 or later";
 
 /// Before a cipher was chosen, the server broke the handshake off.
 inline constexpr std::string_view nothing_in_common =
