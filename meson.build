@@ -36,6 +36,12 @@ prometheus_enabled = prometheus_dep.found()
 # The transports, at least one. h2's libraries have no wrap either.
 grpc_dep = dependency('grpc++', version: '>=1.51', required: get_option('grpc'))
 grpc_enabled = grpc_dep.found()
+# Release builds of newer versions of Abseil can lack a function that its headers call unless NDEBUG is defined.
+if grpc_enabled and grpc_dep.type_name() != 'internal' and not cpp.links(
+    '#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }', args: '-std=c++20', dependencies: grpc_dep,
+    name: 'Abseil without NDEBUG')
+  add_project_arguments('-DNDEBUG', language: 'cpp')
+endif
 if not grpc_enabled and get_option('h2').disabled()
   error('Without gRPC the transport h2 is needed: the options grpc and h2 can not both be disabled')
 endif
