@@ -197,9 +197,10 @@ std::optional<Error> check_remove_precondition(const Precondition& precondition,
   if (!precondition.version || precondition.is_absent)
     return invalid("RemoveOptions::precondition has no version; use norikv::at(version)");
   if (unenforced) return std::nullopt;
-  return make_error(ErrorCode::not_supported,
-                    "the server ignores conditions on removes; RemoveOptions::unenforced = true makes the client compare "
-                    "the version first, which is not atomic");
+  return make_error(
+      ErrorCode::not_supported,
+      "the server ignores conditions on removes; RemoveOptions::unenforced = true makes the client compare "
+      "the version first, which is not atomic");
 }
 
 std::optional<Error> check_update(const UpdateOptions& options, bool has_function) {

@@ -69,7 +69,9 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
   if (there && (!unchanged || submitted_before)) return Confirmation::kept;
   if (gone && expired) return Confirmation::kept;
   if (unchanged && (!gone || news)) return not_applied;
-  if (is_conditional(operation)) return news ? Confirmation::conflict : Confirmation::unknown;
+  const bool commits_at_once = usual_write_.value_or(150ms) < 40ms || agenda_.now() - write.started < 40ms;
+  const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
+  if (is_conditional(operation)) return news && !may_follow ? Confirmation::conflict : Confirmation::unknown;
   if (gone) return news ? not_applied : Confirmation::unknown;
   if (look == nullptr) return Confirmation::unknown;
   // A server that was started again may tell another version of what was there before, or an expired entry.

@@ -69,7 +69,7 @@ const std::vector<Case>& cases() {
       {own_ca, "Endpoint read failed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
       // What was said while the two sides looked for something in common.
       {own_ca, refused, {"another client certificate", "no cipher"}, {"asks for a client", "no TLS"}},
-      {own_ca, old_version, {"no version of TLS from 1.2 on"}, {"certificate"}},
+      {own_ca, old_version, {"does not support TLS 1.2"}, {"certificate"}},
       {own_ca, no_http2, {"does not agree to speak HTTP/2 (ALPN)"}, {"certificate"}},
       {own_ca, no_alpn, {"does not agree to speak HTTP/2 (ALPN)"}, {"certificate"}},
       {with_name, no_such_name, {"serves nothing under TlsOptions::server_name \"node.test\""}, {"certificate"}},

@@ -94,8 +94,16 @@ TEST_CASE("A write that others may have built on is not called lost, and no conf
   SECTION("because writes are faster here than its second read") {
     WriteFacts write = conditional_put();
     write.typical_latency = 1ms;
+    write.version = {0, 4};
     CHECK(fate(write, entry("other", 4), write.at + 2ms) == Fate::unknown);
     CHECK(fate(write, entry("other", 4), write.at + 1ms) == Fate::conflict);
+  }
+  SECTION("because the server commits at once, and a later write is there") {
+    WriteFacts write = conditional_put();
+    write.version = {0, 4};
+    write.at = sent + 2ms;
+    CHECK(fate(write, entry("other", 5), write.at) == Fate::unknown);
+    CHECK(fate(write, entry("other", 4), write.at) == Fate::conflict);
   }
   SECTION("because an attempt before this one may have taken effect long ago") {
     WriteFacts write = conditional_put();

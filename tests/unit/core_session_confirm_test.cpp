@@ -180,20 +180,22 @@ TEST_CASE("An update that was lost is written again as it was decided, if the ke
 
 TEST_CASE("The same bytes under a larger distance are somebody else's, and the update goes round again") {
   Confirming script;
-  const auto first = script.update(0, store_more);
-  script.before(found("", 1));
-  script.acknowledge(2);
-  script.read_back(found("+", 2));
-  CHECK(first.succeeded());
+  for (std::uint64_t index = 2; index <= 4; ++index) {  // it learns the distance
+    const auto first = script.update(0, store_more);
+    script.before(found("", index - 1));
+    script.acknowledge(index);
+    script.read_back(found("+", index));
+    CHECK(first.succeeded());
+  }
   const auto second = script.update(0, store_more);
-  script.before(found("+", 2));
-  script.acknowledge(3);
-  script.read_back(found("++", 4));
+  script.before(found("+", 4));
+  script.acknowledge(5);
+  script.read_back(found("++", 6));
   CHECK(second.pending());
   script.wait(150ms);
-  script.before(found("++", 4));
-  script.acknowledge(5);
-  script.read_back(found("+++", 5));
+  script.before(found("++", 6));
+  script.acknowledge(7);
+  script.read_back(found("+++", 7));
   CHECK(second.succeeded());
 }
 

@@ -35,6 +35,14 @@ bool is_conclusive(const WriteFacts& write, TimePoint now) {
          !write.may_be_built_on;
 }
 
+/// Whether what was found may build on the write however soon it was read: a server that answers faster than
+/// NoriKV 0.1.0 can (50 ms) has no commit interval. Only an index that is not larger rules that out.
+bool may_follow_at_once(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now) {
+  constexpr Duration fast = std::chrono::milliseconds{40};
+  return std::min(write.typical_latency, now - write.sent) < fast &&
+         (!found || found->version.index > write.version.index);
+}
+
 }  // namespace
 
 Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now) {
@@ -49,7 +57,7 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
   if (own && write.has_user_key && (!write.ttl || write.version == found->version)) return Fate::kept;
   // A key that is missing still may have been written and removed; one with the same version has not been written.
   if (unchanged && (found || conclusive)) return lost;
-  if (write.conditional) return conclusive ? Fate::conflict : Fate::unknown;
+  if (write.conditional) return conclusive && !may_follow_at_once(write, found, now) ? Fate::conflict : Fate::unknown;
   if (!found) return conclusive ? lost : Fate::unknown;
   if (!write.before) return Fate::unknown;
   // A restart brings expired entries back, and may give another version to what was there before.
