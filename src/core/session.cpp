@@ -35,7 +35,7 @@ void Session::start(TimePoint now) {
   run(now);
 }
 
-void Session::submit(Request request, Callback callback, TimePoint now) {
+void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   const OpId id = request.id;
   Operation& op = operations_.add(std::move(request), std::move(callback), Operation::Origin::user);
   op.route.wants_leader = !op.asks_around() && (op.writes() || needs_leader(op.request.consistency));
@@ -47,7 +47,7 @@ void Session::submit(Request request, Callback callback, TimePoint now) {
   if (op.writes())
     await_turn(op, now);
   else
-    operations_.resume(op);
+    advance(op, now);
   run(now);
 }
 
@@ -100,7 +100,7 @@ void Session::pause(Operation& op, TimePoint until, Operation::Waits waits) {
 // --- the end of an operation ---
 
 /// The only function that completes an operation.
-void Session::finish(OpId id, Outcome outcome, TimePoint now) {
+void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   const Operations::Taken taken = operations_.take(id);
   if (taken.empty()) return;
   Operation& op = taken.mapped();

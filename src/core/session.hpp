@@ -42,7 +42,7 @@ class Session {
 
   // Inputs. Time only comes from here, and never goes back.
   void start(TimePoint now);
-  void submit(Request request, Callback callback, TimePoint now);
+  void submit(Request&& request, Callback&& callback, TimePoint now);
   void cancel(OpId id, TimePoint now);
   /// Its number, for `cancel_wait`.
   std::uint64_t wait_ready(Need need, TimePoint deadline, ReadyCallback callback);
@@ -59,7 +59,7 @@ class Session {
   void defer(Task task) { env_.out.deliveries.emplace_back(Deferred{std::move(task)}); }
   /// What the user decided, or why that can't be stored.
   void on_decided(Decide decided, Result<Change> change, std::string_view idempotency_key, TimePoint now);
-  void on_reply(Reply reply, TimePoint now);
+  void on_reply(Reply&& reply, TimePoint now);
   void on_view(WatchId id, wire::LeaderView view, TimePoint now);
   void on_stream_end(const StreamEnd& end, TimePoint now);
   /// What the token source says to an `AskToken`.
@@ -105,7 +105,7 @@ class Session {
   // session.cpp: an operation from its start to its end
   void run(TimePoint now);
   void advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at = {});
-  void finish(OpId id, Outcome outcome, TimePoint now);
+  void finish(OpId id, Outcome&& outcome, TimePoint now);
   void fail(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   void run_out_of_time(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
@@ -131,7 +131,7 @@ class Session {
   // session_replies.cpp: what an answer means
   void take_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now);
   void take_abandoned(const CallRecord& call, Reply& reply, TimePoint now);
-  void on_success(Operation& op, const CallRecord& call, Success success, TimePoint now);
+  void on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now);
   void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
                   TimePoint now);
   void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);

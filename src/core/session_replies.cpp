@@ -18,7 +18,7 @@ Success nothing(wire::Method method) {
 
 }  // namespace
 
-void Session::on_reply(Reply reply, TimePoint now) {
+void Session::on_reply(Reply&& reply, TimePoint now) {
   const std::optional<CallRecord> call = calls_.take(reply.id);
   if (!call) return;
   if (reply.status == 0) tokens_.on_accepted(call->token);
@@ -72,7 +72,7 @@ void Session::take_reply(Operation& op, const CallRecord& call, Reply& reply, Ti
   on_success(op, call, std::move(*success), now);
 }
 
-void Session::on_success(Operation& op, const CallRecord& call, Success success, TimePoint now) {
+void Session::on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now) {
   const std::uint32_t shard = op.request.shard;
   calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);

@@ -32,7 +32,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
 void Session::launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now) {
   const Request& request = op.request;
   const Dialect dialect = calls_.dialect(node);
-  Call call;
+  auto& call = std::get<Call>(env_.out.actions.emplace_back(std::in_place_type<Call>));
   call.address = topology_.cluster().address(node);
   call.method = op.step.method;
   call.payload = op.step.payload;
@@ -64,7 +64,6 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   op.route.asked = node;
   op.route.hinted.reset();
   observer_.on_attempt(op, record, reason);
-  env_.out.actions.emplace_back(std::move(call));
 }
 
 // --- a request that has had no answer for a while, and a second one beside it ---

@@ -22,7 +22,7 @@ bool node_is_unfit(ErrorCode code) {
 
 }  // namespace
 
-Operation::Operation(Request what, Callback whom_to_tell, Origin from)
+Operation::Operation(Request&& what, Callback&& whom_to_tell, Origin from)
     : request(std::move(what)), callback(std::move(whom_to_tell)), internal(from == Origin::session) {
   enter(request.conditional ? Stage::first_read : Stage::request);
 }

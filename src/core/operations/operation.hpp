@@ -25,7 +25,7 @@ namespace norikv::core {
 class Operation {
  public:
   enum class Origin : std::uint8_t { user, session };
-  Operation(Request what, Callback whom_to_tell, Origin from);
+  Operation(Request&& what, Callback&& whom_to_tell, Origin from);
 
   /// The stages of a write. What only reads has the second one alone.
   enum class Stage : std::uint8_t {

@@ -8,7 +8,7 @@ namespace norikv::core {
 Operations::Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory)
     : out_(out), operations_(memory), by_shard_(shards), can_go_on_(memory) {}
 
-Operation& Operations::add(Request request, Callback callback, Operation::Origin origin) {
+Operation& Operations::add(Request&& request, Callback&& callback, Operation::Origin origin) {
   const OpId id = request.id;
   Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback), origin).first->second;
   Operation*& latest = by_shard_[op.request.shard];

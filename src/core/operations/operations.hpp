@@ -17,7 +17,7 @@ class Operations {
  public:
   Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory);
 
-  Operation& add(Request request, Callback callback, Operation::Origin origin);
+  Operation& add(Request&& request, Callback&& callback, Operation::Origin origin);
   [[nodiscard]] Operation* find(OpId id);
   /// Takes it out; empty if it has ended.
   using Taken = std::pmr::unordered_map<OpId, Operation>::node_type;

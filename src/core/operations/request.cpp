@@ -38,7 +38,7 @@ namespace {
 
 /// What a callback for `T` is given of a success.
 template <class T>
-T take(Success&& success) {
+decltype(auto) take(Success&& success) {
   if constexpr (std::is_same_v<T, Written> || std::is_same_v<T, Removed>) {
     return T{std::get<Version>(success)};
   } else {
@@ -48,13 +48,15 @@ T take(Success&& success) {
 
 template <class T>
 void tell_of(UniqueFunction<void(Result<T>)>& callback, Outcome&& outcome) {
-  if (callback) callback(std::move(outcome).map([](Success&& success) { return take<T>(std::move(success)); }));
+  if (!callback) return;
+  if (!outcome) return callback(tl::make_unexpected(std::move(outcome.error())));
+  callback(take<T>(std::move(*outcome)));
 }
 void tell_of(std::monostate, Outcome&&) {}
 
 }  // namespace
 
-void tell(Callback& callback, Outcome outcome) {
+void tell(Callback& callback, Outcome&& outcome) {
   std::visit([&](auto& whom) { tell_of(whom, std::move(outcome)); }, callback);
 }
 

@@ -70,6 +70,6 @@ using Success = std::variant<Version, std::optional<Entry>, Updated, IndexCreate
 using Outcome = Result<Success>;
 
 /// Calls a callback with what it is meant to be given; an empty one is passed over.
-void tell(Callback& callback, Outcome outcome);
+void tell(Callback& callback, Outcome&& outcome);
 
 }  // namespace norikv::core

@@ -9,7 +9,8 @@ namespace {
 
 template <class T>
 wire::Decoded<Success> as_success(wire::Decoded<T>&& decoded) {
-  return std::move(decoded).map([](T&& value) { return Success{std::in_place_type<T>, std::move(value)}; });
+  if (!decoded) return tl::make_unexpected(std::move(decoded.error()));
+  return wire::Decoded<Success>{tl::in_place, std::in_place_type<T>, std::move(*decoded)};
 }
 
 }  // namespace

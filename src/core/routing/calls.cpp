@@ -94,7 +94,7 @@ std::optional<CallRecord> Calls::take(CallId id) {
   if (call->trial) --node.trials;
   node.counters->in_flight.set(node.on_wire);
   if (!call->operation) node.counters->abandoned.set(node.counters->abandoned.value() - 1);
-  mark_changed(call->node);
+  if (!node.queue.empty() || !node.settling.empty()) mark_changed(call->node);
   return call;
 }
 
