@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "loop/event_loop.hpp"
+#include "util/descriptors.hpp"
 
 namespace norikv::loop {
 namespace {
@@ -80,6 +81,9 @@ LoopThread::~LoopThread() {
 }
 
 std::unique_ptr<LoopThread> LoopThread::create(int& error) {
+  // libuv aborts if a process's first loop gets its descriptors for epoll and io_uring, and then no pipe for signals.
+  error = uv_translate_sys_error(util::try_descriptors(4));
+  if (error != 0) return nullptr;
   auto loop = std::make_unique<uv_loop_t>();
   error = uv_loop_init(loop.get());
   if (error != 0) return nullptr;
