@@ -65,10 +65,13 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
 
   if (operation.method == wire::Method::remove && gone) return Confirmation::kept;
   const bool there = operation.method == wire::Method::put && read.value == write.value;
-  const bool submitted_before = operation.users_key && (!operation.ttl || write.version == read.version);
+  const bool recognised = there && (write.version == read.version || (write.version->index < read.version->index &&
+                                                                      agenda_.now() - write.started < 40ms));
+  const bool submitted_before = operation.users_key && (!operation.ttl || recognised);
   if (there && (!unchanged || submitted_before)) return Confirmation::kept;
   if (gone && expired) return Confirmation::kept;
   if (unchanged && (!gone || news)) return not_applied;
+  if (!gone && before && read.version->index < before->index) return Confirmation::unknown;
   const bool commits_at_once = usual_write_.value_or(150ms) < 40ms || agenda_.now() - write.started < 40ms;
   const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
   if (is_conditional(operation)) return news && !may_follow ? Confirmation::conflict : Confirmation::unknown;

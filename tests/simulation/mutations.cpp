@@ -48,7 +48,7 @@ constexpr Mutation all[] = {
      }},
     {"a callback is called twice", "one exit",
      [](core::Completion& end, Mutant& mutant) {
-       if (mutant.chance(0.05)) core::tell(end.callback, end.outcome);
+       if (mutant.chance(0.05)) core::tell(end.callback, core::Outcome{end.outcome});
      }},
     {"a read returns another value", "one exit",
      [](core::Success& success) {

@@ -137,6 +137,15 @@ TEST_CASE("Equal bytes under a key of the user's do not show that a time to live
   CHECK(fate(write, entry("mine", 3)) == Fate::unknown);
   write.version = {0, 3};  // the server has recognised the repetition
   CHECK(fate(write, entry("mine", 3)) == Fate::kept);
+  write.version = {0, 1};  // after a restart only the time tells
+  CHECK(fate(write, entry("mine", 3)) == Fate::unknown);
+  write.at = sent + 1ms;
+  CHECK(fate(write, entry("mine", 3), sent + 2ms) == Fate::kept);
+}
+
+TEST_CASE("An entry that is older than the first read's has replaced nothing") {
+  for (const WriteFacts& write : {put(), conditional_put(), remove()})
+    CHECK(fate(write, entry("older", 1)) == Fate::unknown);
 }
 
 TEST_CASE("A write that may have expired is not repeated") {

@@ -13,6 +13,9 @@ Before before_of(const std::optional<Entry>& entry) {
 
 namespace {
 
+// NoriKV 0.1.0 answers a write that it commits, or loses, after 50 ms at the earliest.
+constexpr Duration fast = std::chrono::milliseconds{40};
+
 /// Whether the key is as it was. (After a restart another entry can have the same version.)
 bool is_unchanged(const Before& before, const std::optional<Entry>& found) {
   if (!found) return !before.version;
@@ -35,12 +38,17 @@ bool is_conclusive(const WriteFacts& write, TimePoint now) {
          !write.may_be_built_on;
 }
 
-/// Whether what was found may build on the write however soon it was read: a server that answers faster than
-/// NoriKV 0.1.0 can (50 ms) has no commit interval. Only an index that is not larger rules that out.
+/// Whether what was found may build on the write however soon it was read: a fast server has no commit
+/// interval. Only an index that is not larger rules that out.
 bool may_follow_at_once(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now) {
-  constexpr Duration fast = std::chrono::milliseconds{40};
   return std::min(write.typical_latency, now - write.sent) < fast &&
          (!found || found->version.index > write.version.index);
+}
+
+/// Whether the server has answered from its memory of idempotency keys: with the version of the entry, or at once with
+/// a smaller one, because after a restart its log counts from 1 and its store does not.
+bool was_recognised(const WriteFacts& write, const Entry& found, TimePoint now) {
+  return write.version == found.version || (write.version.index < found.version.index && now - write.sent < fast);
 }
 
 }  // namespace
@@ -53,10 +61,13 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
 
   if (!found && (write.removes || may_have_expired(write, now))) return Fate::kept;
   if (own && !unchanged) return Fate::kept;
-  // The user may have submitted it before. Equal bytes do not show that a time to live was renewed; the version does.
-  if (own && write.has_user_key && (!write.ttl || write.version == found->version)) return Fate::kept;
+  // The user may have submitted it before. Equal bytes do not show that a time to live was renewed.
+  if (own && write.has_user_key && (!write.ttl || was_recognised(write, *found, now))) return Fate::kept;
   // A key that is missing still may have been written and removed; one with the same version has not been written.
   if (unchanged && (found || conclusive)) return lost;
+  // An entry that expires uncovers an older one, which has replaced nothing.
+  if (found && write.before && found->version.index < write.before->version.value_or(Version{}).index)
+    return Fate::unknown;
   if (write.conditional) return conclusive && !may_follow_at_once(write, found, now) ? Fate::conflict : Fate::unknown;
   if (!found) return conclusive ? lost : Fate::unknown;
   if (!write.before) return Fate::unknown;
