@@ -246,6 +246,8 @@ bool RpcServer::run(grpc::ServerBuilder& builder) {
 void RpcServer::serve(int socket) {
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.fd = socket;
+  // Newer versions of gRPC ignore a connection that names no listener. They do nothing with the one that is named.
+  connection.listener_fd = socket;
   core_->acceptor->HandleNewConnection(&connection);
 }
 
