@@ -28,6 +28,9 @@ constexpr std::uint32_t largest_headers = 256 * 1024;
 constexpr std::size_t bytes_beside_header = 32;
 constexpr std::size_t longest_goaway_reason = 100;
 
+// From 1.65 on nghttp2 sends a client's bodies one after the other, so that small requests would wait for a large one.
+constexpr bool bodies_must_yield = NGHTTP2_VERSION_NUM >= 0x014100;
+
 constexpr std::string_view user_agent = "norikv-cpp/" NORIKV_VERSION_STRING;
 
 nghttp2_nv header(std::string_view name, std::string_view value) noexcept {
@@ -163,9 +166,13 @@ struct Session::Callbacks {
 
   // A body goes past nghttp2: it is told how much, and asks for it at once.
   static ssize_t measure_body(nghttp2_session* session, std::int32_t stream, std::uint8_t*, std::size_t room,
-                              std::uint32_t* flags, nghttp2_data_source*, void*) {
+                              std::uint32_t* flags, nghttp2_data_source*, void* self) {
     const Exchange* const exchange = exchange_of(session, stream);
     if (exchange == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;  // it was reset
+    if (bodies_must_yield && std::exchange(of(self).last_sender_, 0) == stream) {
+      of(self).yielded_.push_back(stream);
+      return NGHTTP2_ERR_DEFERRED;
+    }
     const std::size_t left = exchange->body_left();
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     if (left <= room) *flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -181,6 +188,7 @@ struct Session::Callbacks {
     if (out.size() >= of(self).enough_) return NGHTTP2_ERR_WOULDBLOCK;  // it comes again with the next `produce`
     out.append(text_of(header, header_size));
     exchange->append_body(out, size);
+    of(self).last_sender_ = frame->hd.stream_id;
     return 0;
   }
 
@@ -239,12 +247,14 @@ bool Session::produce(Output& out, std::size_t enough) {
   while (out.size() < enough) {
     const std::uint8_t* data = nullptr;
     const ssize_t size = nghttp2_session_mem_send(session_, &data);
-    if (size == 0) return true;
+    if (size == 0 && yielded_.empty()) return true;
     if (size < 0) {
       error_ = std::string("nghttp2 failed: ") + nghttp2_strerror(static_cast<int>(size));
       return false;
     }
-    out.append(text_of(data, static_cast<std::size_t>(size)));
+    if (size > 0) out.append(text_of(data, static_cast<std::size_t>(size)));
+    for (const std::int32_t stream : yielded_) nghttp2_session_resume_data(session_, stream);  // behind all others
+    yielded_.clear();
   }
   return true;
 }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "transport/h2/exchange.hpp"
 #include "transport/h2/memory.hpp"
@@ -77,8 +78,10 @@ class Session {
   SessionListener& listener_;
   Memory memory_;
   nghttp2_session* session_ = nullptr;
-  Output* out_ = nullptr;   // where `produce` puts bodies ...
-  std::size_t enough_ = 0;  // ... until it holds so much
+  Output* out_ = nullptr;              // where `produce` puts bodies ...
+  std::size_t enough_ = 0;             // ... until it holds so much
+  std::int32_t last_sender_ = 0;       // the stream of the last frame of a body
+  std::vector<std::int32_t> yielded_;  // inside `produce`: streams that have had their turn
   std::string error_;
   std::string goaway_reason_;
   std::uint64_t received_ = 0;  // bytes
