@@ -76,8 +76,9 @@ std::string OpensslServer::line_with(std::string_view words) const {
 }
 
 void OpensslServer::serve(const RawPeer::Script& script) {
-  // The last thing that it says about a handshake that succeeded.
-  if (line_with("Secure Renegotiation").empty()) return;
+  // The last thing that it says about a handshake that succeeded: "Secure Renegotiation IS ...", or in newer versions
+  // "This TLS version forbids renegotiation."
+  if (line_with("enegotiation").empty()) return;
   RawConnection connection(talk_);
   script(connection);
 }
