@@ -67,6 +67,7 @@ const std::vector<Case>& cases() {
       {with_ended, "Socket closed", {"TlsOptions::certificate, which has expired", "speaks no TLS"}, {"has none"}},
       {with_certificate, "recvmsg:Connection reset by peer", {"may not know the authority"}, {}},
       {own_ca, "Endpoint read failed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
+      {own_ca, "Unwrap failed", {"may ask for a client certificate"}, {"expired"}},
       // What was said while the two sides looked for something in common.
       {own_ca, refused, {"another client certificate", "no cipher"}, {"asks for a client", "no TLS"}},
       {own_ca, old_version, {"does not support TLS 1.2"}, {"certificate"}},
@@ -119,6 +120,7 @@ TEST_CASE("Only gRPC's texts about connections say that there was none") {
   CHECK(found_no_connection(failed("Connection refused")));
   CHECK(found_no_connection("failed to connect to all addresses"));
   CHECK(found_no_connection("DNS resolution failed for x"));
+  CHECK(found_no_connection("errors resolving x:7447: [field:hostname lookup error:address lookup failed]"));
   CHECK(found_no_connection("empty address list: "));
   CHECK_FALSE(found_no_connection("Socket closed"));
   CHECK_FALSE(found_no_connection(""));

@@ -35,6 +35,8 @@ std::string cause(std::string_view text, const SecurityFacts& facts) {
       return facts.own_ca ? "gRPC does not take the TLS options"
                           : "gRPC does not take the TLS options, or finds no authorities in the system (TlsOptions::ca "
                             "names none)";
+    // With TLS 1.3 the alert about a client's certificate follows the handshake. Newer versions do not pass it on.
+    if (says(text, {"Unwrap failed"})) return silent_end(facts);
     if (says(text, {"Ssl handshake failed", "handshake failed", "SSL_ERROR"})) return "the TLS handshake failed";
   }
   if (says(text, {"Socket closed", "Connection reset by peer", "Broken pipe", "Endpoint read failed"}))
@@ -63,7 +65,9 @@ bool found_no_connection(std::string_view text) noexcept {
          text.starts_with("empty address list");
 }
 
-bool found_no_address(std::string_view text) noexcept { return text.starts_with("DNS resolution failed"); }
+bool found_no_address(std::string_view text) noexcept {
+  return text.starts_with("DNS resolution failed") || text.starts_with("errors resolving ");
+}
 
 std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts) {
   std::string explained = cause(text, facts);
