@@ -1,11 +1,15 @@
 #include "transport/grpc/calls.hpp"
 
+#include <grpc/grpc.h>
 #include <grpc/support/time.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/support/slice.h>
 
+#include <algorithm>
 #include <array>
+#include <chrono>
+#include <cstdint>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -54,10 +58,20 @@ std::optional<std::string> bytes_of(const grpc::ByteBuffer& buffer) {
   return bytes;
 }
 
+// The server is told the deadline, but it is the transport that ends the call: gRPC would reset calls in a crowd.
 // By way of the time that is left: the two clocks need not have the same zero.
-gpr_timespec deadline_of(TimePoint deadline) {
+void tell_deadline(grpc::ClientContext& context, TimePoint deadline) {
   const Duration left = deadline - std::chrono::steady_clock::now();
-  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(left.count(), GPR_TIMESPAN));
+#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // the channel has them switched off
+  context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(left.count(), GPR_TIMESPAN)));
+#else
+  // Newer versions set a timer for every deadline, but none for the header, which has at most eight digits.
+  constexpr std::int64_t largest = 99'999'999;
+  const std::int64_t milliseconds = std::max<std::int64_t>(left / std::chrono::milliseconds{1}, 0) + 1;
+  const std::int64_t minutes = std::min(milliseconds / 60'000 + 1, largest);
+  context.AddMetadata("grpc-timeout",
+                      milliseconds <= largest ? std::to_string(milliseconds) + 'm' : std::to_string(minutes) + 'M');
+#endif
 }
 
 std::string cut(std::string_view text) { return std::string(text.substr(0, longest_text)); }
@@ -78,7 +92,7 @@ UnaryCall::UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoo
       loop_(loop),
       owner_(owner),
       request_(request_of(call.payload, call.suffix)) {
-  context_.set_deadline(deadline_of(call.deadline));
+  tell_deadline(context_, call.deadline);
   for (const auto& [key, value] : call.metadata) context_.AddMetadata(key, value);
 }
 

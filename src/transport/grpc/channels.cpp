@@ -90,7 +90,7 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
   }
   arguments.SetInt(GRPC_ARG_CLIENT_IDLE_TIMEOUT_MS, INT_MAX);
   // The transport ends calls at their deadline. A timer of gRPC for each costs two allocations and 5 % of a call.
-#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // newer versions always check
+#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // for newer versions see `tell_deadline`
   arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
 #endif
   // What it counts for each call, `Client::stats()` tells per node.
@@ -110,7 +110,11 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
     arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   }
   // The name that is checked, and with it the authority that requests name.
-  if (!security.server_name().empty()) arguments.SetSslTargetNameOverride(security.server_name());
+  if (!security.server_name().empty()) {
+    arguments.SetSslTargetNameOverride(security.server_name());
+  } else if (address.starts_with(unix_scheme)) {
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, "localhost");  // newer versions would take the path
+  }
   return arguments;
 }
 
