@@ -1,6 +1,7 @@
 #include "transport/grpc/keeper.hpp"
 
 #include <grpc/grpc.h>
+#include <grpc/support/cpu.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
@@ -10,6 +11,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -17,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <system_error>
+#include <thread>
 #include <vector>
 
 #include "transport/grpc/tsan.hpp"
@@ -41,6 +44,22 @@ int try_descriptors(std::size_t count) {
   }
   for (const int descriptor : opened) close(descriptor);
   return error == EMFILE || error == ENFILE ? error : 0;
+}
+
+/// The threads of newer versions, whose first call ends also with too few: a pool, its watcher, and one for timers.
+std::size_t needed_threads() { return needs_heartbeat() ? 0 : std::clamp(gpr_cpu_num_cores(), 4U, 16U) + 2; }
+
+/// Whether so many threads can run at once.
+bool try_threads(std::size_t count) {
+  std::vector<std::jthread> threads;
+  std::promise<void> alive;  // destroyed first, which ends their wait
+  const std::shared_future<void> end = alive.get_future().share();
+  try {
+    while (threads.size() < count) threads.emplace_back([end] { end.wait(); });
+  } catch (const std::system_error&) {
+    return false;
+  }
+  return true;
 }
 
 // One call that fails at once without leaving the process. It ends on a gRPC thread and destroys itself there, which is
@@ -112,6 +131,10 @@ std::string start_grpc() {
   if (!started) {
     if (const int error = try_descriptors(needed_descriptors); error != 0)
       return "gRPC can't start: " + std::generic_category().message(error) + " (it needs five file descriptors)";
+    if (!try_threads(needed_threads())) {
+      return "gRPC can't start: it needs " + std::to_string(needed_threads()) +
+             " threads (see the limits of processes, and the container's); TransportKind::h2 needs none";
+    }
     started = true;
   }
   if (Keeper::instance().works()) return {};
