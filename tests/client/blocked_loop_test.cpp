@@ -70,7 +70,7 @@ TEST_CASE("An operation that ran out of time on a blocked loop says so") {
   Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value")) == "ok");
-  cluster.freeze(0);
+  const Fault silence = cluster.isolate(0);  // with newer gRPC a frozen node answers at the deadline
   const GetOutcome read;
   guest->get("key", {.timeout = 100ms}, read.callback());
   guest.loop().run_for(20ms);

@@ -147,6 +147,9 @@ TEST_CASE("A node that froze after a write arrived does not answer it before it 
 }
 
 TEST_CASE("A frozen node does not even tell that a request's time is over") {
+#ifndef GRPC_ARG_ENABLE_DEADLINE_CHECKS
+  return test::skip("this gRPC's server always ends a call at its deadline: docs/compatibility.md");
+#endif
   Fixture on(instant());
   on.cluster.freeze(0);
   grpc::ClientContext context;

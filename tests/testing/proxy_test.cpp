@@ -436,11 +436,11 @@ TEST_CASE("Requests that time out are counted as reset streams, and too many of 
   REQUIRE(stub.get("key").ok());
   CHECK(proxy.counters().reset_streams == 0);
   const Fault fault = proxy.cut_after_resets(3);
-  on.cluster.freeze(0);
+  Fault silence = on.cluster.isolate(0);  // with newer gRPC a frozen node answers at the deadline
   for (int i = 0; i < 3; ++i) CHECK(stub.get("key", "", 20ms).code == grpc::DEADLINE_EXCEEDED);
   CHECK(eventually([&] { return fault.hits() == 1; }));
   CHECK(proxy.counters().reset_streams == 3);
-  on.cluster.thaw(0);
+  silence.heal();
   CHECK(eventually([&] { return stub.get("key").ok(); }));
   CHECK(proxy.counters().connections == 2);
 }
