@@ -55,8 +55,10 @@ class Limits(unittest.TestCase):
         """without descriptors a client works or names them"""
         for transport in TRANSPORTS:
             for client, success in self.clients(transport):
+                # With fewer than 7, libuv may abort while the writer creates its own loop, before it calls the library.
+                counts = [*(range(4, 7) if client[0] == norikv else [7]), *range(9, 28, 3)]
                 worked = [self.check(["prlimit", f"--nofile={count}"], client, success, "(?i)too many open files")
-                          for count in range(6, 28, 3)]
+                          for count in counts]
                 self.assertTrue(worked[-1])
                 self.assertFalse(worked[0])
 

@@ -152,7 +152,7 @@ class Cluster {
   NORIKV_EXPORT bool restart(std::uint32_t node);
   /// The node accepts connections and requests, and stays silent until `thaw`: held requests are carried out then,
   /// unless the client has given them up meanwhile. Profile replicated: after `election` others lead its shards, and it
-  /// thaws as a follower.
+  /// thaws as a follower. With newer versions of gRPC it still ends requests at their deadline (docs/compatibility.md).
   NORIKV_EXPORT void freeze(std::uint32_t node);
   NORIKV_EXPORT void thaw(std::uint32_t node);
 

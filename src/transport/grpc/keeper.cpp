@@ -8,12 +8,8 @@
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/version_info.h>
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <atomic>
-#include <cerrno>
 #include <chrono>
 #include <future>
 #include <memory>
@@ -23,6 +19,7 @@
 #include <vector>
 
 #include "transport/grpc/tsan.hpp"
+#include "util/descriptors.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -30,21 +27,6 @@ namespace {
 // What gRPC opens before its first connection, and that one.
 constexpr std::size_t needed_descriptors = 5;
 
-/// Zero, or why so many descriptors can't be opened.
-int try_descriptors(std::size_t count) {
-  std::vector<int> opened;
-  int error = 0;
-  while (opened.size() < count && error == 0) {
-    const int descriptor = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0) {
-      error = errno;
-    } else {
-      opened.push_back(descriptor);
-    }
-  }
-  for (const int descriptor : opened) close(descriptor);
-  return error == EMFILE || error == ENFILE ? error : 0;
-}
 
 /// The threads of newer versions, whose first call ends also with too few: a pool, its watcher, and one for timers.
 std::size_t needed_threads() { return needs_heartbeat() ? 0 : std::clamp(gpr_cpu_num_cores(), 4U, 16U) + 2; }
@@ -129,7 +111,7 @@ void keep_grpc() { Keeper::instance(); }
 std::string start_grpc() {
   static std::atomic<bool> started{false};
   if (!started) {
-    if (const int error = try_descriptors(needed_descriptors); error != 0)
+    if (const int error = util::try_descriptors(needed_descriptors); error != 0)
       return "gRPC can't start: " + std::generic_category().message(error) + " (it needs five file descriptors)";
     if (!try_threads(needed_threads())) {
       return "gRPC can't start: it needs " + std::to_string(needed_threads()) +
