@@ -55,7 +55,7 @@ def compile_alone(compiler, source):
                           text=True)
 
 
-class Compiles(unittest.TestCase):
+class Alone(unittest.TestCase):
     def check_all(self, *compilers):
         compiler = next((c for c in compilers if shutil.which(c)), None)
         if compiler is None:
@@ -65,18 +65,16 @@ class Compiles(unittest.TestCase):
             done = pool.map(lambda header: compile_alone(compiler, if_there(header, f"#include <{name(header)}>\n" * 2)), HEADERS)
         self.assertEqual([result.stderr for result in done if result.returncode != 0], [])
 
+    def test_gcc(self):
+        """each public header compiles alone with g++"""
+        self.check_all("g++")
 
-class Clang(Compiles):
     def test_clang(self):
         """each public header compiles alone with clang++"""
         self.check_all("clang++-14", "clang++")
 
 
-class Headers(Compiles):
-    def test_gcc(self):
-        """each public header compiles alone with g++"""
-        self.check_all("g++")
-
+class Headers(unittest.TestCase):
     def test_macros(self):
         """the public headers compile behind macros called min and max"""
         macros = "#include <bits/stdc++.h>\n#include <tl/expected.hpp>\n#define min(a, b) no\n#define max(a, b) no\n"

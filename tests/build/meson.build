@@ -3,8 +3,8 @@ python = find_program('python3')
 test('layers', python, args: files('layers.py'), suite: 'build')
 test('words', python, args: files('no_foreign_words.py'), suite: 'build')
 test('counting', python, args: files('counting.py'), suite: 'build')
-test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: 180, priority: 1)
-test('headers with clang', nice, args: [python.full_path(), files('headers.py'), 'Clang'], suite: ['build', 'long'], timeout: 180)
+test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: 180)
+test('headers alone', nice, args: [python.full_path(), files('headers.py'), 'Alone'], suite: ['build', 'long'], timeout: 180)
 test('without h2', python, args: [files('without_h2.py'), meson.project_build_root()], suite: ['build', 'long'], timeout: 180)
 if cli_enabled and testing_enabled
   # It compiles the library once more.

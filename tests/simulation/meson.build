@@ -14,7 +14,7 @@ simulate = executable('simulate', 'main.cpp', include_directories: tests_include
 simulation_tests = executable('simulation_tests', 'linearizability_test.cpp', 'simulation_test.cpp',
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [simulation_dep, catch_dep])
-test('simulation', nice, args: simulation_tests, timeout: 600)
+test('simulation', nice, args: simulation_tests, timeout: 600, priority: 1)
 
 # The same client with deliberate defects.
 mutants = executable('mutants', 'mutants.cpp', include_directories: tests_include, build_by_default: false,

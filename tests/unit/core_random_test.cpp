@@ -191,13 +191,17 @@ class Monkey {
 
 }  // namespace
 
-TEST_CASE("Two thousand random runs of a client keep every promise") {
-  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+void check_runs(std::uint64_t count) {
+  for (std::uint64_t seed = 1; seed <= count; ++seed) {
     INFO("seed " << seed);
     Monkey monkey{seed};
     monkey.play(200);
     monkey.end();
   }
 }
+
+TEST_CASE("Two hundred random runs of a client keep every promise") { check_runs(200); }
+
+TEST_CASE("Two thousand random runs of a client keep every promise", "[slow]") { check_runs(2000); }
 
 }  // namespace norikv::core_random_test

@@ -75,7 +75,8 @@ unit_tests = executable('unit_tests', unit_test_files,
   include_directories: tests_include, build_by_default: false, link_depends: proto_descriptors,
   override_options: test_options,
   dependencies: [test_paths_dep, norikv_core_dep, norikv_wire_dep, norikv_util_dep, norikv_tcp_dep, h2_enabled ? [norikv_h2_dep] : [], proto_dep, protobuf_full_dep, catch_dep, threads_dep])
-test('unit', nice, args: unit_tests, timeout: 240, priority: 1)
+test('unit', nice, args: [unit_tests, '~[slow]~[.]'], timeout: 240, priority: 1)
+test('unit at length', nice, args: [unit_tests, '[slow]'], timeout: 240, suite: 'long')
 
 # A program of its own: it replaces the global operator new.
 allocation_tests = executable('allocation_tests', files('allocation_test.cpp', '../support/allocations.cpp'),

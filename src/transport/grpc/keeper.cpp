@@ -27,7 +27,6 @@ namespace {
 // What gRPC opens before its first connection, and that one.
 constexpr std::size_t needed_descriptors = 5;
 
-
 /// The threads of newer versions, whose first call ends also with too few: a pool, its watcher, and one for timers.
 std::size_t needed_threads() { return needs_heartbeat() ? 0 : std::clamp(gpr_cpu_num_cores(), 4U, 16U) + 2; }
 
