@@ -130,4 +130,5 @@ endforeach()
 
 if __name__ == "__main__":
     build = Path(sys.argv.pop(1)).resolve()
+    os.environ.pop("LD_LIBRARY_PATH", None)  # Meson points it at its own build of the library, which is not the one to test
     report.main()

@@ -4,6 +4,7 @@
 usage: without_grpc.py NORIKV
 """
 
+import os
 import re
 import shutil
 import subprocess
@@ -111,4 +112,5 @@ class Options(unittest.TestCase):
 
 if __name__ == "__main__":
     norikv = Path(sys.argv.pop(1)).resolve()
+    os.environ.pop("LD_LIBRARY_PATH", None)  # Meson points it at its own build of the library, which is not the one to test
     report.main()
