@@ -154,6 +154,7 @@ TEST_CASE(
   std::mutex mutex;
   std::map<std::pair<std::uint64_t, std::uint64_t>, int> successes;
   std::atomic<int> raised{0};
+  std::atomic<int> unsure{0};  // overwritten before their read-back, which only servers without terms need
   std::atomic<int> wrong{0};
   std::vector<std::thread> running;
   for (int i = 0; i < clients; ++i) {
@@ -176,6 +177,7 @@ TEST_CASE(
         }
         const auto result = written.result();
         if (!result && result.error().code != ErrorCode::precondition_failed) ++wrong;
+        if (!result && result.error().maybe_applied) ++(entry.version.term == 0 ? unsure : wrong);
         if (!result) continue;
         ++round;
         ++raised;
@@ -191,7 +193,9 @@ TEST_CASE(
   }
   Guest guest{endpoint().options()};
   CHECK(raised == clients * rounds);
-  CHECK(value_of(guest.get(key)) == std::to_string(clients * rounds));
+  const int counted = std::stoi(value_of(guest.get(key)).value());
+  CHECK(counted >= raised);
+  CHECK(counted <= raised + unsure);
 }
 
 }  // namespace norikv::concurrency_test
