@@ -319,6 +319,7 @@ TEST_CASE("What a loop has to do in one turn is bounded") {
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.limits.callbacks_per_turn = 8;
+  options.connection.watch_topology = false;  // over h2 a view would start another turn in the same iteration
   Guest guest{options};
   guest.loop().run_for(5ms);
   int calls = 0;
