@@ -11,8 +11,8 @@ namespace {
 
 // Writes of several clients that start at random moments rarely meet. The server commits every 150 ms and is asked for
 // it every 50 ms: this long after an answer a write does not run into the next commit, where the server compares
-// against what the commit is about to change.
-constexpr Duration spread = std::chrono::milliseconds{90};
+// against what the commit is about to change. That leaves 40 ms for the first read and for a busy machine.
+constexpr Duration spread = std::chrono::milliseconds{60};
 
 std::string advice(const WriteOptions& options) {
   return options.in_flight_per_shard == 1 ? "; norikv::pipelined is faster" : "";

@@ -29,8 +29,9 @@ EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optiona
   const auto usual = std::ranges::find_if(seen, [&](const auto& each) { return each.second >= most / 4; });
   state.is_known = usual->second >= enough || usual->first == state.lower_bound;
   if (difference <= usual->first || !state.is_known) return Owner::self;
-  // A few sightings at the lower bound may have been lost writes behind equal ones of others.
-  return usual->second >= enough ? Owner::other : Owner::unknown;
+  // A few sightings at the lower bound may have been lost writes behind equal ones of others. But 0 is the
+  // difference of a server that was never restarted.
+  return usual->second >= enough || usual->first == 0 ? Owner::other : Owner::unknown;
 }
 
 bool EntryOwners::may_be_in_lockstep(std::uint32_t shard, TimePoint now) const {
