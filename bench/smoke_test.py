@@ -79,8 +79,8 @@ class Smoke(unittest.TestCase):
     def test_scale(self):
         """every sweep has its table"""
         text, rows = run("--scale", "--small")
-        self.assertEqual(len({row["name"] for row in rows}), 7)
-        for words in ("in flight", "by shards", "by nodes", "one leader has changed", "by subscribers", "every second", "memory"):
+        self.assertEqual(len({row["name"] for row in rows}), 8)
+        for words in ("in flight", "by shards", "by nodes", "one leader has changed", "by subscribers", "every second", "memory", "nothing to do"):
             self.assertIn(words, text)
         for row in rows:
             for figure in ("session_ns", "cpu_ns", "event_us", "cpu_ms", "client"):
