@@ -45,7 +45,6 @@ core::Conditional read_first(core::Conditional::Kind kind, std::string_view key)
   core::Conditional conditional;
   conditional.kind = kind;
   conditional.key = key;
-  conditional.get_payload = std::make_shared<const std::string>(wire::encode_get(key));
   return conditional;
 }
 

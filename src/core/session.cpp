@@ -26,7 +26,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       calls_(env_, topology_.cluster().slot_count()),
       router_(env_, topology_.cluster(), calls_),
       writes_(options.writes, env_.timers, &env_.memory),
-      confirmer_(env_, topology_.cluster()),
+      confirmer_(env_, topology_.cluster().slot_count()),
       readiness_(env_),
       budget_(options.retry.budget) {}
 
@@ -37,13 +37,12 @@ void Session::start(TimePoint now) {
 
 void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   const OpId id = request.id;
-  Operation& op = operations_.add(std::move(request), std::move(callback), Operation::Origin::user);
-  op.route.wants_leader = !op.asks_around() && (op.writes() || needs_leader(op.request.consistency));
+  Operation& op = operations_.add(std::move(request), std::move(callback));
   observer_.on_start(op, now);
   if (closing_.begun) return fail(id, ErrorCode::closed, "the client is closed; the operation ended", now);
   env_.counters.submitted.add();
-  if (op.request.deadline <= now) return fail(id, ErrorCode::deadline_exceeded, "out of time", now);
-  op.timers.deadline = env_.timers.schedule(op.request.deadline, {TimerKind::operation_deadline, number(id)});
+  if (op.request().deadline <= now) return fail(id, ErrorCode::deadline_exceeded, "out of time", now);
+  op.timers.deadline = env_.timers.schedule(op.request().deadline, {TimerKind::operation_deadline, number(id)});
   if (op.writes())
     await_turn(op, now);
   else
@@ -60,7 +59,7 @@ void Session::run(TimePoint now) {
       start_writes(*lane, now);
     } else if (const std::optional<Calls::Turn> turn = calls_.next_turn(now)) {
       Operation& op = *operations_.find(turn->operation);
-      op.route.queued_at.reset();
+      op.leave_queue();
       advance(op, now, turn->node);
     } else if (const std::optional<std::uint32_t> shard = search_.take_changed()) {
       settle_search(*shard, now);
@@ -80,21 +79,21 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   env_.timers.cancel(op.timers.wake);
   leave_queue(op);  // it waits for one thing at a time
   // Both its answers, or its deadline, come next.
-  if (op.twice_on_wire() || op.request.deadline <= now) return;
+  if (op.in_flight.two() || op.request().deadline <= now) return;
   // Before a node is chosen, which would count as asked.
   if (!may_send(op, now)) return await_token(op);
   if (op.effect() == Effect::write && !keep_pace(op, now, admitted_at)) return;
   const Router::Target target = router_.next_target(op, now, admitted_at);
   if (target.node) return send(op, *target.node, now, admitted_at);
-  op.writing.turn_ends = {};  // what it saw may be old when it goes on
-  if (target.at) return pause(op, *target.at, Operation::Waits::pause);
+  op.write.release_interval();  // what it saw may be old when it goes on
+  if (target.at) return pause(op, *target.at, Waits::pause);
   await_leader(op, now);
 }
 
-void Session::pause(Operation& op, TimePoint until, Operation::Waits waits) {
-  op.waits = waits;
+void Session::pause(Operation& op, TimePoint until, Waits waits) {
+  op.wait_for(waits);
   env_.timers.cancel(op.timers.wake);
-  op.timers.wake = env_.timers.schedule(until, {TimerKind::operation_wake, number(op.request.id)});
+  op.timers.wake = env_.timers.schedule(until, {TimerKind::operation_wake, number(op.id())});
 }
 
 // --- the end of an operation ---
@@ -106,61 +105,71 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   Operation& op = taken.mapped();
   for (TimerId* const timer : {&op.timers.deadline, &op.timers.wake, &op.timers.second}) env_.timers.cancel(*timer);
   stop_waiting(op);
-  const bool writing = op.on_wire() && op.effect() == Effect::write;
+  const bool writing = op.in_flight.any() && op.effect() == Effect::write;
   abandon_calls(op, outcome ? ErrorCode::cancelled : outcome.error().code, now);
   observer_.on_end(op, outcome, now);
-  if (op.writing.has_place && !writing)
-    leave_place(op.request.place(), now < op.writing.settled, now);
-  else if (op.writes() && !op.writing.has_place)
-    writes_.abandon(op.request.place(), id, now);
-  if (op.internal) return;
+  if (op.write.has_place() && !writing)
+    leave_place(op.request().place(), op.write.may_still_apply(now), now);
+  else if (op.writes() && !op.write.has_place())
+    writes_.abandon(op.request().place(), id, now);
+  if (op.is_probe()) return;
 
-  env_.out.deliveries.emplace_back(Completion{std::move(op.callback), std::move(outcome), op.request.ticket});
+  env_.out.deliveries.emplace_back(Completion{op.take_callback(), std::move(outcome), op.request().ticket});
   operations_.leave_generation(op);
 }
 
 /// Whoever keeps it forgets it.
 void Session::stop_waiting(Operation& op) {
-  const OpId id = op.request.id;
-  if (std::exchange(op.route.searching, false)) search_.stop(op.request.shard, id, op.route.rotation);
-  if (op.waits == Operation::Waits::leader) search_.leave(op.request.shard, id);
-  if (op.waits == Operation::Waits::token) token_waiters_.operations.erase(id);
+  const OpId id = op.id();
+  if (op.route.searching()) stop_searching(op);
+  if (op.waits() == Waits::leader) search_.leave(op.shard(), id);
+  if (op.waits() == Waits::token) token_waiters_.operations.erase(id);
   leave_queue(op);
 }
 
+void Session::stop_searching(Operation& op) {
+  op.route.stop_search();
+  search_.stop(op.shard(), op.id(), op.route.rotation());
+}
+
 void Session::leave_queue(Operation& op) {
-  if (op.route.queued_at) calls_.leave_queue(*std::exchange(op.route.queued_at, std::nullopt), op.request.id);
+  if (const std::optional<std::size_t> node = op.leave_queue()) calls_.leave_queue(*node, op.id());
 }
 
 /// Its requests stay on the wire; a write keeps its place until it is answered.
 void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
-  while (op.on_wire()) {
-    const CallId id = op.calls.first;
+  while (op.in_flight.any()) {
+    const CallId id = op.in_flight.first();
     const CallRecord& call = calls_.at(id);
     observer_.on_attempt_end(op, call, why, now);
-    const bool holds_place = effect_of(call.method) == Effect::write && op.writing.has_place;
-    calls_.abandon(id, holds_place ? std::optional{op.request.place()} : std::nullopt);
-    op.drop_call(id);
+    const bool holds_place = effect_of(call.method) == Effect::write && op.write.has_place();
+    calls_.abandon(id, holds_place ? std::optional{op.request().place()} : std::nullopt);
+    op.in_flight.remove(id);
   }
 }
 
+void Session::fail(const Operation& op, Error error, TimePoint now) {
+  finish(op.id(), tl::make_unexpected(std::move(error)), now);
+}
+
+/// Ends an operation for a reason other than a reply, wherever it waits.
 void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now) {
   Operation* const op = operations_.find(id);
   if (op == nullptr) return;
   std::vector<CallRecord> unanswered;
-  for (const CallId call : {op->calls.first, op->calls.second}) {
+  for (const CallId call : {op->in_flight.first(), op->in_flight.second()}) {
     if (call == CallId{}) continue;
     unanswered.push_back(calls_.at(call));
     record_attempt(*op, unanswered.back(), code, "no answer yet", now);
   }
   const bool out_of_time = code == ErrorCode::deadline_exceeded;
   // Who searches pauses until the end, for somebody else may name the leader: what it has met is what is wrong.
-  const bool tried_all = out_of_time && op->route.searching && !op->on_wire() && op->history.made > 0 &&
+  const bool tried_all = out_of_time && op->route.searching() && !op->in_flight.any() && op->failures.count() > 0 &&
                          env_.timers.pending(op->timers.wake);
-  Error error = tried_all ? op->last_error() : op->ended(code, why);
-  if (op->waits == Operation::Waits::leader) search_.explain(op->request.shard, error);
-  const bool answer_is_late = out_of_time && now - op->request.deadline < noticeable_delay;
-  finish(id, tl::make_unexpected(std::move(error)), now);
+  Error error = tried_all ? op->last_error() : op->error(code, why);
+  if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
+  const bool answer_is_late = out_of_time && now - op->request().deadline < noticeable_delay;
+  fail(*op, std::move(error), now);
   if (!answer_is_late) return;  // or it may lie here unread
   for (const CallRecord& call : unanswered) {
     calls_.on_no_answer(call.node, now);
@@ -172,8 +181,8 @@ void Session::run_out_of_time(OpId id, TimePoint now) {
   const Operation* const op = operations_.find(id);
   if (op == nullptr) return;
   std::string why = "out of time";
-  if (op->waits == Operation::Waits::token && !tokens_.failure().empty()) why += "; " + tokens_.failure();
-  if (const Duration late = now - op->request.deadline; late >= noticeable_delay)
+  if (op->waits() == Waits::token && !tokens_.failure().empty()) why += "; " + tokens_.failure();
+  if (const Duration late = now - op->request().deadline; late >= noticeable_delay)
     why += "; the event loop was blocked: it noticed this " + util::to_text(late) + " late";
   fail(id, ErrorCode::deadline_exceeded, why, now);
 }
@@ -209,7 +218,7 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return run_out_of_time(OpId{token.subject}, now);
     case TimerKind::operation_wake:
       if (Operation* op = operations_.find(OpId{token.subject})) {
-        if (op->waits == Operation::Waits::pause) op->forget_refusals();
+        if (op->waits() == Waits::pause) op->route.on_pause_end();
         operations_.resume(*op);
       }
       return;
@@ -265,7 +274,7 @@ void Session::fail_all(TimePoint now) {
 
 Ticket* Session::undecided(OpId id) {
   Operation* const op = operations_.find(id);
-  return op == nullptr ? nullptr : &op->request.ticket;
+  return op == nullptr ? nullptr : &op->ticket();
 }
 
 bool Session::busy() const {

@@ -107,11 +107,13 @@ class Session {
   void advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at = {});
   void finish(OpId id, Outcome&& outcome, TimePoint now);
   void fail(OpId id, ErrorCode code, std::string_view why, TimePoint now);
+  void fail(const Operation& op, Error error, TimePoint now);
   void run_out_of_time(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
+  void stop_searching(Operation& op);
   void leave_queue(Operation& op);
   void abandon_calls(Operation& op, ErrorCode why, TimePoint now);
-  void pause(Operation& op, TimePoint until, Operation::Waits waits);
+  void pause(Operation& op, TimePoint until, Waits waits);
   void on_timer(const TimerToken& token, TimePoint now);
   void fail_all(TimePoint now);
 
@@ -137,7 +139,7 @@ class Session {
   void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_over, TimePoint now);
-  void carry_out(Operation& op, const CallRecord& call, const Operation::Decision& decision, TimePoint now);
+  void carry_out(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now);
   void retry_at(Operation& op, TimePoint wanted, TimePoint now);
   void on_node_answer(std::size_t node, TimePoint now);
   void on_silence(const CallRecord& call, TimePoint now);
@@ -150,17 +152,18 @@ class Session {
   void begin_stages(Operation& op, TimePoint now);
   void on_key_read(Operation& op, const CallRecord& call, std::optional<Entry> found, TimePoint now);
   void on_first_read(Operation& op, std::optional<Entry> found, TimePoint now);
-  void store(Operation& op, const Change& change, std::optional<Version> version, std::string_view idempotency_key);
   void write(Operation& op);
   [[nodiscard]] bool keep_pace(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
   void on_acknowledged(Operation& op, const CallRecord& call, Version version, TimePoint now);
-  void on_read_back(Operation& op, const std::optional<Entry>& found, TimePoint now);
-  [[nodiscard]] Operation::Decision on_stage_failed(Operation& op, const CallRecord& call, const Verdict& verdict,
-                                                    Operation::Decision decision, TimePoint now);
+  void on_unknown_fate(Operation& op, const std::optional<Entry>& found, TimePoint now);
+  void on_read_back(Operation& op, const CallRecord& call, const std::optional<Entry>& found, TimePoint now);
+  [[nodiscard]] Decision on_stage_failed(Operation& op, FailedAttempt attempt);
+  void on_read_forbidden(Operation& op);
   void on_first_read_failed(Operation& op, TimePoint now);
   void on_read_back_failed(Operation& op, TimePoint now);
   void complete(Operation& op, Version version, TimePoint now);
-  void end_with(Operation& op, const Error& wrong, TimePoint now);
+  void fail_condition(Operation& op, const std::optional<Entry>& found, TimePoint now);
+  [[nodiscard]] bool trusts_leader(const Operation& op) const;
 
   // session_cluster.cpp: leaders and nodes that come and go
   void on_cluster_change(const Topology::News& news, TimePoint now);
@@ -197,8 +200,5 @@ class Session {
   RetryBudget budget_;
   Closing closing_;
 };
-
-/// Ids of the session's own operations have the highest bit set; those of users don't.
-inline constexpr std::uint64_t probe_id_bit = std::uint64_t{1} << 63;
 
 }  // namespace norikv::core

@@ -38,7 +38,7 @@ void Session::reopen_streams(TimePoint now) {
 void Session::on_cluster_change(const Topology::News& news, TimePoint now) {
   const ClusterState& cluster = topology_.cluster();
   calls_.add_nodes(cluster.slot_count());
-  confirmer_.add_nodes();
+  confirmer_.add_nodes(cluster.slot_count());
   std::vector<OpId> waited;  // for nodes that are gone, or do not lead their shard any more
   const auto add = [&](const std::vector<OpId>& more) { waited.insert(waited.end(), more.begin(), more.end()); };
   for (const std::size_t node : news.removed) add(calls_.take_queue(node));
@@ -50,11 +50,11 @@ void Session::on_cluster_change(const Topology::News& news, TimePoint now) {
   };
   for (const std::uint32_t shard : shards) {
     search_.mark_changed(shard);
-    for (Operation* op = operations_.of_shard(shard); op != nullptr; op = op->links.older) watch(*op);
+    operations_.for_each_of_shard(shard, watch);
   }
   for (const OpId id : waited) {
     Operation& op = *operations_.find(id);
-    op.route.queued_at.reset();
+    op.leave_queue();
     operations_.resume(op);
   }
   if (news.nodes_changed) {  // a leader's node may not be down any more
@@ -80,18 +80,18 @@ void Session::forget_nodes(TimePoint now) {
 // --- the search for a leader: one asks around for all ---
 
 void Session::await_leader(Operation& op, TimePoint now) {
-  if (op.on_wire()) return;  // its answer decides how to go on
-  const std::uint32_t shard = op.request.shard;
-  op.waits = Operation::Waits::leader;
+  if (op.in_flight.any()) return;  // its answer decides how to go on
+  const std::uint32_t shard = op.shard();
+  op.wait_for(Waits::leader);
   // What a read for a write meets (a token that may only write, say) tells something else than that of a search.
-  const bool may_search = op.step.method == wire::Method::get && op.proves_leader() && !op.reads_for_write();
-  const TimePoint half = now + (op.request.deadline - now) / 2;
-  search_.wait(shard, {op.request.id, may_search}, half);
+  const bool may_search = op.method() == wire::Method::get && op.request().proves_leader() && !op.reads_for_write();
+  const TimePoint half = now + (op.request().deadline - now) / 2;
+  search_.wait(shard, {op.id(), may_search}, half);
   // The search may pause for longer than this one has time. (A server that is busy is left alone.)
   const std::optional<OpId> searcher = search_.find(shard)->searcher;
   if (!searcher) return;
   const Operation& other = *operations_.find(*searcher);
-  if (!other.throttled()) env_.timers.bring_forward(other.timers.wake, half);
+  if (!other.retries.throttled()) env_.timers.bring_forward(other.timers.wake, half);
 }
 
 void Session::settle_search(std::uint32_t shard, TimePoint now) {
@@ -102,7 +102,7 @@ void Session::settle_search(std::uint32_t shard, TimePoint now) {
     if (!search->searcher) start_search(*search, shard, now);
   } else if (!search->searcher) {
     search_.suspend(shard);
-  } else if (operations_.find(*search->searcher)->internal) {
+  } else if (operations_.find(*search->searcher)->is_probe()) {
     fail(*search->searcher, ErrorCode::cancelled, "nobody waits", now);
   }
 }
@@ -110,12 +110,11 @@ void Session::settle_search(std::uint32_t shard, TimePoint now) {
 void Session::start_search(LeaderSearch::Search& search, std::uint32_t shard, TimePoint now) {
   const std::optional<OpId> reader = LeaderSearch::take_searcher(search);
   Operation& op = reader ? *operations_.find(*reader) : add_probe(search, shard, now);
-  search.searcher = op.request.id;
-  op.route.searching = true;
-  op.route.rotation = search.rotation;
-  for (const std::size_t node : op.refusing()) router_.rounds().count_in(node, op.route.rotation, now);
+  search.searcher = op.id();
+  op.route.start_search(search.rotation);
+  for (const std::size_t node : op.route.refusals()) router_.rounds().count_in(node, op.route.rotation(), now);
   if (search.next_round > now)
-    pause(op, search.next_round, Operation::Waits::pause);
+    pause(op, search.next_round, Waits::pause);
   else
     operations_.resume(op);
 }
@@ -128,15 +127,15 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
   request.method = wire::Method::get;
   request.shard = shard;
   const auto of_key = std::ranges::find_if(search.waiters, [this](const LeaderSearch::Waiter& waiter) {
-    return !wire::is_vector(operations_.find(waiter.id)->request.method);
+    return !wire::is_vector(operations_.find(waiter.id)->request().method);
   });
   request.payload = std::make_shared<const std::string>(
-      of_key != search.waiters.end() ? wire::encode_get_of(*operations_.find(of_key->id)->step.payload)
+      of_key != search.waiters.end() ? wire::encode_get_of(*operations_.find(of_key->id)->payload())
                                      : wire::encode_get(key_of_shard_0));
   request.submitted = now;
   request.deadline = TimePoint::max();  // it ends when nobody waits any more
   env_.counters.probes.add();
-  Operation& op = operations_.add(std::move(request), Callback{}, Operation::Origin::session);
+  Operation& op = operations_.add(std::move(request), Callback{});
   observer_.on_start(op, now);
   return op;
 }
@@ -144,12 +143,12 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
 void Session::end_search(const LeaderSearch::Search& search, TimePoint now) {
   if (search.searcher) {
     Operation& searcher = *operations_.find(*search.searcher);
-    searcher.route.searching = false;
-    if (searcher.internal) {
+    searcher.route.stop_search();
+    if (searcher.is_probe()) {
       fail(*search.searcher, ErrorCode::cancelled, "the leader is known", now);
     } else {
       schedule_second(searcher, now);
-      if (searcher.waits == Operation::Waits::pause || searcher.waits == Operation::Waits::slot) {
+      if (searcher.waits() == Waits::pause || searcher.waits() == Waits::slot) {
         leave_queue(searcher);
         operations_.resume(searcher);
       }

@@ -24,7 +24,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
-    op->drop_call(reply.id);
+    op->in_flight.remove(reply.id);
     take_reply(*op, *call, reply, now);
   } else {
     take_abandoned(*call, reply, now);
@@ -49,7 +49,7 @@ void Session::take_abandoned(const CallRecord& call, Reply& reply, TimePoint now
 }
 
 void Session::take_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now) {
-  op.waits = Operation::Waits::answer;
+  op.wait_for(Waits::answer);
   const Effect effect = effect_of(call.method);
   if (reply.status != 0) {
     Verdict verdict = classify(reply, call.method);
@@ -73,28 +73,28 @@ void Session::take_reply(Operation& op, const CallRecord& call, Reply& reply, Ti
 }
 
 void Session::on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now) {
-  const std::uint32_t shard = op.request.shard;
+  const std::uint32_t shard = op.shard();
   calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);
   stop_waiting(op);  // a second request of it may have waited for a slot
   const Version* const version = std::get_if<Version>(&success);
-  if (effect_of(call.method) == Effect::write) op.writing.settled = {};
+  if (effect_of(call.method) == Effect::write) op.write.on_known_outcome();
   if (version != nullptr) {
-    writes_.observe(op.request.place().lane, now - call.started);
+    writes_.observe(op.request().place().lane, now - call.started);
     topology_.on_written(shard, call.node, now);
   }
   budget_.on_success(now);
   on_node_answer(call.node, now);
-  if (op.proves_leader()) topology_.on_leader_answer(shard, call.node, call.started, now);
-  if (op.stage != Operation::Stage::request)
+  if (op.request().proves_leader()) topology_.on_leader_answer(shard, call.node, call.started, now);
+  if (op.stage() != Stage::request)
     return on_key_read(op, call, std::get<std::optional<Entry>>(std::move(success)), now);
   if (version != nullptr) return on_acknowledged(op, call, *version, now);
-  finish(op.request.id, std::move(success), now);
+  finish(op.id(), std::move(success), now);
 }
 
 void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
                          TimePoint now) {
-  using Kind = Operation::Decision::Kind;
+  using Kind = Decision::Kind;
   NodeCounters& counters = *calls_.counters(call.node);
   counters.failures.add();
   if (verdict.node_answered) counters.latency.record(now - call.started);
@@ -102,44 +102,41 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   record_attempt(op, call, verdict.code, util::one_line(verdict.detail), now);
 
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict, metadata);
-  op.route.hinted = hint;
-  Operation::Situation situation{env_.options.retry, router_.rounds(), call.node, hint.has_value(), call.token};
-  const bool reads_before_retry = confirmer_.reads_before_retry(op, verdict);
-  situation.settle = writes_.unlimited() && !reads_before_retry ? Duration{0} : env_.options.writes.lane_settle;
-  situation.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
-                    router_.has_moved(op.request.shard, call.node);
-  situation.now = now;
-  situation.fraction = env_.random.unit();
-  Operation::Decision decision = op.after(verdict, situation);
-  if (op.writes()) decision = on_stage_failed(op, call, verdict, decision, now);
-  // Another request of this operation may be on the wire, and then it is the one to wait for.
-  if (decision.kind != Kind::finish && (op.route.searching || !op.on_wire())) {
-    op.route.reason = hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry;
+  FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.effect(),
+                        call.node, hint,         call.token};
+  attempt.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
+                  router_.has_moved(op.shard(), call.node);
+  attempt.now = now;
+  attempt.fraction = env_.random.unit();
+  const Decision decision = op.writes() ? on_stage_failed(op, attempt) : op.retries.after(attempt, op.route);
+  // With another request in flight there is no retry: the operation waits for that one.
+  if (decision.kind != Kind::finish && (op.route.searching() || !op.in_flight.any())) {
+    const bool starts_read_back = attempt.effect == Effect::write && op.stage() == Stage::read_back;
+    if (!starts_read_back)
+      op.set_reason(hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry);
     observer_.on_retry(op, call, verdict, decision, now);
   }
-  if (reads_before_retry && decision.kind != Kind::finish) op.read_back(std::nullopt);
-  if (verdict.failure == Failure::unknown_level && !op.request.consistency_text) calls_.on_dialect_refused(call);
+  if (verdict.failure == Failure::unknown_level && !op.request().consistency_text) calls_.on_dialect_refused(call);
   if (!verdict.node_answered) calls_.on_no_answer(call.node, now);
 
   learn_from_failure(op, call, verdict, hint, decision.kind == Kind::finish, now);
   // A node that has tried to serve the shard leads it: there is nothing to search for any more.
-  if (op.route.searching && !op.internal && topology_.cluster().leader_is_confirmed(op.request.shard)) {
-    op.route.searching = false;
-    search_.stop(op.request.shard, op.request.id, op.route.rotation);
-  }
+  if (op.route.searching() && !op.is_probe() && topology_.cluster().leader_is_confirmed(op.shard())) stop_searching(op);
   carry_out(op, call, decision, now);
 }
 
 void Session::record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail,
                              TimePoint now) {
-  op.record_attempt(topology_.cluster().address(call.node), code, detail, now - call.started);
-  if (op.route.searching) search_.record_attempt(op.request.shard, op.history.attempts.back());
+  Attempt attempt{topology_.cluster().address(call.node), code, std::string{detail.substr(0, max_detail)},
+                  now - call.started};
+  if (op.route.searching()) search_.record_attempt(op.shard(), attempt);
+  op.failures.add(std::move(attempt));
 }
 
 /// What a failed attempt says of its node and of the shard's leader. `is_over`: it ends the operation.
 void Session::learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                                  std::optional<std::size_t> hint, bool is_over, TimePoint now) {
-  const std::uint32_t shard = op.request.shard;
+  const std::uint32_t shard = op.shard();
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) tokens_.on_accepted(call.token);
     on_node_answer(call.node, now);
@@ -161,7 +158,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
     case Failure::throttled:
       return;
     case Failure::unknown_level:
-      if (!op.every_dialect_refused()) return;
+      if (!op.retries.every_dialect_refused()) return;
       break;
     case Failure::missing:
       break;
@@ -171,7 +168,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   }
   // A node that fails a search in any other way has at least tried to serve the shard: let those who wait ask it
   // themselves.
-  if (op.route.searching) topology_.on_leader_answer(shard, call.node, call.started, now);
+  if (op.route.searching()) topology_.on_leader_answer(shard, call.node, call.started, now);
 }
 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
@@ -183,41 +180,41 @@ void Session::on_silence(const CallRecord& call, TimePoint now) {
   if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
 }
 
-void Session::carry_out(Operation& op, const CallRecord& call, const Operation::Decision& decision, TimePoint now) {
+void Session::carry_out(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now) {
   // Another request of it is on the wire, and brings the answer; a search goes on beside it, and so does a request
   // whose level has another name there.
-  const bool goes_on = op.route.searching || decision.kind == Operation::Decision::Kind::repeat;
-  if (op.on_wire() && (!goes_on || decision.kind == Operation::Decision::Kind::finish)) return schedule_second(op, now);
+  const bool goes_on = op.route.searching() || decision.kind == Decision::Kind::repeat;
+  if (op.in_flight.any() && (!goes_on || decision.kind == Decision::Kind::finish)) return schedule_second(op, now);
   switch (decision.kind) {
-    case Operation::Decision::Kind::go_on:
+    case Decision::Kind::reroute:
       return operations_.resume(op);
-    case Operation::Decision::Kind::repeat:
+    case Decision::Kind::repeat:
       // The node may have been removed while it was asked.
       return topology_.cluster().present(call.node) ? send(op, call.node, now) : operations_.resume(op);
-    case Operation::Decision::Kind::wait:
+    case Decision::Kind::wait:
       return retry_at(op, decision.until, now);
-    case Operation::Decision::Kind::read_again:
+    case Decision::Kind::read_again:
       return begin_stages(op, now);
-    case Operation::Decision::Kind::finish:
-      if (op.stage == Operation::Stage::read_back) return on_read_back_failed(op, now);
+    case Decision::Kind::finish:
+      if (op.stage() == Stage::read_back) return on_read_back_failed(op, now);
       if (op.reads_for_write()) return on_first_read_failed(op, now);
-      return finish(op.request.id, tl::make_unexpected(op.last_error()), now);
+      return fail(op, op.last_error(), now);
   }
 }
 
 void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
-  if (op.route.searching) {
-    const TimePoint at = search_.end_round(op.request.shard, wanted, now, env_.random.unit());
-    return pause(op, at, Operation::Waits::pause);
+  if (op.route.searching()) {
+    const TimePoint at = search_.end_round(op.shard(), wanted, now, env_.random.unit());
+    return pause(op, at, Waits::pause);
   }
   // Without a token of the budget it goes after half of the time that is left, but not again and again as its deadline
   // comes near.
-  const TimePoint deadline = op.request.deadline;
-  const Duration patience = std::max((deadline - now) / 2, (deadline - op.request.submitted) / 16);
+  const TimePoint deadline = op.request().deadline;
+  const Duration patience = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
   const TimePoint allowed = budget_.take(wanted, std::min(now + patience, deadline), now);
-  if (allowed >= deadline) return finish(op.request.id, tl::make_unexpected(op.last_error()), now);
+  if (allowed >= deadline) return fail(op, op.last_error(), now);
   if (allowed > wanted) env_.counters.budget_waits.add();
-  pause(op, allowed, Operation::Waits::pause);
+  pause(op, allowed, Waits::pause);
 }
 
 }  // namespace norikv::core

@@ -8,61 +8,52 @@ namespace norikv::core {
 
 void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at) {
   // The answer to come says how to go on, or the deadline does.
-  if (router_.asks(op, node) || op.request.deadline <= now) return;
+  if (router_.asks(op, node) || op.request().deadline <= now) return;
   if (!may_send(op, now)) return await_token(op);
   leave_queue(op);  // it waits for one slot at a time
-  if (const TimePoint earliest = op.not_before(node); now < earliest)
-    return pause(op, earliest, Operation::Waits::pause);
+  if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
   const bool has_turn = admitted_at == node || !calls_.has_queue(node);
   if (!has_turn || !calls_.has_slot(node, now)) {
-    op.waits = Operation::Waits::slot;
-    op.route.queued_at = node;
-    return calls_.enqueue(node, op.request.id, op.request.shard);
+    op.wait_for_slot(node);
+    return calls_.enqueue(node, op.id(), op.shard());
   }
   if (op.effect() == Effect::write) {
-    writes_.sent(op.request.place().lane, now);
-    op.writing.turn_ends = {};
-    confirmer_.on_sent(op, now);
+    writes_.sent(op.request().place().lane, now);
+    op.write.on_sent(now);
+    if (!trusts_leader(op)) confirmer_.on_sent(now);
   }
-  launch(op, node, std::exchange(op.route.reason, AttemptReason::first), now);
+  launch(op, node, op.take_reason(), now);
   // A write goes to a node that does not lead on purpose: it may know the idempotency key.
   if (op.effect() == Effect::read) schedule_second(op, now);
 }
 
 void Session::launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now) {
-  const Request& request = op.request;
+  const Request& request = op.request();
   const Dialect dialect = calls_.dialect(node);
   auto& call = std::get<Call>(env_.out.actions.emplace_back(std::in_place_type<Call>));
   call.address = topology_.cluster().address(node);
-  call.method = op.step.method;
-  call.payload = op.step.payload;
+  call.method = op.method();
+  call.payload = op.payload();
   call.decided = now;
   call.deadline = call.latest = request.deadline;
   if (op.repeatable()) call.deadline = std::min(call.deadline, now + env_.options.retry.attempt_timeout);
-  if (op.effect() == Effect::read) {
-    call.suffix = wire::encode_consistency(request.consistency_text ? std::string_view{*request.consistency_text}
-                                                                    : consistency_text(request.consistency, dialect),
-                                           op.step.method);
-  } else if (!op.writing.new_idempotency_key.empty()) {
-    call.suffix = wire::encode_idempotency_key(op.writing.new_idempotency_key, op.step.method);
-  }
+  call.suffix = op.suffix(dialect);
   if (request.trace) {
     call.metadata.emplace_back("traceparent", request.trace->traceparent);
     if (!request.trace->tracestate.empty()) call.metadata.emplace_back("tracestate", request.trace->tracestate);
   }
   router_.count_in_round(op, node, now);
 
-  CallRecord record{request.id, node, request.shard, call.method, dialect, ++op.history.launched, now};
+  CallRecord record{request.id, node, request.shard, call.method, dialect, op.in_flight.total() + 1, now};
   if (tokens_.enabled()) {
     const TokenCache::Usable& token = *tokens_.use(now);  // there is one: whoever sends has asked `may_send`
     call.metadata.emplace_back(tokens_.metadata_key(), token.value);
     record.token = token.generation;
   }
   call.id = calls_.add(record, op.repeatable());
-  op.add_call(call.id);
-  op.waits = Operation::Waits::answer;
-  op.route.asked = node;
-  op.route.hinted.reset();
+  op.in_flight.add(call.id);
+  op.wait_for(Waits::answer);
+  op.route.on_sent(node);
   observer_.on_attempt(op, record, reason);
 }
 
@@ -72,30 +63,30 @@ void Session::schedule_second(Operation& op, TimePoint now) {
   env_.timers.cancel(op.timers.second);
   if (const std::optional<Duration> after = router_.second_request_after(op))
     op.timers.second =
-        env_.timers.schedule(now + *after, {TimerKind::operation_second, static_cast<std::uint64_t>(op.request.id)});
+        env_.timers.schedule(now + *after, {TimerKind::operation_second, static_cast<std::uint64_t>(op.id())});
 }
 
 /// A search asks another node, a read that any replica may answer another replica, and any other read the new leader if
 /// its shard has one. A write is not sent twice at once: if it may be repeated its request is given up.
 void Session::send_second(Operation& op, TimePoint now) {
-  if (!op.on_wire() || op.twice_on_wire() || op.request.deadline <= now) return;
+  if (!op.in_flight.any() || op.in_flight.two() || op.request().deadline <= now) return;
   if (!may_send(op, now)) return schedule_second(op, now);
   Counters& counters = env_.counters;
-  if (op.route.searching) {
+  if (op.route.searching()) {
     const std::size_t node = router_.next_in_round(op, now);
     if (!router_.takes(op, node, now)) return;
     counters.joined_probes.add();
     return launch(op, node, AttemptReason::joined, now);
   }
-  if (op.route.wants_leader) {
+  if (op.route.wants_leader()) {
     if (!router_.hangs_at_old_leader(op)) return;
-    const std::size_t leader = *topology_.cluster().known_leader(op.request.shard);
+    const std::size_t leader = *topology_.cluster().known_leader(op.shard());
     if (op.effect() == Effect::read && !router_.takes(op, leader, now)) return schedule_second(op, now);
     counters.moved_attempts.add();
-    if (op.effect() == Effect::write) return calls_.cancel(op.calls.first);
+    if (op.effect() == Effect::write) return calls_.cancel(op.in_flight.first());
     return launch(op, leader, AttemptReason::moved, now);
   }
-  const std::optional<std::size_t> node = router_.rounds().other_replica(op.request.shard, *op.route.asked, now);
+  const std::optional<std::size_t> node = router_.rounds().other_replica(op.shard(), *op.route.last_node(), now);
   if (!node || !router_.takes(op, *node, now) || !budget_.try_take(now)) return;
   counters.hedges.add();
   launch(op, *node, AttemptReason::hedge, now);

@@ -7,14 +7,14 @@
 namespace norikv::core {
 
 bool Session::may_send(const Operation& op, TimePoint now) {
-  return !tokens_.enabled() || tokens_.use(now, op.route.refused_token) != nullptr;
+  return !tokens_.enabled() || tokens_.use(now, op.retries.refused_token()) != nullptr;
 }
 
 void Session::await_token(Operation& op) {
   // With a request on the wire its answer decides how to go on.
-  if (op.on_wire()) return;
-  op.waits = Operation::Waits::token;
-  token_waiters_.operations.insert(op.request.id);
+  if (op.in_flight.any()) return;
+  op.wait_for(Waits::token);
+  token_waiters_.operations.insert(op.id());
 }
 
 /// After each input: hands on what the source is to be asked, and sets a timer as long as somebody waits, for the end
@@ -44,8 +44,8 @@ void Session::end_without_token(TimePoint now) {
     const Operation* const op = operations_.find(id);
     if (op == nullptr) continue;
     // A search that can't ask is over for all who wait for its result.
-    if (op->route.searching) {
-      const LeaderSearch::Search& search = *search_.find(op->request.shard);
+    if (op->route.searching()) {
+      const LeaderSearch::Search& search = *search_.find(op->shard());
       while (!search.waiters.empty()) fail(search.waiters.front().id, ErrorCode::unauthenticated, why, now);
     }
     fail(id, ErrorCode::unauthenticated, why, now);

@@ -108,7 +108,6 @@ void Host::encode(const Ask& ask, OperationRecord& record) {
         wire::PutRequest{ask.key, text_of(ask.value), wire::ttl_in_milliseconds(ask.ttl), token, ask.version});
   }
   record.payload = std::make_shared<const std::string>(std::move(bytes));
-  if (ask.looks != Looks::never) record.look = std::make_shared<const std::string>(wire::encode_get(ask.key));
 }
 
 core::Request Host::request_of(OperationRecord& operation, const core::Ticket& ticket, Decision decide) {
@@ -129,7 +128,6 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
   if (operation.looks == Looks::never) return request;
   core::Conditional& conditional = request.conditional.emplace();
   conditional.key = operation.key;
-  conditional.get_payload = operation.look;
   conditional.kind = operation.looks == Looks::absent      ? core::Conditional::Kind::absent
                      : operation.looks == Looks::unchanged ? core::Conditional::Kind::unchanged
                                                            : core::Conditional::Kind::update;

@@ -116,7 +116,6 @@ struct OperationRecord {
   bool shares_key = false;      ///< ... and used it for another operation, too.
   Consistency consistency = Consistency::lease;
   wire::Payload payload;
-  wire::Payload look;  ///< The get that comes first.
   TimePoint submitted{};
   TimePoint deadline{};
   std::uint64_t begin = 0;  ///< Stamps of the agenda.

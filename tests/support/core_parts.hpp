@@ -25,14 +25,15 @@ struct CoreParts {
   }
 
   /// A get of "key", or a put of "new" there.
-  core::Operation& add(wire::Method method) {
+  core::Operation& add(wire::Method method, bool keyed = false) {
     core::Request request;
     request.id = core::OpId{++last_id};
     request.method = method;
     request.payload = std::make_shared<const std::string>(
         method == wire::Method::get ? wire::encode_get("key") : wire::encode(wire::PutRequest{"key", "new"}));
+    request.has_idempotency_key = keyed;
     request.deadline = start + std::chrono::seconds{5};
-    return operations.add(std::move(request), {}, core::Operation::Origin::user);
+    return operations.add(std::move(request), {});
   }
 
   void set_leader(std::size_t node) { static_cast<void>(cluster.on_leader_answer(0, node, start, start)); }

@@ -76,7 +76,6 @@ Submitted Script::submit(wire::Method method, std::uint32_t shard, const Write& 
     request.conditional.emplace();
     request.conditional->kind = *write.look_first;
     request.conditional->key = key;
-    request.conditional->get_payload = std::make_shared<const std::string>(wire::encode_get(key));
   }
   return submit(std::move(request), write.timeout, key);
 }
@@ -136,7 +135,6 @@ Submitted Script::update(std::uint32_t shard, std::function<Change(const std::op
   request.conditional.emplace();
   request.conditional->kind = core::Conditional::Kind::update;
   request.conditional->key = locked.empty() ? key : locked;
-  request.conditional->get_payload = std::make_shared<const std::string>(wire::encode_get(key));
   request.conditional->update = std::move(function);
   request.conditional->max_rounds = write.max_rounds;
   return submit(std::move(request), write.timeout, key);

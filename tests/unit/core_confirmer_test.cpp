@@ -1,5 +1,6 @@
 #include "core/writes/confirmer.hpp"
 
+#include "core/writes/stage_policy.hpp"
 #include "support/catch.hpp"
 #include "support/core_parts.hpp"
 
@@ -15,38 +16,36 @@ struct Part : test::CoreParts {
     return record;
   }
 
-  Confirmer confirmer{env, cluster};
+  Confirmer confirmer{env, 3};
   core::Operation& put = add(wire::Method::put);
 };
 
 TEST_CASE_METHOD(Part, "Writes read their key unless their leader has answered with a real term") {
-  set_leader(0);
   CHECK_FALSE(confirmer.proves_reliable(0, {0, 5}));
   CHECK(confirmer.proves_reliable(1, {3, 5}));
-  CHECK(confirmer.reads_first(put));
-  set_leader(1);
-  CHECK_FALSE(confirmer.reads_first(put));
-  CHECK_FALSE(confirmer.reads_back(put, {3, 6}));
-  CHECK(confirmer.reads_back(put, {0, 6}));
+  CHECK(reads_first(put, confirmer.trusts(0)));
+  CHECK_FALSE(reads_first(put, confirmer.trusts(1)));
+  CHECK_FALSE(reads_back(put, Confirm::automatic, {3, 6}));
+  CHECK(reads_back(put, Confirm::automatic, {0, 6}));
 }
 
 TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back to that timer") {
-  confirmer.on_sent(put, start);
+  confirmer.on_sent(start);
   CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 10ms).at == start + 10ms);
   CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 1s).at == start + 25ms);
 }
 
 TEST_CASE_METHOD(Part, "A slow read proves nothing of a write without an answer") {
-  put.read_back(std::nullopt);
   confirmer.on_read(call(start), start + 1ms);
-  CHECK_FALSE(confirmer.postpone_verdict(put, call(start), start + 2ms));
-  CHECK(confirmer.postpone_verdict(put, call(start), start + 1s) == start + 1s + env.options.writes.lane_settle);
+  CHECK_FALSE(confirmer.detect_stall(call(start), start + 2ms));
+  CHECK(confirmer.detect_stall(call(start), start + 1s));
 }
 
 TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was read back") {
-  put.writing.before = Before{};
-  confirmer.on_sent(put, start);
-  put.read_back(confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms));
+  put.write.on_first_read(std::nullopt, start);
+  put.write.on_sent(start);
+  confirmer.on_sent(start);
+  put.write.on_acknowledged(confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms));
   CHECK(confirmer.judge(put, std::nullopt, start + 21ms).fate == Fate::lost);
   Entry found;
   found.value = "new";

@@ -14,7 +14,7 @@ TEST_CASE_METHOD(Part, "Operations are resumed once each, in order, and not afte
   auto& second = add(wire::Method::get);
   auto& ended = add(wire::Method::get);
   for (auto* each : {&second, &ended, &first, &second}) operations.resume(*each);
-  CHECK_FALSE(operations.take(ended.request.id).empty());
+  CHECK_FALSE(operations.take(ended.id()).empty());
   CHECK(operations.next() == &second);
   CHECK(operations.next() == &first);
   CHECK(operations.next() == nullptr);

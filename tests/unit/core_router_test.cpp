@@ -24,7 +24,7 @@ TEST_CASE_METHOD(Part, "An operation that needs the leader has no node until the
 
 TEST_CASE_METHOD(Part, "The router leads a search past a full node") {
   auto& op = add(wire::Method::get);
-  op.route.searching = true;
+  op.route.start_search({});
   send(0);
   send(0);
   CHECK(target(op) == 1U);
@@ -32,15 +32,15 @@ TEST_CASE_METHOD(Part, "The router leads a search past a full node") {
 
 TEST_CASE_METHOD(
     Part, "Without moved_patience a write with an idempotency key would wait for a former leader until it times out") {
-  auto& op = add(wire::Method::put);
-  op.request.has_idempotency_key = true;
+  auto& op = add(wire::Method::put, true);
   set_leader(0);
-  op.add_call(send(0));
+  op.in_flight.add(send(0));
   CHECK_FALSE(router.second_request_after(op));
   set_leader(1);
   CHECK(router.second_request_after(op) == env.options.retry.moved_patience);
-  op.request.has_idempotency_key = false;
-  CHECK_FALSE(router.second_request_after(op));
+  auto& keyless = add(wire::Method::put);
+  keyless.in_flight.add(send(0));
+  CHECK_FALSE(router.second_request_after(keyless));
 }
 
 }  // namespace norikv::core_router_test

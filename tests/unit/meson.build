@@ -38,6 +38,7 @@ unit_test_files = files(
   'core_operations_test.cpp',
   'core_random_test.cpp',
   'core_readiness_test.cpp',
+  'core_retry_policy_test.cpp',
   'core_rounds_test.cpp',
   'core_router_test.cpp',
   'core_scenario_test.cpp',

@@ -9,10 +9,10 @@ namespace {
 template <class Facts>
 Facts facts_of(const Operation& op) {
   Facts facts;
-  facts.operation = static_cast<std::uint64_t>(op.request.id);
-  facts.kind = op.internal ? OperationKind::probe : op.request.kind();
-  facts.shard = op.request.shard;
-  facts.trace = op.request.trace;
+  facts.operation = static_cast<std::uint64_t>(op.id());
+  facts.kind = op.is_probe() ? OperationKind::probe : op.request().kind();
+  facts.shard = op.shard();
+  facts.trace = op.request().trace;
   return facts;
 }
 
@@ -54,7 +54,7 @@ void ObserverFeed::on_refusal(OperationKind kind, ErrorCode error, TimePoint now
 void ObserverFeed::count_end(const Operation& op, const Outcome& outcome, TimePoint now) {
   if (outcome) {
     counters_.succeeded.add();
-    (op.writes() ? counters_.writes : counters_.reads).record(now - op.request.submitted);
+    (op.writes() ? counters_.writes : counters_.reads).record(now - op.request().submitted);
     return;
   }
   count_failure(outcome.error().code);
@@ -71,8 +71,8 @@ void ObserverFeed::count_failure(ErrorCode code) {
 void ObserverFeed::tell_start(const Operation& op, TimePoint now) {
   auto start = facts_of<OperationStart>(op);
   start.at = now;
-  start.queued = now - op.request.submitted;
-  start.deadline = op.request.deadline;
+  start.queued = now - op.request().submitted;
+  start.deadline = op.request().deadline;
   out_.deliveries.emplace_back(Observation{std::move(start)});
 }
 
@@ -97,7 +97,7 @@ void ObserverFeed::tell_attempt_end(const Operation& op, const CallRecord& call,
 }
 
 void ObserverFeed::tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                              const Operation::Decision& decision, TimePoint now) {
+                              const Decision& decision, TimePoint now) {
   const std::optional<RetryCause> cause = cause_of(verdict);
   if (!cause) return;
   auto retry = facts_of<RetryPlan>(op);
@@ -106,7 +106,7 @@ void ObserverFeed::tell_retry(const Operation& op, const CallRecord& call, const
   retry.cause = *cause;
   retry.error = verdict.code;
   retry.at = now;
-  if (decision.kind == Operation::Decision::Kind::wait) retry.pause = decision.until - now;
+  if (decision.kind == Decision::Kind::wait) retry.pause = decision.until - now;
   out_.deliveries.emplace_back(Observation{std::move(retry)});
 }
 
@@ -117,10 +117,10 @@ void ObserverFeed::tell_end(const Operation& op, const Outcome& outcome, TimePoi
     end.maybe_applied = outcome.error().maybe_applied;
   }
   end.phase = outcome ? op.phase() : outcome.error().phase;
-  end.attempts = op.history.launched;
-  if (op.route.asked) end.node = cluster_.address(*op.route.asked);
+  end.attempts = op.in_flight.total();
+  if (op.route.last_node()) end.node = cluster_.address(*op.route.last_node());
   end.at = now;
-  end.duration = now - op.request.submitted;
+  end.duration = now - op.request().submitted;
   out_.deliveries.emplace_back(Observation{std::move(end)});
 }
 

@@ -23,18 +23,18 @@ class ObserverFeed {
   void on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
     counters_.attempts.add();
     if (op.reads_for_write()) counters_.confirmations.add();
-    if (op.history.made > 0 || op.twice_on_wire()) counters_.retries.add();
+    if (op.failures.count() > 0 || op.in_flight.two()) counters_.retries.add();
     if (on_) tell_attempt(op, call, reason);
   }
   void on_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now) {
     if (on_) tell_attempt_end(op, call, error, now);
   }
-  void on_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                const Operation::Decision& decision, TimePoint now) {
+  void on_retry(const Operation& op, const CallRecord& call, const Verdict& verdict, const Decision& decision,
+                TimePoint now) {
     if (on_) tell_retry(op, call, verdict, decision, now);
   }
   void on_end(const Operation& op, const Outcome& outcome, TimePoint now) {
-    if (!op.internal) count_end(op, outcome, now);
+    if (!op.is_probe()) count_end(op, outcome, now);
     if (on_) tell_end(op, outcome, now);
   }
   /// An operation that was refused before it became one.
@@ -46,8 +46,8 @@ class ObserverFeed {
   void tell_start(const Operation& op, TimePoint now);
   void tell_attempt(const Operation& op, const CallRecord& call, AttemptReason reason);
   void tell_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now);
-  void tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                  const Operation::Decision& decision, TimePoint now);
+  void tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict, const Decision& decision,
+                  TimePoint now);
   void tell_end(const Operation& op, const Outcome& outcome, TimePoint now);
 
   const bool on_;

@@ -6,16 +6,16 @@
 namespace norikv::core {
 
 Operations::Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory)
-    : out_(out), operations_(memory), by_shard_(shards), can_go_on_(memory) {}
+    : out_(out), operations_(memory), by_shard_(shards), runnable_(memory) {}
 
-Operation& Operations::add(Request&& request, Callback&& callback, Operation::Origin origin) {
+Operation& Operations::add(Request&& request, Callback&& callback) {
   const OpId id = request.id;
-  Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback), origin).first->second;
-  Operation*& latest = by_shard_[op.request.shard];
-  op.links.older = std::exchange(latest, &op);
-  if (op.links.older != nullptr) op.links.older->links.newer = &op;
-  if (op.internal) return op;
-  op.links.generation = first_generation_ + generations_.size() - 1;
+  Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback)).first->second;
+  Operation*& latest = by_shard_[op.shard()];
+  op.links_.older = std::exchange(latest, &op);
+  if (op.links_.older != nullptr) op.links_.older->links_.newer = &op;
+  if (op.is_probe()) return op;
+  op.links_.generation = first_generation_ + generations_.size() - 1;
   ++generations_.back().live;
   return op;
 }
@@ -29,8 +29,8 @@ Operations::Taken Operations::take(OpId id) {
   const auto found = operations_.find(id);
   if (found == operations_.end()) return {};
   const Operation& op = found->second;
-  (op.links.newer != nullptr ? op.links.newer->links.older : by_shard_[op.request.shard]) = op.links.older;
-  if (op.links.older != nullptr) op.links.older->links.newer = op.links.newer;
+  (op.links_.newer != nullptr ? op.links_.newer->links_.older : by_shard_[op.shard()]) = op.links_.older;
+  if (op.links_.older != nullptr) op.links_.older->links_.newer = op.links_.newer;
   return operations_.extract(found);
 }
 
@@ -43,15 +43,15 @@ std::vector<OpId> Operations::ids() const {
 }
 
 void Operations::resume(Operation& operation) {
-  if (!std::exchange(operation.links.can_go_on, true)) can_go_on_.push_back(operation.request.id);
+  if (!std::exchange(operation.links_.runnable, true)) runnable_.push_back(operation.id());
 }
 
 Operation* Operations::next() {
-  while (!can_go_on_.empty()) {
-    Operation* const op = find(can_go_on_.front());
-    can_go_on_.pop_front();
+  while (!runnable_.empty()) {
+    Operation* const op = find(runnable_.front());
+    runnable_.pop_front();
     if (op == nullptr) continue;
-    op->links.can_go_on = false;
+    op->links_.runnable = false;
     return op;
   }
   return nullptr;
@@ -67,7 +67,7 @@ void Operations::drain(Task callback) {
 }
 
 void Operations::leave_generation(const Operation& operation) {
-  --generations_[operation.links.generation - first_generation_].live;
+  --generations_[operation.links_.generation - first_generation_].live;
   while (generations_.size() > 1 && generations_.front().live == 0) {
     for (Task& barrier : generations_.front().barriers) out_.deliveries.emplace_back(Deferred{std::move(barrier)});
     generations_.pop_front();

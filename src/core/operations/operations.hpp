@@ -17,13 +17,11 @@ class Operations {
  public:
   Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory);
 
-  Operation& add(Request&& request, Callback&& callback, Operation::Origin origin);
+  Operation& add(Request&& request, Callback&& callback);
   [[nodiscard]] Operation* find(OpId id);
   /// Takes it out; empty if it has ended.
   using Taken = std::pmr::unordered_map<OpId, Operation>::node_type;
   [[nodiscard]] Taken take(OpId id);
-  /// The latest operation on a shard; the earlier ones are its `links.older`.
-  [[nodiscard]] Operation* of_shard(std::uint32_t shard) const { return by_shard_[shard]; }
   /// All of them, in the order of submission.
   [[nodiscard]] std::vector<OpId> ids() const;
   [[nodiscard]] std::size_t size() const { return operations_.size(); }
@@ -42,6 +40,10 @@ class Operations {
   void for_each(Visit visit) {
     for (auto& [id, operation] : operations_) visit(operation);
   }
+  template <class Visit>
+  void for_each_of_shard(std::uint32_t shard, Visit visit) {
+    for (Operation* op = by_shard_[shard]; op != nullptr; op = op->links_.older) visit(*op);
+  }
 
  private:
   // Operations since one barrier, and the barrier's callbacks.
@@ -53,7 +55,7 @@ class Operations {
   Output& out_;
   std::pmr::unordered_map<OpId, Operation> operations_;
   std::vector<Operation*> by_shard_;
-  std::pmr::deque<OpId> can_go_on_;
+  std::pmr::deque<OpId> runnable_;
   std::deque<Generation> generations_{1};
   std::uint64_t first_generation_ = 0;
 };

@@ -47,6 +47,8 @@ struct Request {
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
+  /// Whether it has a condition that the server does not check. The server compares only the version of a put.
+  [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
   /// Where it stands among the writes.
   [[nodiscard]] WritePipeline::Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key}; }
   /// What it takes of the lane: administration can harm every write that is under way.

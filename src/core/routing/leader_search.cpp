@@ -5,8 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "core/operations/operation.hpp"
-
 namespace norikv::core {
 namespace {
 
@@ -46,19 +44,11 @@ TimePoint LeaderSearch::end_round(std::uint32_t shard, TimePoint wanted, TimePoi
   return search.next_round = std::max(wanted, now + long_pause + more);
 }
 
-void LeaderSearch::record_attempt(std::uint32_t shard, const Attempt& attempt) {
-  Search& search = searches_[shard];
-  append_attempt(search.attempts, attempt);
-  ++search.attempts_made;
-}
-
 void LeaderSearch::explain(std::uint32_t shard, Error& error) const {
   const auto found = searches_.find(shard);
   if (found == searches_.end()) return;
-  for (const Attempt& attempt : found->second.attempts) append_attempt(error.attempts, attempt);
-  error.attempts_made += found->second.attempts_made;
+  found->second.failures.add_to(error);
   if (error.attempts.empty()) return;
-  if (error.node.empty()) error.node = error.attempts.back().node;
   const auto unreachable = [](const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; };
   if (error.code == ErrorCode::deadline_exceeded && std::ranges::all_of(error.attempts, unreachable)) {
     // As for an operation that asks for itself: that it took all the time is not what is wrong.

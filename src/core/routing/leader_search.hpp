@@ -10,6 +10,7 @@
 #include <norikv/error.hpp>
 
 #include "core/ids.hpp"
+#include "core/operations/attempts.hpp"
 #include "core/routing/rounds.hpp"
 
 namespace norikv::core {
@@ -24,9 +25,8 @@ class LeaderSearch {
   struct Search {
     std::optional<OpId> searcher{};
     std::deque<Waiter> waiters{};
-    Rotation rotation{};              ///< Where the next searcher goes on.
-    std::vector<Attempt> attempts{};  ///< What searchers met, for the errors of those who wait.
-    std::uint32_t attempts_made = 0;
+    Rotation rotation{};       ///< Where the next searcher goes on.
+    AttemptLog failures{};     ///< What searchers met, for the errors of those who wait.
     std::uint32_t rounds = 0;  ///< Since the shard had a leader.
     TimePoint next_round{};    ///< After so many rounds that only the cluster's recovery will help.
   };
@@ -40,7 +40,7 @@ class LeaderSearch {
   /// pauses are long, for a thousand shards without leaders are a thousand searches. `fraction` is a random number in
   /// (0, 1].
   [[nodiscard]] TimePoint end_round(std::uint32_t shard, TimePoint wanted, TimePoint now, double fraction);
-  void record_attempt(std::uint32_t shard, const Attempt& attempt);
+  void record_attempt(std::uint32_t shard, const Attempt& attempt) { searches_[shard].failures.add(attempt); }
   /// Adds what the search has met to the error of an operation that waited for it.
   void explain(std::uint32_t shard, Error& error) const;
 

@@ -6,8 +6,6 @@
 
 #include <norikv/update.hpp>
 
-#include "wire/wire.hpp"
-
 namespace norikv::core {
 
 /// A write that reads its key, decides, and then writes, and holds its place all the time.
@@ -19,19 +17,16 @@ struct Conditional {
   };
   Kind kind{};
   std::string key;
-  wire::Payload get_payload;     ///< The encoded GetRequest.
   UpdateFunction update;         ///< With `update`; empty while it is with the driver.
   std::uint32_t max_rounds = 1;  ///< With `update`.
   std::uint32_t rounds = 0;      ///< Times `update` was asked for.
-  bool server_checks = false;    ///< The write on its way carries a condition that the server looks at.
   bool decided = false;          ///< With `update`: what it has decided stands as long as the key does not change.
 
   [[nodiscard]] bool may_decide_again() const { return kind == Kind::update && rounds < max_rounds; }
 };
 
-/// What the first read means for a conditional write whose decision is not the user's: the error it ends with, or
-/// none if it may write.
-[[nodiscard]] std::optional<Error> check_condition(Conditional::Kind kind, const std::optional<Version>& expected,
-                                                   const std::optional<Entry>& found);
+[[nodiscard]] inline std::optional<Version> version_of(const std::optional<Entry>& entry) {
+  return entry ? std::optional{entry->version} : std::nullopt;
+}
 
 }  // namespace norikv::core

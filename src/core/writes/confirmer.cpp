@@ -8,60 +8,31 @@
 namespace norikv::core {
 namespace {
 
-// Until then nobody else is likely to have written a key that was read.
-constexpr Duration fresh = std::chrono::milliseconds{10};
-
 constexpr Duration loop_check_interval = std::chrono::milliseconds{25};
 
 }  // namespace
 
-// --- which reads a write needs ---
-
-bool Confirmer::trusts_leader(const Operation& op) const {
-  if (env_.options.writes.confirm != Confirm::automatic) return env_.options.writes.confirm == Confirm::never;
-  return leader_is_reliable(op);
+bool Confirmer::trusts(std::optional<std::size_t> leader) const {
+  const Confirm confirm = env_.options.writes.confirm;
+  return confirm == Confirm::automatic ? is_reliable(leader) : confirm == Confirm::never;
 }
 
-bool Confirmer::leader_is_reliable(const Operation& op) const {
-  const std::optional<std::size_t> leader = cluster_.known_leader(op.request.shard);
+bool Confirmer::is_reliable(std::optional<std::size_t> leader) const {
   return leader ? nodes_[*leader].reliable : std::ranges::any_of(nodes_, &Node::reliable);
 }
 
-bool Confirmer::reads_first(const Operation& op) const {
-  if (op.request.conditional) return true;
-  const bool of_key = op.request.method == wire::Method::put || op.request.method == wire::Method::remove;
-  return of_key && !op.request.expected && !op.writing.unreadable && !trusts_leader(op);
-}
-
-bool Confirmer::first_read_is_stale(const Operation& op, TimePoint now) const {
-  if (!op.checks_alone() || now - op.writing.read_at <= fresh) return false;
-  return !op.writing.outcome_unknown || !trusts_leader(op);
-}
-
-bool Confirmer::reads_back(const Operation& op, Version acknowledged) const {
-  if (env_.options.writes.confirm == Confirm::never || op.writing.unreadable) return false;
-  return env_.options.writes.confirm == Confirm::always || acknowledged.term == 0;
-}
-
-bool Confirmer::reads_before_retry(const Operation& op, const Verdict& verdict) const {
-  const bool has_read = op.writing.before && (!op.request.conditional || op.checks_alone());
-  return op.effect() == Effect::write && verdict.applied_unknown && has_read && !op.writing.unreadable &&
-         !trusts_leader(op);
-}
-
-std::uint32_t Confirmer::commits_to_spread(const Operation& op, std::uint32_t contention, TimePoint now) const {
-  const Request& request = op.request;
+std::uint32_t Confirmer::commits_to_spread(const Operation& op, std::optional<std::size_t> leader,
+                                           std::uint32_t contention, TimePoint now) const {
+  const Request& request = op.request();
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
   if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))
     contention = std::max(contention, 2U);
-  return contention == 0 || leader_is_reliable(op) ? 0 : contention;
+  return contention == 0 || is_reliable(leader) ? 0 : contention;
 }
 
 // --- the requests of a write ---
 
-void Confirmer::on_sent(Operation& op, TimePoint now) {
-  op.writing.sent = now;
-  if (trusts_leader(op)) return;
+void Confirmer::on_sent(TimePoint now) {
   last_sent_ = now;
   check_loop(now);
 }
@@ -71,23 +42,13 @@ void Confirmer::check_loop(TimePoint now) {
   loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
 }
 
-void Confirmer::on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) const {
-  Operation::Writing& writing = op.writing;
-  if (effect_of(call.method) == Effect::write)
-    writing.settled = verdict.applied_unknown ? now + env_.options.writes.lane_settle : TimePoint{};
-  if (verdict.applied_unknown) writing.unanswered = verdict;
-  if (writing.acknowledged) writing.acknowledged->interrupted = true;
-  if (op.stage == Operation::Stage::read_back && !writing.acknowledged && verdict.code == ErrorCode::deadline_exceeded)
-    writing.settled = TimePoint::max();  // the server may be frozen: the next read proves nothing either
-}
-
 bool Confirmer::proves_reliable(std::size_t node, Version acknowledged) {
   bool& reliable = nodes_[node].reliable;
   return !std::exchange(reliable, acknowledged.term != 0) && reliable;
 }
 
-Operation::Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version,
-                                                      std::optional<WatchId> stream, TimePoint now) const {
+Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
+                                           TimePoint now) const {
   // An overdue timer tells since when the loop may have been blocked.
   const TimePoint at = std::min(now, env_.timers.next_deadline().value_or(now));
   return {version, std::max(at, call.started), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
@@ -100,42 +61,39 @@ void Confirmer::on_read(const CallRecord& call, TimePoint now) {
 
 // --- what the read-back shows ---
 
-std::optional<TimePoint> Confirmer::postpone_verdict(Operation& op, const CallRecord& call, TimePoint now) {
-  if (op.writing.acknowledged) return std::nullopt;
-  const Duration took = now - call.started;
-  std::optional<Duration>& round_trip = nodes_[call.node].round_trip;
-  // A server that was frozen may apply the write behind this read.
-  const bool was_frozen = took - round_trip.value_or(took) > slowest_prompt_answer;
-  if (was_frozen) round_trip = took;  // or the network has become slower
-  if (!was_frozen && now >= op.writing.settled) return std::nullopt;
-  return op.writing.settled = now + env_.options.writes.lane_settle;
+bool Confirmer::detect_stall(const CallRecord& read, TimePoint now) {
+  const Duration took = now - read.started;
+  std::optional<Duration>& round_trip = nodes_[read.node].round_trip;
+  if (took - round_trip.value_or(took) <= slowest_prompt_answer) return false;
+  round_trip = took;  // in case the network has become slower
+  return true;
 }
 
 Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Entry>& found, TimePoint now) {
-  const Request& request = op.request;
-  const Operation::Acknowledgement acknowledged = op.writing.acknowledged.value_or(Operation::Acknowledgement{});
+  const Request& request = op.request();
+  const Acknowledgement acknowledged = op.write.acknowledged().value_or(Acknowledgement{});
   WriteFacts write;
-  write.answered = op.writing.acknowledged.has_value();
+  write.answered = op.write.acknowledged().has_value();
   write.removes = request.method == wire::Method::remove;
   write.conditional = request.has_condition();
   write.has_user_key = request.user_idempotency_key;
   write.interrupted = acknowledged.interrupted;
   write.version = acknowledged.version;
-  write.before = op.writing.before;
+  write.before = op.write.before();
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
-  write.sent = op.writing.sent;
+  write.sent = op.write.sent();
   write.at = acknowledged.at;
   write.typical_latency = typical_latency_.value_or(commit_interval);
   write.round_trip = acknowledged.round_trip;
   // A server that loses no writes may commit at once, and then others have built on the write at once.
-  write.may_be_built_on = op.writing.outcome_unknown || acknowledged.version.term != 0;
+  write.may_be_built_on = op.write.unknown_outcome() || acknowledged.version.term != 0;
   const wire::Stored stored = write.removes ? wire::Stored{} : wire::stored_by(*request.payload);
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
   bool own = !write.removes && found && found->value == stored.value;
   // Without a condition it does not matter whose bytes they are. Nothing is learned from what may be older than this
   // write: what the key had before, and after an unknown outcome, or under a key of the user's, another attempt's.
   const bool is_new = own && write.before && write.before->version != found->version;
-  if (is_new && write.conditional && !write.has_user_key && !op.writing.outcome_unknown) {
+  if (is_new && write.conditional && !write.has_user_key && !op.write.unknown_outcome()) {
     const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
@@ -156,13 +114,12 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
 
 // --- writes that are not read back ---
 
-void Confirmer::on_read_forbidden(Operation& op) {
-  op.writing.unreadable = true;
+void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
   if (std::exchange(warned_, true)) return;
   WarningEvent event;
   event.kind = WarningKind::writes_unconfirmed;
-  event.node = cluster_.address(*op.route.asked);
-  event.shard = op.request.shard;
+  event.node = node;
+  event.shard = shard;
   event.message =
       event.node +
       " does not let this client read what it writes: writes that the server acknowledges and loses are not "
@@ -170,25 +127,24 @@ void Confirmer::on_read_forbidden(Operation& op) {
   env_.out.deliveries.emplace_back(std::move(event));
 }
 
-void Confirmer::detect_collision(const Operation& op, const CallRecord& call, Version version,
+void Confirmer::detect_collision(const Operation& op, const CallRecord& call, const std::string& node, Version version,
                                  std::size_t writes_in_shard, TimePoint now) {
-  const std::uint32_t shard = op.request.shard;
+  const std::uint32_t shard = op.shard();
   const bool alone = writes_in_shard == 1;  // at its end: no write to come can have overlapped it
-  if (!op.request.user_idempotency_key) {
-    const CollisionDetector::Write write{static_cast<std::uint64_t>(op.request.id), call.node, version, call.started,
-                                         now};
-    if (const auto other = collisions_.find(shard, write)) warn_of_collision(shard, *other, write);
+  if (!op.request().user_idempotency_key) {
+    const CollisionDetector::Write write{static_cast<std::uint64_t>(op.id()), call.node, version, call.started, now};
+    if (const auto other = collisions_.find(shard, write)) warn_of_collision(shard, node, *other, write);
     if (!alone) collisions_.remember(shard, write);
   }
   if (alone) collisions_.forget(shard);
 }
 
-void Confirmer::warn_of_collision(std::uint32_t shard, const CollisionDetector::Write& one,
+void Confirmer::warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
                                   const CollisionDetector::Write& other) {
   env_.counters.write_collisions.add();
   WarningEvent event;
   event.kind = WarningKind::write_collision;
-  event.node = cluster_.address(other.node);
+  event.node = node;
   event.shard = shard;
   event.version = other.version;
   event.operations[0] = one.operation;

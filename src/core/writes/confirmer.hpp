@@ -5,7 +5,6 @@
 #include <optional>
 #include <vector>
 
-#include "core/cluster/cluster_state.hpp"
 #include "core/operations/operation.hpp"
 #include "core/routing/calls.hpp"
 #include "core/writes/collision_detector.hpp"
@@ -14,38 +13,29 @@
 
 namespace norikv::core {
 
-/// Finds out whether writes have taken effect, because NoriKV 0.1.0 acknowledges some that it loses. It decides which
-/// reads a write needs and what they show; the session sends them. What is known of one write is kept in
-/// `Operation::writing`, what is known of nodes and shards here.
+/// Finds out whether writes have taken effect, because NoriKV 0.1.0 acknowledges some that it loses. It keeps what is
+/// known about nodes and shards; what is known about one write is in its `WriteState`.
 class Confirmer {
  public:
-  Confirmer(Environment& environment, const ClusterState& cluster)
-      : env_(environment), cluster_(cluster), nodes_(cluster.slot_count()) {}
+  Confirmer(Environment& environment, std::size_t nodes) : env_(environment), nodes_(nodes) {}
 
-  void add_nodes() { nodes_.resize(cluster_.slot_count()); }
+  void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
 
-  // Which reads a write needs.
-  /// Whether acknowledgements of the shard's leader are believed.
-  [[nodiscard]] bool trusts_leader(const Operation& op) const;
-  [[nodiscard]] bool reads_first(const Operation& op) const;
-  /// Whether a key that only this client has compared may have changed while the write waited.
-  [[nodiscard]] bool first_read_is_stale(const Operation& op, TimePoint now) const;
-  [[nodiscard]] bool reads_back(const Operation& op, Version acknowledged) const;
-  /// Whether a write without an answer reads its key before it is repeated. NoriKV 0.1.0 knows an idempotency key only
-  /// once it has answered: a write that took effect would be applied again, over what others have written since.
-  [[nodiscard]] bool reads_before_retry(const Operation& op, const Verdict& verdict) const;
+  /// Whether the acknowledgements of a shard's leader, which may be unknown, are believed.
+  [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
   /// Among how many commits of the server a write chooses one at random, because others write there too; 0 = it need
   /// not wait. `contention`: as many as its past conflicts call for.
-  [[nodiscard]] std::uint32_t commits_to_spread(const Operation& op, std::uint32_t contention, TimePoint now) const;
+  [[nodiscard]] std::uint32_t commits_to_spread(const Operation& op, std::optional<std::size_t> leader,
+                                                std::uint32_t contention, TimePoint now) const;
 
   // The requests of a write.
-  void on_sent(Operation& op, TimePoint now);
-  void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) const;
+  /// A write was sent that will be read back.
+  void on_sent(TimePoint now);
   /// Notes whether the node loses writes. True for its first acknowledgement with a real term: it loses none.
   [[nodiscard]] bool proves_reliable(std::size_t node, Version acknowledged);
-  [[nodiscard]] Operation::Acknowledgement acknowledgement(const CallRecord& call, Version version,
-                                                           std::optional<WatchId> stream, TimePoint now) const;
+  [[nodiscard]] Acknowledgement acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
+                                                TimePoint now) const;
   void on_read(const CallRecord& call, TimePoint now);
 
   /// A blocked loop sees acknowledgements late. A short timer runs while one may come, and is then overdue.
@@ -53,8 +43,8 @@ class Confirmer {
   void stop_checking_loop() { env_.timers.cancel(loop_check_); }
 
   // What the read-back shows.
-  /// When to read once more, because a write without an answer may still be applied; none: this read can be judged.
-  [[nodiscard]] std::optional<TimePoint> postpone_verdict(Operation& op, const CallRecord& call, TimePoint now);
+  /// Whether a read took so long that the server may have been frozen, and may apply an unanswered write after it.
+  [[nodiscard]] bool detect_stall(const CallRecord& read, TimePoint now);
   struct Finding {
     Fate fate{};
     Version version{};  ///< For the user, if the write has succeeded.
@@ -63,11 +53,11 @@ class Confirmer {
   [[nodiscard]] Finding judge(const Operation& op, const std::optional<Entry>& found, TimePoint now);
 
   // Writes that are not read back.
-  /// Its acknowledgement counts. Warns, once.
-  void on_read_forbidden(Operation& op);
+  /// Warns once that a node forbids reading.
+  void warn_unconfirmed(std::uint32_t shard, const std::string& node);
   /// Warns if another write of this client got the same version. `writes_in_shard`: under way, this one included.
-  void detect_collision(const Operation& op, const CallRecord& call, Version version, std::size_t writes_in_shard,
-                        TimePoint now);
+  void detect_collision(const Operation& op, const CallRecord& call, const std::string& node, Version version,
+                        std::size_t writes_in_shard, TimePoint now);
   [[nodiscard]] std::size_t remembered_writes() const { return collisions_.size(); }
 
  private:
@@ -76,12 +66,11 @@ class Confirmer {
     std::optional<Duration> round_trip{};  // of the quickest read
   };
 
-  [[nodiscard]] bool leader_is_reliable(const Operation& op) const;
-  void warn_of_collision(std::uint32_t shard, const CollisionDetector::Write& one,
+  [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
+  void warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
                          const CollisionDetector::Write& other);
 
   Environment& env_;
-  const ClusterState& cluster_;
   std::vector<Node> nodes_;
   EntryOwners owners_;
   CollisionDetector collisions_;

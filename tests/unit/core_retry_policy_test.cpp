@@ -1,0 +1,122 @@
+#include "core/operations/retry_policy.hpp"
+
+#include "support/catch.hpp"
+
+namespace norikv::core_retry_policy_test {
+
+using namespace norikv::core;
+using namespace std::chrono_literals;
+
+constexpr TimePoint start{1h};
+using Kind = Decision::Kind;
+
+/// The retries of a request with a timeout of five seconds, whose attempts fail at node 0.
+struct Trial {
+  explicit Trial(wire::Method method, bool keyed = false) {
+    request.method = method;
+    request.has_idempotency_key = keyed;
+    request.deadline = start + 5s;
+  }
+  Decision fails(Failure failure, bool unknown = false, TimePoint now = start) {
+    Verdict verdict;
+    verdict.failure = failure;
+    verdict.code = ErrorCode::server_error;
+    verdict.applied_unknown = unknown;
+    FailedAttempt attempt{verdict, request, options, rounds, request.effect()};
+    attempt.settle = 500ms;
+    attempt.now = now;
+    return policy.after(attempt, route);
+  }
+
+  RetryOptions options;
+  ClusterState state{{"a:1", "b:1"}, 16};
+  std::vector<Breaker> breakers{2, Breaker{options.breaker}};
+  Rounds rounds{state, breakers};
+  Request request;
+  Route route{Route::Goal::any_replica};
+  RetryPolicy policy;
+};
+
+TEST_CASE("The first NOT_LEADER is followed at once, the next ones after growing pauses") {
+  Trial write{wire::Method::put};
+  CHECK(write.fails(Failure::not_leader).kind == Kind::reroute);
+  for (const Duration pause : {40ms, 80ms, 160ms, 250ms, 250ms}) {
+    const auto decision = write.fails(Failure::not_leader);
+    CHECK(decision.kind == Kind::wait);
+    CHECK(decision.until == start + pause);
+  }
+}
+
+TEST_CASE("NOT_LEADER makes the leader necessary for a read that did without") {
+  Trial read{wire::Method::get};
+  CHECK_FALSE(read.route.wants_leader());
+  static_cast<void>(read.fails(Failure::not_leader));
+  CHECK(read.route.wants_leader());
+}
+
+TEST_CASE("What surely was not carried out is tried again, a write without key too") {
+  Trial write{wire::Method::put};
+  const auto decision = write.fails(Failure::unavailable);
+  CHECK(decision.kind == Kind::wait);
+  CHECK(decision.until == start + 20ms);
+}
+
+TEST_CASE("An ambiguous failure ends a write without key") {
+  Trial write{wire::Method::put};
+  CHECK(write.fails(Failure::ambiguous, true).kind == Kind::finish);
+}
+
+TEST_CASE("An ambiguous failure of a write with key waits at least for its lane to settle") {
+  Trial write{wire::Method::put, true};
+  const auto decision = write.fails(Failure::ambiguous, true);
+  CHECK(decision.kind == Kind::wait);
+  CHECK(decision.until == start + 500ms);
+  CHECK(write.route.preferred() == 0u);
+  static_cast<void>(write.fails(Failure::ambiguous, true));
+  CHECK_FALSE(write.route.preferred());
+}
+
+TEST_CASE("An ambiguous failure of a read waits for its back-off alone") {
+  Trial read{wire::Method::get};
+  CHECK(read.fails(Failure::ambiguous).until == start + 25ms);
+  CHECK(read.fails(Failure::throttled).until == start + 200ms);
+}
+
+TEST_CASE("A pause that ends at the deadline is not waited for") {
+  Trial read{wire::Method::get};
+  CHECK(read.fails(Failure::ambiguous, false, start + 5s - 25ms).kind == Kind::finish);
+  Trial other{wire::Method::get};
+  CHECK(other.fails(Failure::ambiguous, false, start + 5s - 25ms - 1ns).kind == Kind::wait);
+}
+
+TEST_CASE("Both names of a level are tried in a row, not more") {
+  Trial read{wire::Method::get};
+  CHECK(read.fails(Failure::unknown_level).kind == Kind::repeat);
+  CHECK(read.fails(Failure::unknown_level).kind == Kind::finish);
+}
+
+TEST_CASE("Another answer in between means another node, with both names to try") {
+  Trial read{wire::Method::get};
+  CHECK(read.fails(Failure::unknown_level).kind == Kind::repeat);
+  CHECK(read.fails(Failure::not_leader).kind == Kind::reroute);
+  CHECK(read.fails(Failure::unknown_level).kind == Kind::repeat);
+}
+
+TEST_CASE("A pause clears the refusals of a route, but not its pushback times") {
+  Route route{Route::Goal::leader};
+  route.on_refusal(0);
+  route.on_pushback(1, start + 2s);
+  route.on_pushback(1, start + 1s);
+  CHECK(route.refused_by(0));
+  route.on_pause_end();
+  CHECK(route.not_before(1) == start + 2s);
+  std::vector<bool> marks(3);
+  route.mark_nodes(marks);
+  CHECK(marks == std::vector<bool>{false, true, false});
+}
+
+TEST_CASE("A permanent failure is not retried") {
+  CHECK(Trial{wire::Method::get}.fails(Failure::permanent).kind == Kind::finish);
+}
+
+}  // namespace norikv::core_retry_policy_test
