@@ -4,7 +4,7 @@ if testing_enabled and not meson.is_subproject()
   install_subdir('norikv/testing', install_dir: get_option('includedir') / 'norikv')
 endif
 
-# Where the system has no tl-expected, ours goes beside our headers; norikv.pc and the CMake package name the folder.
+# If the system lacks tl-expected, install the bundled copy; norikv.pc and the CMake package add its directory.
 bundled_include = 'norikv-bundled'
 if expected_bundled
   install_headers(expected_project.get_variable('expected_header'), subdir: bundled_include / 'tl')

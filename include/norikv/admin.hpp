@@ -16,7 +16,7 @@
 
 namespace norikv {
 
-/// One copy of a shard, as the server reports it.
+/// One replica of a shard, as the server reports it.
 struct ShardReplica {
   std::string node_id;  ///< The server's own name for it, such as "node0-shard3"; not an address.
   bool leader = false;
@@ -30,34 +30,33 @@ struct ShardInfo {
 
 /// Options of an administrative call.
 struct AdminOptions {
-  std::optional<Duration> timeout{};    ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
-  ScopeRef scope{};                     ///< Cancels the operation when it ends.
+  std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
+  ScopeRef scope{};                     ///< Ending this scope cancels the operation.
 };
 
 using ShardInfoCallback = UniqueFunction<void(Result<ShardInfo>)>;
 
-/// The Admin service of a client's cluster, made by `Client::admin()`. A small value: copy it, keep it; once the client
-/// is gone everything ends with `closed`. The rules are those of `Client`.
+/// Handle to the cluster's Admin service, returned by `Client::admin()`. Cheap to copy, and may outlive the client:
+/// calls then fail with `closed`. The rules of `Client` apply.
 ///
-/// Neither call is repeated after an unknown outcome; its error then says `maybe_applied`. A shard that is not below
-/// `ClientOptions::total_shards` ends with `invalid_argument`, and nothing is sent.
+/// Neither call is retried after an unknown outcome; the error then has `maybe_applied` set. A shard id that is not
+/// below `ClientOptions::total_shards` fails with `invalid_argument`, and nothing is sent.
 class Admin {
  public:
-  /// Lets the leader of a shard take a snapshot of it and shorten its log. Result: the shard, with the leader's copy.
-  /// Errors: `not_found` if no node that answers has the shard (a server makes one when a key of it is first used).
+  /// Asks the shard's leader to take a snapshot and compact its log. Result: the shard, with the leader's replica.
+  /// Errors: `not_found` if no responding node has the shard (a server creates a shard on first use of one of its
+  /// keys).
   ///
-  /// The server can lose writes that are under way meanwhile, and those that it has just acknowledged. Therefore the
-  /// call waits until this client's writes of the shard have ended, and `WriteOptions::lane_settle` more, and none
-  /// starts before it has ended; writes of other clients it can't hold back, nor those of vectors, which are kept in
-  /// shard 0.
+  /// During a snapshot the server can lose writes that are in flight or were just acknowledged. The call therefore
+  /// waits for this client's writes to the shard to complete, plus `WriteOptions::lane_settle`, and holds back new ones
+  /// until it completes. It can't hold back other clients' writes, or vector writes (stored in shard 0).
   NORIKV_EXPORT Operation snapshot_shard(std::uint32_t shard, AdminOptions options, ShardInfoCallback callback) const;
   NORIKV_EXPORT Operation snapshot_shard(std::uint32_t shard, ShardInfoCallback callback) const;
 
-  /// Asks the leader of a shard to hand it over to the node with this id, which is not an address but the server's name
-  /// for it (`NodeView::id`). Result: the shard, as the server reports it then. Errors: `not_supported` by NoriKV
-  /// 0.1.0, which can't; `invalid_argument` for an id that is empty. It takes its turn among this client's writes of
-  /// the shard.
+  /// Asks the shard's leader to transfer the shard to another node. `node_id` is the server's name for that node
+  /// (`NodeView::id`), not an address. The call is queued with this client's writes to the shard. Result: the shard, as
+  /// the server reports it afterwards. Errors: `not_supported` from NoriKV 0.1.0; `invalid_argument` for an empty id.
   NORIKV_EXPORT Operation transfer_shard(std::uint32_t shard, std::string_view node_id, AdminOptions options,
                                          ShardInfoCallback callback) const;
   NORIKV_EXPORT Operation transfer_shard(std::uint32_t shard, std::string_view node_id,

@@ -17,8 +17,8 @@
 
 /// A client whose calls wait for their results, for scripts, tests and tools.
 ///
-/// Any thread may call, but for the loop's thread, which would wait for itself: there, so also in callbacks and in the
-/// function of an `update`, every call ends with `invalid_argument`, and nothing is sent.
+/// Call it from any thread except the loop's, where waiting would deadlock. On the loop's thread (in callbacks and
+/// update functions too) every call fails with `invalid_argument`, and nothing is sent.
 namespace norikv::blocking {
 namespace detail {
 
@@ -27,12 +27,12 @@ template <class Start>
   using Outcome = decltype(start().get());
   if (!client.on_loop_thread()) return start().get();
   return norikv::detail::refused<Outcome>(
-      "a blocking call on the loop's thread would never end: use the call with a callback there", keys);
+      "a blocking call on the loop's thread would deadlock; use the callback API there", keys);
 }
 
 }  // namespace detail
 
-/// `norikv::Vectors` with calls that wait, made by `Client::vectors()`. The client has to outlive it.
+/// Blocking version of `norikv::Vectors`, returned by `Client::vectors()`. The client must outlive it.
 class Vectors {
  public:
   [[nodiscard]] Result<IndexCreated> create_index(std::string_view name, VectorIndex index,
@@ -68,7 +68,7 @@ class Vectors {
   norikv::Client* client_;
 };
 
-/// `norikv::Admin` with calls that wait, made by `Client::admin()`. The client has to outlive it.
+/// Blocking version of `norikv::Admin`, returned by `Client::admin()`. The client must outlive it.
 class Admin {
  public:
   [[nodiscard]] Result<ShardInfo> snapshot_shard(std::uint32_t shard, AdminOptions options = {}) const {
@@ -86,11 +86,11 @@ class Admin {
   norikv::Client* client_;
 };
 
-/// `norikv::Client` with calls that wait. Results and errors are those of its functions with a callback. One that was
-/// moved from is only to be destroyed, or assigned to.
+/// Blocking version of `norikv::Client`, with the same results and errors. A moved-from object may only be destroyed or
+/// assigned to.
 class Client {
  public:
-  /// Makes a client of its own, whose loop has a thread of its own. Errors: as `norikv::Client::create`.
+  /// Creates and owns a client that runs its own loop thread. Errors: as `norikv::Client::create`.
   [[nodiscard]] static Result<Client> create(ClientOptions options) {
     Result<norikv::Client> made = norikv::Client::create(std::move(options));
     if (!made) return tl::make_unexpected(std::move(made.error()));
@@ -99,11 +99,11 @@ class Client {
     client.client_ = client.owned_.get();
     return client;
   }
-  /// Calls by way of `client`, which has to outlive this, and whose loop has to run in another thread: a call waits as
-  /// long as it does not.
+  /// Wraps `client`, which must outlive this object. Its loop must run on another thread; calls block for as long as
+  /// the loop is not running.
   explicit Client(norikv::Client& client) noexcept : client_(&client) {}
 
-  /// The client that does it all, for what has no call that waits.
+  /// The underlying client, for methods that have no blocking version.
   [[nodiscard]] norikv::Client& client() const noexcept { return *client_; }
   [[nodiscard]] Vectors vectors() const noexcept { return Vectors{*client_}; }
   [[nodiscard]] Admin admin() const noexcept { return Admin{*client_}; }

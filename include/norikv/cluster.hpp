@@ -14,9 +14,9 @@
 
 namespace norikv {
 
-/// How well a node is doing, as this client sees it.
+/// A node's health, as seen by this client.
 enum class NodeHealth : std::uint8_t {
-  unknown,  ///< Not heard of yet.
+  unknown,  ///< No contact yet.
   up,       ///< It answers.
   suspect,  ///< Its topology stream is silent, or just broke.
   down,     ///< It can't be reached.
@@ -24,28 +24,28 @@ enum class NodeHealth : std::uint8_t {
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(NodeHealth health) noexcept;
 
-/// One node: of those that are configured (`ClientOptions::nodes`, `Client::set_nodes`), or found by way of
+/// A node, either configured (`ClientOptions::nodes`, `Client::set_nodes`) or discovered through
 /// `ClientOptions::address_translator`.
 struct NodeView {
-  std::string address;  ///< As it was configured, or as the translator gave it; this is what names a node.
-  std::string id;       ///< The node's own name, once it told; else empty.
-  std::string role;     ///< As the server says it ("unknown", "follower", ...); never trusted for routing.
+  std::string address;  ///< Identifies the node. As configured, or as returned by the translator.
+  std::string id;       ///< The name that the node reports for itself; empty until it has.
+  std::string role;     ///< As the server reports it ("unknown", "follower", ...); never trusted for routing.
   NodeHealth health = NodeHealth::unknown;
   std::uint64_t incarnation = 0;  ///< Counts this client's topology streams that sent a view; 0 before the first one.
   std::uint64_t epoch = 0;        ///< The server's number of its latest view. Comparable within one incarnation only.
   TimePoint last_view{};          ///< When the latest view arrived.
-  /// Whether `ClusterView::shards` has all that the first view of its topology stream told: a large view takes several
-  /// turns of the loop.
+  /// Whether the first view of the node's topology stream is fully applied to `ClusterView::shards`. Applying a large
+  /// view takes several loop turns.
   bool shards_complete = false;
 };
 
 /// How the client learned who leads a shard.
 enum class LeaderSource : std::uint8_t {
   none,     ///< No leader is known.
-  view,     ///< A node's topology view said so.
-  hint,     ///< A node that refused a request named it.
-  answer,   ///< The node answered as only a leader does.
-  refusal,  ///< The known leader refused a request because it does not lead.
+  view,     ///< From a node's topology view.
+  hint,     ///< From the leader hint in a rejection.
+  answer,   ///< The node served a request that only a leader can serve.
+  refusal,  ///< The known leader answered NOT_LEADER.
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(LeaderSource source) noexcept;
@@ -54,16 +54,16 @@ enum class LeaderSource : std::uint8_t {
 struct ShardView {
   std::int32_t leader = -1;  ///< Index into `ClusterView::nodes`; -1 if no leader is known.
   LeaderSource source = LeaderSource::none;
-  /// Whether a node has the shard, as its views say: NoriKV 0.1.0 creates a shard when a key of it is first used. This
-  /// alone is no event.
+  /// Whether any node's view lists the shard. NoriKV 0.1.0 creates a shard on first use of one of its keys. A change of
+  /// this field alone raises no event.
   bool listed = false;
 };
 
 /// What this client knows about the cluster at one moment. Immutable; shared between threads. Snapshots share what did
 /// not change between them, so keeping many costs little.
 struct ClusterView {
-  std::uint64_t generation = 0;         ///< Grows by one with every change.
-  PersistentVector<NodeView, 1> nodes;  ///< Each once; in the order of `ClientOptions::nodes` until nodes come or go.
+  std::uint64_t generation = 0;             ///< Grows by one with every change.
+  PersistentVector<NodeView, 1> nodes;      ///< Unique; in `ClientOptions::nodes` order until the node set changes.
   PersistentVector<ShardView, 512> shards;  ///< Indexed by shard id; `ClientOptions::total_shards` of them.
 
   /// The leader of a shard, or null if none is known. Lives as long as the view.
@@ -85,7 +85,7 @@ struct LeaderChange {
   std::uint32_t shard = 0;
   std::string before;
   std::string after;
-  LeaderSource source = LeaderSource::none;  ///< Why.
+  LeaderSource source = LeaderSource::none;  ///< How the client learned of the change.
 };
 
 /// Whether an event reports the current state (the first one of a subscription) or a change.
@@ -96,7 +96,7 @@ struct NORIKV_EXPORT TopologyEvent {
   EventKind kind = EventKind::change;
   std::shared_ptr<const ClusterView> before;
   std::shared_ptr<const ClusterView> after;
-  std::string cause;                          ///< For people: why the client's view changed.
+  std::string cause;                          ///< Human-readable reason for the change.
   std::vector<std::string> nodes_added;       ///< Addresses.
   std::vector<std::string> nodes_removed;     ///< Addresses.
   std::vector<std::string> nodes_changed;     ///< Addresses whose id, role, health or incarnation changed.
@@ -115,19 +115,19 @@ enum class ConnectionState : std::uint8_t {
   connected,    ///< The node sent a view on a new stream.
   lost,         ///< The stream ended.
   backing_off,  ///< The next attempt waits for `retry_in`.
-  /// Nothing came for `ConnectionOptions::silence`. After a pause as for `backing_off` another stream is opened in its
-  /// place, again and again, and this stays the state until one receives a view or ends.
+  /// No message arrived for `ConnectionOptions::silence`. The stream is replaced repeatedly, with the same backoff as
+  /// in `backing_off`. The state stays `silent` until a stream receives a view or ends.
   silent,
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(ConnectionState state) noexcept;
 
-/// The topology stream to one node changed its state. In a replay: the state as it is; one event per node.
+/// The topology stream to one node changed its state. In a replay: the current state; one event per node.
 struct NORIKV_EXPORT ConnectionEvent {
   EventKind kind = EventKind::change;
   std::string node;
   ConnectionState state = ConnectionState::connecting;
-  std::string detail;                ///< Why, in the transport's words; may be empty.
+  std::string detail;                ///< The reason that the transport gave; may be empty.
   std::optional<Duration> retry_in;  ///< With `backing_off`.
 };
 
@@ -135,15 +135,15 @@ struct NORIKV_EXPORT ConnectionEvent {
 struct NORIKV_EXPORT LoadEvent {
   EventKind kind = EventKind::change;
   bool has_room = true;
-  std::size_t operations = 0;  ///< Submitted and not called back.
-  std::size_t bytes = 0;       ///< Their keys and values.
+  std::size_t operations = 0;  ///< Operations whose callback has not run yet.
+  std::size_t bytes = 0;       ///< Total size of their keys and values.
 };
 
 enum class WarningKind : std::uint8_t {
-  write_collision,  ///< Two acknowledged writes of one shard got one version: one of them is lost, and was not written
-                    ///< again.
+  /// Two acknowledged writes to one shard got the same version: one of them is lost and was not rewritten.
+  write_collision,
   shard_count_mismatch,  ///< The server does not have `ClientOptions::total_shards` shards.
-  writes_unconfirmed,    ///< This client may not read what it wrote, so its writes are not verified. Told once.
+  writes_unconfirmed,    ///< The client lacks read permission, so it can't confirm writes. Reported once.
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(WarningKind kind) noexcept;
@@ -154,9 +154,9 @@ struct NORIKV_EXPORT WarningEvent {
   std::string node;
   std::uint32_t shard = 0;
   Version version;  ///< With `write_collision`: the version that both writes got.
-  std::uint64_t operations[2] = {
-      0, 0};            ///< With `write_collision`: `Operation::id` of both writes, the earlier answer first.
-  std::string message;  ///< One line for people.
+  /// With `write_collision`: `Operation::id` of both writes, in the order in which they were acknowledged.
+  std::uint64_t operations[2] = {0, 0};
+  std::string message;  ///< One human-readable line.
 };
 
 }  // namespace norikv

@@ -15,27 +15,26 @@
 #include <norikv/detail/given.hpp>
 #include <norikv/vectors.hpp>
 
-/// The operations of a client for coroutines: `Result<Written> written = co_await coro::put(client, "key", "value");`.
-/// Arguments, results and errors are those of the client's functions with a callback.
+/// Coroutine API: `Result<Written> written = co_await coro::put(client, "key", "value");`. Arguments, results and
+/// errors are the same as in the callback API.
 ///
-/// - An operation begins when it is awaited. What it borrows (keys, values) has to live until then, as it does in the
-///   expression that awaits.
+/// - An operation starts when it is awaited. Borrowed arguments (keys, values) must live until then; temporaries in the
+///   `co_await` expression do.
 /// - It can be awaited once: a second `co_await` of a variable does not compile, and ends with `invalid_argument` if
 ///   `std::move` makes it compile.
-/// - The coroutine goes on where the callback would be called: on the loop's thread. If the client has closed, it goes
-///   on at once, with `closed`.
+/// - The coroutine resumes on the loop's thread. If the client has closed, it resumes immediately with `closed`.
 /// - Destroying the coroutine while it waits cancels the operation, as `Operation::cancel` does. It has to be done on
 ///   the loop's thread, or while the loop does not run.
-/// - When the scope in an operation's options ends, the coroutine goes on with `cancelled`.
+/// - When the scope in an operation's options ends, the coroutine resumes with `cancelled`.
 /// - Before version 13 g++ destroys temporaries twice in such expressions (GCC bug 99576). There options, lists of keys
 ///   and functions with captured objects have to be variables; temporaries do not compile.
 namespace norikv::coro {
 
-/// An operation that has not begun. `co_await` begins it, and gives an `Outcome`.
+/// An operation that has not started yet. `co_await` starts it and yields an `Outcome`.
 template <class Outcome, class Submit>
 class [[nodiscard]] Awaitable {
  public:
-  /// `submit(callback)` begins the operation and returns its token. `keys`: how many results a `get_many` has.
+  /// `submit(callback)` starts the operation and returns its handle. `keys`: the number of results of a `get_many`.
   explicit Awaitable(Submit&& submit, std::size_t keys = 1) : submit_(std::move(submit)), keys_(keys) {}
   Awaitable(Awaitable&& other) noexcept
       : submit_(std::move(other.submit_)), keys_(other.keys_), awaited_(std::exchange(other.awaited_, true)) {}
@@ -75,7 +74,7 @@ template <class Outcome, class Submit>
       });
 }
 
-/// Gives a list with one result for each key.
+/// Yields one result per key.
 [[nodiscard]] inline auto get_many(Client& client, Keys keys, detail::Given<GetOptions> options = {}) {
   const std::size_t size = keys.size();
   return detail::operation<std::vector<Result<std::optional<Entry>>>>(
@@ -103,12 +102,12 @@ template <class Outcome, class Submit>
   return update(client, key, {}, std::move(function));
 }
 
-/// Destroying the coroutine ends the wait, unless there is a scope in the options: then the scope does. Unlike all
-/// other operations it allocates more than with a callback: the scope that ends it.
+/// Destroying the coroutine cancels the wait, unless the options name a scope: then only ending that scope does. This
+/// is the only operation that allocates more than its callback version: it needs a scope for cancellation.
 [[nodiscard]] inline auto wait_ready(Client& client, detail::Given<ReadyOptions> options = {}) {
   return detail::operation<Result<void>>(
       [&client, options = ReadyOptions(std::move(options)), scope = std::optional<Scope>{}](auto callback) mutable {
-        if (!options.scope) options.scope = scope.emplace();  // a wait has no token
+        if (!options.scope) options.scope = scope.emplace();  // wait_ready returns no handle to cancel
         client.wait_ready(std::move(options), std::move(callback));
         return Operation{};
       });
@@ -121,7 +120,7 @@ template <class Outcome, class Submit>
   });
 }
 
-/// Its result is always good, and so is that of `close`.
+/// `drain` and `close` always succeed.
 [[nodiscard]] inline auto drain(Client& client) {
   return detail::operation<Result<void>>([&client](auto callback) {
     client.drain([callback = std::move(callback)]() mutable { callback({}); });
@@ -129,7 +128,7 @@ template <class Outcome, class Submit>
   });
 }
 
-/// The coroutine may destroy the client then, as the callback may.
+/// The resumed coroutine may destroy the client, like a close callback.
 [[nodiscard]] inline auto close(Client& client, CloseOptions options = {}) {
   return detail::operation<Result<void>>([&client, options](auto callback) {
     client.close(options, [callback = std::move(callback)]() mutable { callback({}); });

@@ -16,9 +16,9 @@ namespace detail {
 
 class Promise;
 
-/// A task that is being started, on the stack of its awaiter. If it ends in there, the awaiter goes on when the call
-/// has returned: a loop over such tasks needs no more stack, also where a compiler makes no jump of a symmetric
-/// transfer, as g++ without optimisation.
+/// Marks a task that is being started on its awaiter's stack. If the task completes synchronously, the awaiter
+/// continues after the call returns. A loop over such tasks therefore uses constant stack space, even if the compiler
+/// does not turn symmetric transfer into a tail call (g++ without optimisation).
 struct Starting {
   const Promise* task;
   Starting* outer;
@@ -26,7 +26,7 @@ struct Starting {
 };
 inline thread_local constinit Starting* innermost = nullptr;
 
-/// What the promises of all tasks have: who waits for the end.
+/// Base of all task promises: tracks the awaiter.
 class Promise {
  public:
   [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
@@ -42,7 +42,7 @@ class Promise {
   void unhandled_exception() noexcept { exception_ = std::current_exception(); }
 
   void start(std::coroutine_handle<> task) {
-    if (std::exchange(started_, true)) std::terminate();  // it would go on before what it waits for has ended
+    if (std::exchange(started_, true)) std::terminate();  // would resume it while it is still waiting
     task.resume();
   }
   [[nodiscard]] bool ended() const noexcept { return awaiter_.load(std::memory_order_acquire) == this; }
@@ -50,7 +50,7 @@ class Promise {
   void claim() noexcept {
     if (std::exchange(awaited_, true)) std::terminate();
   }
-  /// False: the task has ended, and the awaiter goes on.
+  /// Returns false if the task has already completed, so that the awaiter does not suspend.
   [[nodiscard]] bool await(std::coroutine_handle<> task, std::coroutine_handle<> awaiter) {
     if (started_) {
       void* nobody = nullptr;
@@ -59,7 +59,7 @@ class Promise {
     awaiter_.store(awaiter.address(), std::memory_order_relaxed);
     Starting starting{this, innermost};
     innermost = &starting;
-    start(task);  // after it this may be gone
+    start(task);  // may destroy `this`
     innermost = starting.outer;
     return !starting.ended;
   }
@@ -68,7 +68,7 @@ class Promise {
   }
 
  private:
-  /// What runs next.
+  /// Marks the task as complete and returns the coroutine to resume.
   [[nodiscard]] std::coroutine_handle<> end() noexcept {
     void* const awaiter = awaiter_.exchange(this, std::memory_order_acq_rel);
     const bool inside = innermost != nullptr && innermost->task == this;
@@ -79,7 +79,7 @@ class Promise {
 
   bool started_ = false;
   bool awaited_ = false;
-  std::atomic<void*> awaiter_{nullptr};  // this: the task has ended
+  std::atomic<void*> awaiter_{nullptr};  // equals `this` once the task has completed
   std::exception_ptr exception_;
 };
 
@@ -111,18 +111,18 @@ class PromiseOf<void> : public Promise {
 
 /// A coroutine with a result, for programs that have no such type of their own.
 ///
-/// It begins when it is awaited: `T result = co_await work();`. An exception that leaves it reaches its awaiter.
-/// Several run at a time if they are started first, and then awaited: `a.start(); b.start(); co_await std::move(a);
-/// ...`. Code that is no coroutine starts one with `start`, and keeps the task, or with `spawn`.
+/// A task starts when it is awaited: `T result = co_await work();`. Exceptions propagate to the awaiter. To run tasks
+/// concurrently, start them before awaiting them: `a.start(); b.start(); co_await std::move(a); ...`. Outside a
+/// coroutine, call `start` and keep the task alive, or use `spawn`.
 ///
-/// Destroying a task destroys its coroutine wherever it waits, and cancels the operation that it waits for. A coroutine
-/// that waits for a client is destroyed on the thread of that client's loop, or when the loop does not run.
+/// Destroying a task destroys its suspended coroutine and cancels the awaited operation. A coroutine that awaits a
+/// client must be destroyed on that client's loop thread, or while the loop is not running.
 template <class T>
 class [[nodiscard]] Task {
  public:
   using promise_type = detail::PromiseOf<T>;
 
-  /// Without a coroutine: only to be assigned to, or destroyed.
+  /// An empty task, which may only be assigned to or destroyed.
   Task() noexcept = default;
   Task(Task&& other) noexcept : coroutine_(std::exchange(other.coroutine_, {})) {}
   Task& operator=(Task&& other) noexcept {
@@ -132,12 +132,12 @@ class [[nodiscard]] Task {
   }
   ~Task() { reset(); }
 
-  /// Runs it until it first waits. Once, and not after it was awaited: else the process ends.
+  /// Runs the task until it first suspends. Terminates the process if the task was already started or awaited.
   void start() { coroutine_.promise().start(coroutine_); }
   /// Whether it has ended. [any thread]
   [[nodiscard]] bool ended() const noexcept { return coroutine_ && coroutine_.promise().ended(); }
 
-  /// Once: else the process ends.
+  /// Awaiting a task twice terminates the process.
   auto operator co_await() && noexcept {
     struct Awaiter {
       [[nodiscard]] bool await_ready() const noexcept { return task.promise().ended(); }
@@ -169,7 +169,7 @@ inline Task<void> PromiseOf<void>::get_return_object() noexcept {
   return Task<void>{std::coroutine_handle<PromiseOf>::from_promise(*this)};
 }
 
-/// A coroutine that nobody waits for: it destroys itself in the end.
+/// A coroutine without an awaiter; it destroys itself on completion.
 struct Detached {
   struct promise_type {  // NOLINT(readability-identifier-naming)
     [[nodiscard]] Detached get_return_object() const noexcept { return {}; }
@@ -183,8 +183,8 @@ inline Detached run(Task<void> task) { co_await std::move(task); }
 
 }  // namespace detail
 
-/// Starts a task and lets it run to its end, from code that is no coroutine. It runs on this thread until it first
-/// waits. An exception that leaves it ends the process.
+/// Starts a detached task from outside a coroutine. It runs on the calling thread until it first suspends. An uncaught
+/// exception terminates the process.
 inline void spawn(Task<void> task) { detail::run(std::move(task)); }
 
 }  // namespace norikv::coro

@@ -17,13 +17,13 @@
 /// The operations of a client with a `std::future` in the place of the callback:
 /// `std::future<Result<Written>> written = future::put(client, "key", "value");`.
 ///
-/// Any thread may call them, and wait for what they return, but for the loop's thread: it would wait for itself. The
-/// client keeps every promise, with `closed` when it is closed before, as long as its loop runs. When the scope in an
-/// operation's options ends, the result is `cancelled`. Destroying a future cancels nothing.
+/// Call these functions and wait for their futures on any thread except the loop's, where waiting would deadlock. As
+/// long as the loop runs every future becomes ready: with `closed` if the client closes first, with `cancelled` if the
+/// operation's scope ends. Destroying a future does not cancel the operation.
 namespace norikv::future {
 namespace detail {
 
-/// The callback that keeps a promise, also when it is destroyed uncalled.
+/// A callback that fulfils a promise, even if it is destroyed without being called.
 template <class Outcome>
 class Fulfil {
  public:
@@ -98,7 +98,7 @@ template <class Outcome, class Submit>
   return detail::of<Result<void>>([&](auto callback) { client.when_room(operations, std::move(callback)); });
 }
 
-/// Its result is always good, and so is that of `close`.
+/// `drain` and `close` always succeed.
 [[nodiscard]] inline std::future<Result<void>> drain(Client& client) {
   return detail::of<Result<void>>(
       [&](auto callback) { client.drain([callback = std::move(callback)]() mutable { callback({}); }); });

@@ -11,15 +11,15 @@
 
 namespace norikv {
 
-/// The keys of one call: a list in braces, or any container of strings or string views. Made where it is passed: it
-/// borrows the texts, which have to live until the call returns.
+/// The keys of one call: a braced list, or any container of strings or string views. Meant to be a temporary argument:
+/// it borrows the strings, which must live until the call returns.
 class Keys {
  public:
   Keys(std::initializer_list<std::string_view> keys) : keys_(keys) {}
 
   template <class Container, class Element = decltype(*std::begin(std::declval<const Container&>()))>
   requires(!std::same_as<Container, Keys> && std::convertible_to<Element, std::string_view> &&
-           // A string that the container makes while it is read would be gone when it is used.
+           // Reject containers that yield temporary strings: the views would dangle.
            (std::is_reference_v<Element> || std::same_as<std::remove_cv_t<Element>, std::string_view>))
       Keys(const Container& container) {  // NOLINT(google-explicit-constructor)
     keys_.insert(keys_.end(), std::begin(container), std::end(container));

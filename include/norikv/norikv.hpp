@@ -1,6 +1,6 @@
 #pragma once
 
-/// Everything a user of the client includes.
+/// The client's umbrella header.
 #include <norikv/admin.hpp>
 #include <norikv/client.hpp>
 #include <norikv/cluster.hpp>

@@ -22,7 +22,7 @@ struct TraceContext {
   std::string tracestate;   ///< The vendors' list; may be empty.
 };
 
-/// What an operation does for its caller. New kinds are appended.
+/// The type of an operation. New kinds are appended.
 enum class OperationKind : std::uint8_t {
   get,
   put,
@@ -39,47 +39,47 @@ enum class OperationKind : std::uint8_t {
   probe,  ///< The client's own search for a shard's leader; no callback waits for it.
 };
 
-/// The kind's name as it is written above. [any thread]
+/// The enumerator's name. [any thread]
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(OperationKind kind) noexcept;
 
 /// Why an attempt was made. New reasons are appended.
 enum class AttemptReason : std::uint8_t {
-  first,   ///< The operation's first one, or the first of its next step (the write of an `update`).
-  retry,   ///< After a failed one, with or without a pause: see `Observer::on_retry`.
-  hint,    ///< A node that does not lead the shard named the one that does.
-  joined,  ///< Beside a search for a leader that had no answer (RetryOptions::join_probe_after).
-  hedge,   ///< Beside a stale or bounded read that had no answer (RetryOptions::hedge_after).
-  moved,   ///< The leader moved while an attempt was on its way to the old one (RetryOptions::moved_patience).
-  /// A read that belongs to a write: of what was there before it, or of whether it is there (WriteOptions::confirm).
+  first,   ///< The first attempt of the operation, or of its next step (the write of an `update`).
+  retry,   ///< After a failed attempt, with or without backoff: see `Observer::on_retry`.
+  hint,    ///< Follows a leader hint from another node.
+  joined,  ///< Sent in parallel with an unanswered leader probe (RetryOptions::join_probe_after).
+  hedge,   ///< Sent in parallel with an unanswered stale or bounded read (RetryOptions::hedge_after).
+  moved,   ///< The leader moved while an attempt was in flight to the old one (RetryOptions::moved_patience).
+  /// A read before or after a write, to confirm that write (WriteOptions::confirm).
   confirm,
 };
 
-/// The reason's name as it is written above. [any thread]
+/// The enumerator's name. [any thread]
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(AttemptReason reason) noexcept;
 
 /// What made the client try again: the retry classes of `RetryOptions`. New causes are appended.
 enum class RetryCause : std::uint8_t {
   not_leader,         ///< The node does not lead the shard.
-  unavailable,        ///< The request surely was not sent.
-  ambiguous,          ///< It may have been carried out, and may be carried out again.
+  unavailable,        ///< The request was definitely not sent.
+  ambiguous,          ///< The outcome is unknown, and the request is safe to retry.
   throttled,          ///< The server is out of some resource.
-  consistency_level,  ///< The node has other names for the levels of consistency.
+  consistency_level,  ///< The node uses different names for consistency levels.
   unfit,              ///< The node can't serve the request in any way; another one may.
   version_mismatch,   ///< The key has changed since the update read it: another round.
-  unauthenticated,    ///< The node refused the token, or wants one: with another token, or elsewhere.
+  unauthenticated,    ///< The node rejected the token or requires one: retry with another token or node.
 };
 
-/// The cause's name as it is written above. [any thread]
+/// The enumerator's name. [any thread]
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(RetryCause cause) noexcept;
 
-// What an observer is told; never a key, a value or a token. The library alone makes these, and fields are only ever
-// appended: an observer that was compiled before reads on what it knows. Copies may be kept.
+// The records passed to an observer. They never contain a key, value or token, and may be copied. Only the library
+// creates them, and fields are only appended, so observers compiled against older headers keep working.
 
-/// The client has started: its loop turned for the first time.
+/// The client has started: its first loop turn is running.
 struct ClientStart {
-  std::uint64_t client = 0;  ///< The client's number in this process, part of everything that is told.
+  std::uint64_t client = 0;  ///< The client's id within this process; every record carries it.
   TimePoint at{};
-  /// The client's `stats()`, from any thread; none once the client is gone, which this does not prevent.
+  /// Returns the client's `stats()`, or `std::nullopt` once it is destroyed. Does not keep it alive. [any thread]
   std::function<std::optional<Stats>()> stats;
 };
 
@@ -87,22 +87,22 @@ struct ClientStart {
 struct ClientEnd {
   std::uint64_t client = 0;
   TimePoint at{};
-  Stats stats;  ///< The last numbers.
+  Stats stats;  ///< The final values.
 };
 
-/// An operation came to the loop's thread.
+/// An operation reached the loop's thread.
 struct OperationStart {
   std::uint64_t client = 0;
-  std::uint64_t operation = 0;  ///< `Operation::id`. Those of probes have the highest bit set.
+  std::uint64_t operation = 0;  ///< `Operation::id`. Probe ids have the highest bit set.
   OperationKind kind{};
   std::optional<std::uint32_t> shard;
-  TimePoint at{};                             ///< When.
-  Duration queued{};                          ///< How long it had waited for the loop since its caller submitted it.
-  TimePoint deadline{};                       ///< When its time is over; for a probe far in the future.
+  TimePoint at{};
+  Duration queued{};                          ///< Time from submission until it reached the loop's thread.
+  TimePoint deadline{};                       ///< Far in the future for a probe.
   std::shared_ptr<const TraceContext> trace;  ///< May be null.
 };
 
-/// A request is on its way to a node.
+/// A request was handed to the transport.
 struct AttemptStart {
   std::uint64_t client = 0;
   std::uint64_t operation = 0;
@@ -115,8 +115,8 @@ struct AttemptStart {
   std::shared_ptr<const TraceContext> trace;
 };
 
-/// An attempt is over: it was answered, it failed, or it was abandoned (its operation has ended, or another attempt was
-/// faster). An abandoned request may still be on the wire.
+/// An attempt has ended: it was answered, it failed, or it was abandoned (its operation has ended, or another attempt
+/// was faster). An abandoned request may still be on the wire.
 struct AttemptEnd {
   std::uint64_t client = 0;
   std::uint64_t operation = 0;
@@ -124,7 +124,7 @@ struct AttemptEnd {
   std::optional<std::uint32_t> shard;
   std::uint32_t number = 0;
   std::string node;
-  std::optional<ErrorCode> error;  ///< None: the node answered with success.
+  std::optional<ErrorCode> error;  ///< Unset on success.
   TimePoint at{};
   Duration duration{};
   std::shared_ptr<const TraceContext> trace;
@@ -141,21 +141,21 @@ struct RetryPlan {
   RetryCause cause{};
   ErrorCode error{};
   TimePoint at{};
-  Duration pause{};  ///< Before the next one; 0 = at once.
+  Duration pause{};  ///< Backoff before the next attempt; 0 = none.
   std::shared_ptr<const TraceContext> trace;
 };
 
-/// An operation is over; its callback comes next (a probe has none).
+/// An operation has completed; its callback runs next (a probe has none).
 struct OperationEnd {
   std::uint64_t client = 0;
-  std::uint64_t operation = 0;  ///< 0: it was refused at once, and had no start.
+  std::uint64_t operation = 0;  ///< 0 if it was rejected on submission, without an `OperationStart`.
   OperationKind kind{};
   std::optional<std::uint32_t> shard;
-  std::optional<ErrorCode> error;  ///< None: success.
+  std::optional<ErrorCode> error;  ///< Unset on success.
   bool maybe_applied = false;      ///< See `Error::maybe_applied`.
-  Phase phase = Phase::queued;     ///< How far it had come.
+  Phase phase = Phase::queued;     ///< The stage that it had reached.
   std::uint32_t attempts = 0;
-  std::string node;  ///< The last one that was asked, if any.
+  std::string node;  ///< The last node tried, if any.
   TimePoint at{};
   Duration duration{};  ///< Since its caller submitted it.
   std::shared_ptr<const TraceContext> trace;
@@ -165,26 +165,27 @@ struct OperationEnd {
 struct LoopTurn {
   std::uint64_t client = 0;
   TimePoint at{};
-  /// How long ago the loop was asked for this turn: by an operation of another thread, an answer of the network, or
-  /// what the turn before left over. None if nothing asked for it.
+  /// Time since this turn was requested: by a submission from another thread, a network reply, or work left over from
+  /// the previous turn. Unset if it was not requested.
   std::optional<Duration> queue_lag;
-  /// How late the client's timer was; none if this turn is not the timer's.
+  /// How late the client's timer fired; unset if the timer did not trigger this turn.
   std::optional<Duration> timer_lag;
-  Duration took{};             ///< What the client did in this turn, callbacks and observers included.
-  std::size_t tasks = 0;       ///< Of what was posted, carried out in this turn.
+  Duration took{};             ///< Time spent in this turn, including callbacks and observers.
+  std::size_t tasks = 0;       ///< Posted tasks that ran in this turn.
   std::size_t deliveries = 0;  ///< Callbacks and events that are left for the next turn.
 };
 
-/// Told what a client does (`ClientOptions::observer`). Derive from it and override what you want to know.
+/// Receives a client's activity (`ClientOptions::observer`). Derive from it and override the methods you need.
 ///
-/// Threads: all methods run on the loop's thread. An observer of several clients is called on each one's.
+/// Threads: all methods run on the loop's thread. A shared observer is called on each client's loop thread.
 ///
-/// Order: per operation a start, its attempts (each a start and an end) and retries, an end, then the callback. Between
-/// operations the order in which things came about. What is told has happened: the client's state may be further on. In
-/// one turn at most four times `LimitOptions::callbacks_per_turn` observations are told, the rest in the next.
+/// Order: for each operation, its start, its attempts (a start and an end each) and retries, its end, then its
+/// callback. Across operations, records arrive in the order of occurrence. They are delivered after the fact, so the
+/// client's state may have changed since. One turn delivers at most 4 * `LimitOptions::callbacks_per_turn` records; the
+/// rest follow in the next.
 ///
-/// A method may call the client, also close or destroy it. Like a callback it must not block, and one that throws ends
-/// the process. The client keeps its observer until it is gone itself.
+/// A method may call, close or destroy the client. Like a callback it must not block, and an exception terminates the
+/// process. The client holds a reference to its observer for its whole lifetime.
 class Observer {
  public:
   Observer() = default;
@@ -192,24 +193,23 @@ class Observer {
   Observer& operator=(const Observer&) = delete;
   virtual ~Observer() = default;
 
-  // New methods are appended, with an empty body. What is passed lives during the call. [loop thread]
+  // New methods are appended, with an empty body. Arguments are valid only during the call. [loop thread]
 
   /// Once, in the client's first turn, before anything else.
   virtual void on_client_start(const ClientStart&) {}
-  /// An operation came to the loop's thread. One that was refused before has no start.
+  /// An operation reached the loop's thread. Not called for operations rejected on submission.
   virtual void on_operation_start(const OperationStart&) {}
   /// A request was handed to the transport.
   virtual void on_attempt_start(const AttemptStart&) {}
   /// Once for each `on_attempt_start`.
   virtual void on_attempt_end(const AttemptEnd&) {}
-  /// After the `on_attempt_end` of an attempt that failed and is followed by another one, unless the operation ends
-  /// before.
+  /// After the `on_attempt_end` of a failed attempt that will be retried (unless the operation ends first).
   virtual void on_retry(const RetryPlan&) {}
   /// Once for each operation, just before its callback.
   virtual void on_operation_end(const OperationEnd&) {}
   /// After the callbacks of a turn.
   virtual void on_turn(const LoopTurn&) {}
-  /// Once, the last of all, before the close callbacks. A client whose loop is never run to its end has none.
+  /// The last call, made once before the close callbacks. Not made if the loop stops before the close completes.
   virtual void on_client_end(const ClientEnd&) {}
 };
 

@@ -21,27 +21,29 @@ namespace norikv {
 // Fields are only ever appended.
 
 /// How writes are ordered, spaced and confirmed. NoriKV 0.1.0 acknowledges and loses writes that reach one shard within
-/// a few milliseconds of each other, whoever sends them; what was lost is written again before its callback comes.
+/// a few milliseconds of each other, even from different clients. The client rewrites a lost write before it calls
+/// back.
 struct WriteOptions {
-  /// Writes in flight per shard; 0 = unlimited. With one, which is the default, the writes of a shard are carried out
-  /// in the order of submission. With more, only those of one key are; `pipelined` is a good choice.
+  /// Maximum writes in flight per shard; 0 = unlimited. With 1 (the default), writes to a shard are applied in
+  /// submission order. With more, only writes to the same key are; `pipelined` is a good preset.
   std::uint32_t in_flight_per_shard = 1;
-  /// The least time between the starts of two writes of one shard. With more than one in flight, the client finds out
-  /// by itself how much more is needed.
+  /// Minimum interval between the starts of two writes to one shard. With more than one write in flight, the client
+  /// raises it automatically as needed.
   Duration spacing{0};
-  /// Writes that may wait for their turn in one shard; one more ends with `overloaded`.
+  /// Maximum queued writes per shard; further ones fail with `overloaded`.
   std::uint32_t queued_per_shard = 64;
-  /// A lane is the queue of one shard's writes. How long the next write in it waits after one whose outcome is unknown,
-  /// and a snapshot always: three commit ticks of the server.
+  /// How long a shard's write queue (its "lane") pauses after a write with an unknown outcome, and before every
+  /// snapshot. The default covers three commit ticks of the server.
   Duration lane_settle = std::chrono::milliseconds{500};
-  /// Gives every write that names no idempotency key one of its own, as `IdempotencyKey{automatic}` does. Off, because
-  /// NoriKV 0.1.0 keeps every key for ever.
+  /// Generates an idempotency key for every write that has none, as `IdempotencyKey{automatic}` does. Off by default,
+  /// because NoriKV 0.1.0 never frees these keys.
   bool automatic_idempotency_keys = false;
   Confirm confirm = Confirm::automatic;
 };
 
-/// For many writes: `options.writes = norikv::pipelined`. Up to a hundred times the rate of the default with NoriKV
-/// 0.1.0, which takes 150 ms for a write. Writes of one key keep their order, those of different keys do not.
+/// Preset for high write throughput: `options.writes = norikv::pipelined`. Up to a hundred times the rate of the
+/// default with NoriKV 0.1.0, which takes 150 ms for a write. Writes of one key keep their order, those of different
+/// keys do not.
 inline constexpr WriteOptions pipelined{.in_flight_per_shard = 256, .queued_per_shard = 4096};
 
 /// Exponential back-off with full jitter: before the n-th retry, a random time in (0, min(cap, base * 2^(n-1))].
@@ -50,83 +52,82 @@ struct Backoff {
   Duration cap = std::chrono::seconds{1};
 };
 
-/// Limits the rate of retries while many requests fail. Each retry takes a token; one without a token is delayed, by at
-/// most half of its operation's remaining time or 1/16 of its total time, whichever is longer, and omitted if that is
-/// too late. A success gives a token back. Searches for leaders take none.
+/// A token bucket that limits the retry rate while many requests fail. Each retry takes a token, and each success
+/// returns one. Without a token the retry is delayed by at most half of the operation's remaining time or 1/16 of its
+/// total time, whichever is longer, and is skipped if that passes the deadline. Leader searches take no tokens.
 struct RetryBudget {
-  std::uint32_t burst = 1024;      ///< Tokens of a full bucket; at least 1.
-  std::uint32_t per_second = 512;  ///< Tokens that come back by time alone; 0 = retries are never put off.
+  std::uint32_t burst = 1024;      ///< Bucket capacity; at least 1.
+  std::uint32_t per_second = 512;  ///< Refill rate; 0 = retries are never delayed.
 };
 
-/// A circuit breaker for each node: requests that can go to another one avoid a node that failed several times in a
-/// row.
+/// Per-node circuit breaker: after consecutive failures, requests avoid the node if another one can serve them.
 struct BreakerOptions {
-  /// Failures in a row that open it; also the most reads and writes with an idempotency key that try the node at a time
-  /// if there is no other one. 0 = no breaker.
+  /// Consecutive failures that open the breaker; 0 = no breaker. If there is no alternative node, this also limits how
+  /// many retryable requests (reads, and writes with an idempotency key) try the failing node concurrently.
   std::uint32_t failures = 5;
   /// How long it stays open before one request tries the node again.
   Backoff open{std::chrono::milliseconds{250}, std::chrono::seconds{5}};
 };
 
-/// When and how an attempt is repeated. The operation's deadline bounds it all.
+/// When and how attempts are retried. No retry goes beyond the operation's deadline.
 struct RetryOptions {
-  /// No node says it leads the shard: a new shard elects its leader in 0.15 to 0.4 s. After 16 rounds without a leader
-  /// a search pauses for 1 to 2 s, or until half of the remaining time of an operation that joins it is over.
+  /// Backoff while no node claims leadership; a new shard elects its leader in 0.15 to 0.4 s. After 16 rounds without a
+  /// leader the search pauses for 1 to 2 s, but for at most half the remaining time of an operation that joins it.
   Backoff not_leader{std::chrono::milliseconds{20}, std::chrono::milliseconds{250}};
-  /// The request surely was not sent.
+  /// The request was definitely not sent.
   Backoff unavailable{std::chrono::milliseconds{20}, std::chrono::seconds{1}};
-  /// The outcome is unknown; only reads and writes with an idempotency key are repeated.
+  /// The outcome is unknown. Only reads, and writes with an idempotency key, are retried.
   Backoff ambiguous{std::chrono::milliseconds{25}, std::chrono::seconds{1}};
   /// The server is out of some resource.
   Backoff throttled{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-  /// Time for an attempt that may be repeated. Other attempts have all of the operation's time.
+  /// Timeout of a retryable attempt. Other attempts may run until the operation's deadline.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};
   /// If a read that any replica may answer (`stale`, `bounded`) has no answer after this time, it is sent to a second
-  /// node that has the shard as well, and the first success counts. Sensible is a little more than the usual latency,
-  /// such as its 99th percentile. 0 = off. Needs `ConnectionOptions::watch_topology`, which tells who has the shard.
+  /// node that has the shard as well, and the first success wins. Choose a little more than the usual latency, such as
+  /// its 99th percentile. 0 = off. Needs `ConnectionOptions::watch_topology` to learn which nodes have the shard.
   Duration hedge_after{0};
-  /// Nodes an operation follows at once, from one that does not lead to the one it names, before it pauses.
+  /// Maximum consecutive leader hints that an operation follows before it backs off.
   std::uint32_t max_hint_hops = 4;
   /// How long a request may still wait for a shard's former leader after the leader has moved. Then a read is sent to
-  /// the new one as well, and the first success counts; a write with an idempotency key is given up and repeated.
+  /// the new one as well, and the first success wins; a write with an idempotency key is abandoned and retried.
   Duration moved_patience = std::chrono::milliseconds{100};
   RetryBudget budget{};
   BreakerOptions breaker{};
 };
 
-/// What this client holds at most, counted when an operation is submitted. Beyond a limit nothing is copied and the
-/// operation ends with `overloaded`; until the loop turns such a refusal costs its callback, about 200 bytes.
+/// Resource limits, checked on submission. An operation that exceeds a limit fails with `overloaded`, and its data is
+/// not copied. Each rejection holds about 200 bytes for its callback until the next loop turn.
 struct LimitOptions {
-  /// Submitted and not called back, except those that wait beyond the limit of their node (`queued_per_node`).
+  /// Maximum pending operations (callback not yet run), excluding those counted under `queued_per_node`.
   std::size_t operations = 4096;
-  /// Their keys and values; of several nodes, one may have half of it. One operation that alone has more ends with
-  /// `invalid_argument`; what an `update` stores is counted, but not refused.
+  /// Maximum total size of pending keys and values. With several nodes, one node may use at most half. A single
+  /// operation above the limit fails with `invalid_argument`. The value of an `update` is counted but not rejected.
   std::size_t bytes = 64 * 1024 * 1024;
   /// Callbacks and events delivered in one loop turn; the rest follows in the next.
   std::size_t callbacks_per_turn = 256;
   /// Requests in flight to one node, including abandoned ones that have not ended yet. Further operations wait in this
   /// client.
   std::size_t in_flight_per_node = 1024;
-  /// With several nodes, operations that may be submitted for one beyond `in_flight_per_node`. They do not count
-  /// against `operations`, so a node that hangs does not block operations for other nodes; one more ends with
-  /// `overloaded`. A single node has all of `operations`, and nothing beyond.
+  /// With several nodes, how many operations may queue for one node beyond `in_flight_per_node`; further ones fail with
+  /// `overloaded`. They do not count against `operations`, so a hung node does not block operations for other nodes.
+  /// With a single node only `operations` applies.
   std::size_t queued_per_node = 4096;
-  /// Key and value of one write together; larger ones end with `invalid_argument`. After a restart NoriKV 0.1.0 can't
-  /// open a shard that was given more than this, and without shard 0 it does not start. Up to 1,049,600 with servers
-  /// that can.
+  /// Maximum combined size of a write's key and value; larger writes fail with `invalid_argument`. After a restart
+  /// NoriKV 0.1.0 can't open a shard with an entry above the default, and does not start at all if that is shard 0. For
+  /// servers without this defect the limit may be raised to 1,049,600.
   std::size_t entry_bytes = 131'062;
 };
 
 /// `grpc` if this build of the library has it, otherwise `h2`. [any thread]
 [[nodiscard]] NORIKV_EXPORT TransportKind default_transport() noexcept;
 
-/// Connections and topology streams. All times bound one attempt each.
+/// Connections and topology streams. Each timeout applies to a single attempt.
 struct ConnectionOptions {
-  /// Connections to each node. More than one helps where a server or a proxy limits the streams of each.
+  /// Connections to each node. More than one helps where a server or a proxy limits the streams per connection.
   std::uint32_t per_node = 1;
-  /// For an attempt to connect to one address. gRPC may take up to 1.2 times `reconnect.cap` for it, if that is longer.
+  /// Timeout for connecting to one address. gRPC may take up to 1.2 times `reconnect.cap`, if that is longer.
   Duration connect_timeout = std::chrono::seconds{1};
   /// The first and the longest pause between connection attempts to one node.
   Backoff reconnect{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
@@ -143,8 +144,8 @@ struct ConnectionOptions {
   std::size_t max_reply_size = 16 * 1024 * 1024;
   /// Whether to follow the environment's http:// proxy: grpc_proxy, https_proxy, http_proxy; no_grpc_proxy, no_proxy.
   bool use_http_proxy = false;
-  /// Keep a topology stream open to every node. Without them leaders are found by asking alone: when a node hangs that
-  /// led many shards, those that other nodes lead by now are found a few at a time, as requests to it run out of time.
+  /// Keep a topology stream open to every node. Without streams, leaders are found only by sending requests: if a node
+  /// that led many shards hangs, the new leaders are found a few at a time, as requests to that node time out.
   bool watch_topology = true;
   /// A stream without a message for this long is reported as silent, and another one is opened after a pause as in
   /// `reconnect`. Positive.
@@ -154,7 +155,7 @@ struct ConnectionOptions {
 
 enum class LogLevel : std::uint8_t { debug, info, warning, error };
 
-/// The level's name as it is written above.
+/// The enumerator's name.
 [[nodiscard]] constexpr std::string_view to_string(LogLevel level) noexcept {
   switch (level) {
     case LogLevel::debug:
@@ -176,7 +177,7 @@ struct ClientOptions {
   /// The server's number of shards, 1 to 1,048,576. The client can't query it; a wrong number sends requests to the
   /// wrong nodes and breaks the order and the confirmation of writes.
   std::uint32_t total_shards = 1024;
-  /// An operation's time, all attempts and waiting included, unless the operation says otherwise.
+  /// Default timeout of an operation, including all attempts and queueing.
   Duration timeout = std::chrono::seconds{5};
   WriteOptions writes{};
   RetryOptions retry{};
@@ -185,82 +186,84 @@ struct ClientOptions {
   /// Called on the loop's thread around each batch of callbacks; it must call `run` once. A Node.js add-on opens its
   /// scopes here. It must not destroy the client.
   std::function<void(const std::function<void()>& run)> around_callbacks{};
-  /// Called on the loop's thread with one line for people; never a key or a value. None = silent.
+  /// Log sink, called on the loop's thread with one line at a time. Keys and values are never logged. Empty = no log.
   std::function<void(LogLevel level, std::string_view line)> log{};
-  /// Lines of a lower level are not even made. `debug` tells every change of a leader and every topology stream.
+  /// Lines below this level are not formatted. `debug` logs every leader change and topology stream state.
   LogLevel log_level = LogLevel::info;
-  /// Secures all connections; none = plain text.
+  /// TLS for all connections; unset = plaintext.
   std::optional<TlsOptions> tls{};
   /// Tokens for servers that require authentication.
   TokenOptions tokens{};
-  /// Told what the client does, on the loop's thread. None = nothing is recorded. norikv/prometheus.hpp has one.
+  /// Receives the client's activity on the loop's thread; may be null. norikv/prometheus.hpp provides an observer.
   std::shared_ptr<Observer> observer{};
-  /// Called inside each call that submits an operation, on its caller's thread: what it gives is sent as `traceparent`
-  /// and `tracestate` with every attempt of the operation. What is not well-formed is left out.
+  /// Called on the submitting thread for each operation. The result is sent as `traceparent` and `tracestate` with
+  /// every attempt. Malformed values are dropped.
   std::function<TraceContext()> trace_context{};
-  /// Turns what a node tells of another one, its id and its address, into an address that this client can dial; none =
-  /// do not. Without it only `nodes` are dialled: a NoriKV 0.1.0 node tells addresses of its peers at which no gRPC
-  /// server listens. A node that is found like this stays for as long as the latest views of `nodes`, or of those found
-  /// through them, name it. Called on the loop's thread, often: it should be quick, and must not call the client.
+  /// Enables node discovery: maps a peer's id and advertised address to an address that this client can dial, or to
+  /// `std::nullopt` to ignore the peer. Without it only `nodes` are dialled, because NoriKV 0.1.0 advertises peer
+  /// addresses at which no gRPC server listens. A discovered node is kept while the latest views of `nodes`, or of
+  /// nodes discovered through them, list it. Called often, on the loop's thread: it should be fast and must not call
+  /// the client.
   std::function<std::optional<std::string>(std::string_view id, std::string_view address)> address_translator{};
 };
 
 /// Options of one `put`.
 struct PutOptions {
-  std::optional<Duration> timeout{};    ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
-  /// The key disappears this long after the server applied the write. Positive; under 1 ms rounds up. The server loses
-  /// it when it flushes or restarts.
+  std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
+  /// The key expires this long after the server applied the write. Positive; under 1 ms rounds up. The server loses the
+  /// TTL when it flushes or restarts.
   std::optional<Duration> ttl{};
   std::optional<Precondition> precondition{};  ///< `at(version)` or `absent`.
   IdempotencyKey idempotency_key{};            ///< Text or `automatic`.
-  ScopeRef scope{};                            ///< Cancels the operation when it ends.
+  ScopeRef scope{};                            ///< Ending this scope cancels the operation.
 };
 
 /// Options of one `get`.
 struct GetOptions {
-  std::optional<Duration> timeout{};    ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
+  std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
   Consistency consistency = Consistency::lease;
-  /// Sent as it is instead of `consistency`, for servers with levels of their own.
+  /// Sent verbatim instead of `consistency`, for servers with custom levels.
   std::optional<std::string> consistency_text{};
-  ScopeRef scope{};  ///< Cancels the operation when it ends.
+  ScopeRef scope{};  ///< Ending this scope cancels the operation.
 };
 
 /// Options of one `remove`.
 struct RemoveOptions {
-  std::optional<Duration> timeout{};           ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};         ///< An absolute end; the earlier of the two counts.
+  std::optional<Duration> timeout{};           ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};         ///< Absolute deadline; the earlier of deadline and timeout applies.
   IdempotencyKey idempotency_key{};            ///< Text or `automatic`.
   std::optional<Precondition> precondition{};  ///< `at(version)`; needs `unenforced`.
-  /// NoriKV 0.1.0 ignores conditions on removes. With this the client reads the key, compares, and then removes; it
-  /// sends the condition along for servers to come. Another client can write in between, and what it wrote is removed.
+  /// Opts in to a non-atomic conditional remove. NoriKV 0.1.0 ignores conditions on removes, so the client reads the
+  /// key, compares versions and then removes it; the condition is still sent, for future servers. If another client
+  /// writes in between, its value is removed.
   bool unenforced = false;
-  ScopeRef scope{};  ///< Cancels the operation when it ends.
+  ScopeRef scope{};  ///< Ending this scope cancels the operation.
 };
 
 /// Options of one `update`.
 struct UpdateOptions {
-  std::optional<Duration> timeout{};    ///< For all rounds, instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
-  /// How often the update function may run; at least 1. It runs again when the key has changed since it was read; the
-  /// last time that ends the update with `precondition_failed`.
+  std::optional<Duration> timeout{};    ///< Covers all rounds. Overrides ClientOptions::timeout; must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
+  /// Maximum calls of the update function; at least 1. It is called again if the key has changed since it was read. A
+  /// conflict in the last round fails the update with `precondition_failed`.
   std::uint32_t max_rounds = 8;
-  IdempotencyKey idempotency_key{};  ///< `automatic` or none: each round stores something else.
-  ScopeRef scope{};                  ///< Cancels the operation when it ends.
+  IdempotencyKey idempotency_key{};  ///< `automatic` or unset, because each round stores a different value.
+  ScopeRef scope{};                  ///< Ending this scope cancels the operation.
 };
 
 /// How many nodes `wait_ready` waits for.
 enum class Need : std::uint8_t { any_node, all_nodes };
 
 struct ReadyOptions {
-  std::optional<Duration> timeout{};  ///< Instead of ClientOptions::timeout; positive.
+  std::optional<Duration> timeout{};  ///< Overrides ClientOptions::timeout. Must be positive.
   Need need = Need::any_node;
-  ScopeRef scope{};  ///< Cancels the wait when it ends.
+  ScopeRef scope{};  ///< Ending this scope cancels the wait.
 };
 
 struct CloseOptions {
-  /// How long pending operations may still finish. 0 = they end with `closed` at once.
+  /// Time that pending operations get to finish. 0 = they fail with `closed` immediately.
   Duration grace{0};
 };
 

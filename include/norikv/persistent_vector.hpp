@@ -12,8 +12,8 @@
 
 namespace norikv {
 
-/// A read-only sequence. Copies share all elements, and versions of it that an `Editor` made share those that are
-/// equal in both: a change among 65,536 elements copies a few kilobytes. May be read from several threads.
+/// A read-only sequence. Copies share all elements, and versions created by an `Editor` share the unchanged ones: a
+/// change among 65,536 elements copies a few kilobytes. May be read from several threads.
 template <class T, std::size_t ChunkSize>
 class PersistentVector {
   using Chunk = std::array<T, ChunkSize>;
@@ -73,7 +73,7 @@ class PersistentVector {
   ~PersistentVector() = default;
   PersistentVector(const PersistentVector&) = default;
   PersistentVector& operator=(const PersistentVector&) = default;
-  /// What was moved from is empty.
+  /// Leaves `from` empty.
   PersistentVector(PersistentVector&& from) noexcept
       : chunks_(std::move(from.chunks_)), size_(std::exchange(from.size_, 0)) {}
   PersistentVector& operator=(PersistentVector&& from) noexcept {
@@ -84,7 +84,7 @@ class PersistentVector {
 
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
-  /// No element is there beyond `size()`.
+  /// Requires `i < size()`.
   [[nodiscard]] const T& operator[](std::size_t i) const noexcept {
     return (*(*chunks_)[i / ChunkSize])[i % ChunkSize];
   }
@@ -107,15 +107,15 @@ class PersistentVector {
     chunks_ = std::move(chunks);
   }
 
-  std::shared_ptr<Chunks> chunks_;  // neither they nor what is in them changes once it is shared
+  std::shared_ptr<Chunks> chunks_;  // the list and its chunks are immutable once shared
   std::size_t size_ = 0;
 };
 
-/// Makes the versions of a sequence. What it has given away keeps what it shows. [one thread]
+/// Creates versions of a sequence by copy-on-write: versions already returned never change. [one thread]
 template <class T, std::size_t ChunkSize>
 class PersistentVector<T, ChunkSize>::Editor {
  public:
-  /// Starts anew, with `size` elements.
+  /// Replaces the contents with `size` elements.
   template <class ElementAt>
   void assign(std::size_t size, const ElementAt& element_at) {
     latest_ = PersistentVector(size, element_at);
@@ -133,7 +133,7 @@ class PersistentVector<T, ChunkSize>::Editor {
     own_[at] = true;
     (*chunk)[i % ChunkSize] = std::move(element);
   }
-  /// The elements as they are now.
+  /// Returns a snapshot of the current elements.
   [[nodiscard]] PersistentVector share() {
     shared_ = true;
     return latest_;
@@ -141,7 +141,7 @@ class PersistentVector<T, ChunkSize>::Editor {
 
  private:
   PersistentVector latest_;
-  bool shared_ = false;    // since the latest change: nothing of it may be changed where it is
+  bool shared_ = false;    // `latest_` was shared since the last change: copy before writing
   std::vector<bool> own_;  // the chunks that were not shared yet
 };
 

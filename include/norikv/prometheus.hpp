@@ -11,7 +11,7 @@
 #include <norikv/export.hpp>
 #include <norikv/observer.hpp>
 
-// Library norikv-prometheus: what clients do, as metrics for Prometheus. docs/metrics.md lists them.
+// Library norikv-prometheus: client metrics for Prometheus. docs/metrics.md lists them.
 namespace norikv {
 
 namespace metrics {
@@ -24,7 +24,7 @@ struct Recorders;
 ///   auto client = norikv::Client::create({.nodes = ..., .observer = exporter->observer({{"client", "orders"}})});
 ///   exposer.RegisterCollectable(exporter);
 ///
-/// One for all clients of a process: two that are scraped together would tell each metric twice. [any thread]
+/// Use one exporter per process: two that are scraped together would report each metric twice. [any thread]
 class NORIKV_EXPORT PrometheusExporter final : public ::prometheus::Collectable {
  public:
   using Labels = std::map<std::string, std::string>;
@@ -34,13 +34,13 @@ class NORIKV_EXPORT PrometheusExporter final : public ::prometheus::Collectable 
   PrometheusExporter& operator=(const PrometheusExporter&) = delete;
   ~PrometheusExporter() override;
 
-  /// What to set as `ClientOptions::observer`. It may serve several clients, whose numbers are then added up, and it
-  /// may outlive the exporter. The same labels give the same observer. A label whose name Prometheus does not allow, or
-  /// which a metric has itself (`kind`, `node`, ...), is left out.
+  /// Returns an observer for `ClientOptions::observer`. It may be shared by several clients, whose values are summed,
+  /// and may outlive the exporter. Equal labels return the same observer. Labels whose names are invalid in Prometheus,
+  /// or used by the metrics themselves (`kind`, `node`, ...), are dropped.
   [[nodiscard]] std::shared_ptr<Observer> observer(Labels labels = {});
 
-  /// All metrics, those without a sample yet included. Counters never go back, also when a client ends. A node that no
-  /// client has any more is left out from the next time on, and begins anew should it return.
+  /// Returns all metrics, including those without samples. Counters never decrease, even when a client closes. A node
+  /// that no client uses any more is omitted from the next scrape on, and restarts at zero if it returns.
   [[nodiscard]] std::vector<::prometheus::MetricFamily> Collect() const override;
 
  private:

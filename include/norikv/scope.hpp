@@ -13,9 +13,9 @@ class ClientCore;
 class ScopeState;
 }  // namespace detail
 
-/// Ties operations to the lifetime of an object: name it in their options (`{.scope = scope}`), and when it ends they
-/// are cancelled and their callbacks destroyed uncalled. Keep it as the last member of the object that the callbacks
-/// use: then none runs on an object that is gone.
+/// Ties operations to an object's lifetime. Pass the scope in their options (`{.scope = scope}`); when it ends, they
+/// are cancelled and their callbacks are destroyed without being called. Declare it as the last member of the object
+/// that the callbacks use, so that none runs on a destroyed object.
 ///
 /// - Ended on the loop's thread, also from inside a callback: none of its callbacks runs after `end` returned.
 /// - Ended on another thread: a callback that the loop's thread has begun to call by then may still be running, at most
@@ -26,17 +26,18 @@ class ScopeState;
 /// - The operations of a scope may belong to several clients, and it may outlive them. For `drain`, `close` and
 ///   `stats` they are operations like all others.
 ///
-/// In a forked child a scope of the parent only refuses. Moves, does not copy; one that was moved from has ended.
+/// In a forked child, ending an inherited scope only rejects new operations; it cancels nothing. Move-only; a
+/// moved-from scope counts as ended.
 class Scope {
  public:
   NORIKV_EXPORT Scope();
   NORIKV_EXPORT Scope(Scope&&) noexcept;
-  /// Ends what this scope has held before.
+  /// Ends the current scope before taking over the other one.
   NORIKV_EXPORT Scope& operator=(Scope&&) noexcept;
   /// Ends the scope.
   NORIKV_EXPORT ~Scope();
 
-  /// Cancels its operations; see above. [any thread] Again: no effect.
+  /// Cancels the scope's operations; see above. Idempotent. [any thread]
   NORIKV_EXPORT void end() noexcept;
   /// [any thread]
   [[nodiscard]] NORIKV_EXPORT bool ended() const noexcept;
@@ -48,7 +49,7 @@ class Scope {
   std::shared_ptr<detail::ScopeState> state_;
 };
 
-/// Names a scope in the options of an operation, or none. A small value that does not keep the scope from ending.
+/// An optional reference to a scope, for an operation's options. Cheap to copy; does not keep the scope from ending.
 class ScopeRef {
  public:
   ScopeRef() noexcept = default;

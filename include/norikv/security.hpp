@@ -16,39 +16,37 @@
 
 namespace norikv {
 
-/// Certificates or a key in the PEM format: a text, or the name of a file that holds one. Neither = none; both is an
-/// error. A file is read once, inside `Client::create` or `Client::set_tls`.
+/// PEM certificates or a PEM key, given inline (`text`) or as a path (`file`). Leaving both empty means unset; setting
+/// both is an error. The file is read once, during `Client::create` or `Client::set_tls`.
 struct Pem {
   std::string text{};
   std::string file{};
 };
 
-/// How connections are secured. Texts and keys stay in this process: none of them is ever logged or part of an error.
+/// TLS settings. PEM contents and keys never appear in logs or errors.
 struct TlsOptions {
-  /// The authorities whose signature makes a server's certificate valid. None = those the system trusts.
+  /// CA certificates for verifying servers. Unset = the system's trust store.
   Pem ca{};
-  /// The client's own certificate, behind it those that lead to its authority, for servers that ask for one. Not
-  /// without `key`.
+  /// The client certificate followed by its intermediates, for mutual TLS. Requires `key`.
   Pem certificate{};
   /// The private key of `certificate`, without a passphrase.
   Pem key{};
-  /// The name that the server's certificate has to hold, instead of the host under which the node is dialled.
+  /// The name to verify in the server's certificate, instead of the host in the node's address.
   std::string server_name{};
 };
 
 /// A bearer token.
 struct Token {
   std::string text;  ///< ASCII without control characters, at most 8192 bytes. White space around it is dropped.
-  /// When it ends; none = it stays until a server refuses it. From a lifetime: `std::chrono::steady_clock::now() +
-  /// lifetime`.
+  /// Expiry time, such as `std::chrono::steady_clock::now() + lifetime`. Unset = used until a server rejects it.
   std::optional<TimePoint> expires{};
 };
 
 /// Why a token is asked for.
 enum class TokenReason : std::uint8_t {
-  first,     ///< There is none yet: none was given so far, or the last one has ended.
-  expiring,  ///< The one in use ends soon (`TokenOptions::refresh_before`); it is used until then.
-  refused,   ///< A server refused the one in use.
+  first,     ///< The client has no token yet, or the last one has expired.
+  expiring,  ///< The current token expires soon (`TokenOptions::refresh_before`); it stays in use until then.
+  refused,   ///< A server rejected the current token.
 };
 
 [[nodiscard]] constexpr std::string_view to_string(TokenReason reason) noexcept {
@@ -63,9 +61,9 @@ enum class TokenReason : std::uint8_t {
   return "unknown";
 }
 
-/// The answer that a token source owes: call `succeed` or `fail` once, now or later, from any thread. Copies stand for
-/// the same answer; the first call counts and all others do nothing. When the last copy goes without a call, that is
-/// `fail`. Harmless once the client is closed.
+/// Completes a token request: call `succeed` or `fail` once, immediately or later, from any thread. Copies share one
+/// request; only the first call has an effect. Destroying the last copy without a call counts as `fail`. Safe to use
+/// after the client has closed.
 class TokenReply {
  public:
   using Answer = UniqueFunction<void(tl::expected<Token, std::string>)>;
@@ -73,11 +71,11 @@ class TokenReply {
   /// For tests of a token source: `answer` is called exactly once, in the thread that answers.
   NORIKV_EXPORT explicit TokenReply(Answer answer);
 
-  /// A token that HTTP/2 can't carry, or that has ended already, counts as a failure.
+  /// A token that HTTP/2 can't carry, or that has already expired, counts as a failure.
   NORIKV_EXPORT void succeed(Token token) const;
-  /// No token can be had now. `why` becomes part of errors and logs. Operations that wait end with `unauthenticated`
-  /// and this text, so a source that wants to try again does that before it answers. The next request for a token comes
-  /// after a pause.
+  /// Reports that no token is available. `why` appears in errors and logs. Waiting operations fail with
+  /// `unauthenticated` and this text, so a source should do its own retries before calling this. The client backs off
+  /// before it requests another token.
   NORIKV_EXPORT void fail(std::string why) const;
 
  private:
@@ -85,20 +83,20 @@ class TokenReply {
   std::shared_ptr<State> state_;
 };
 
-/// Where tokens come from. Called on the loop's thread, one request at a time, and only when an operation or a topology
-/// stream needs a token. It must not block; it may answer inside the call.
+/// Supplies tokens. Called on the loop's thread, one request at a time, and only when an operation or a topology stream
+/// needs a token. It must not block; it may answer synchronously.
 using TokenSource = std::function<void(TokenReason reason, TokenReply reply)>;
 
-/// How the client authenticates: with a token in every request and every topology stream. A token is kept until it ends
-/// or is refused. When a server refuses one (UNAUTHENTICATED), the operation asks for another and is sent once more.
+/// Token authentication: every request and topology stream carries a token, which is cached until it expires or is
+/// rejected. After a rejection (UNAUTHENTICATED) the operation requests a new token and is retried once.
 struct TokenOptions {
-  TokenSource source{};  ///< None = no tokens.
+  TokenSource source{};  ///< Empty = no tokens are sent.
   /// Send tokens over connections without TLS, where anyone on the network can read them. Otherwise `source` without
   /// `ClientOptions::tls` is refused.
   bool allow_plaintext = false;
   std::string metadata_key = "authorization";  ///< Lower case: letters, digits, "-", "_" and ".".
   std::string prefix = "Bearer ";              ///< Goes in front of the token; may be empty.
-  /// A token is renewed this long before it ends, but not before half of its time has passed.
+  /// A token is refreshed this long before it expires, but not before half of its lifetime has passed.
   Duration refresh_before = std::chrono::seconds{30};
   /// A source that has not answered for this long is asked again, and its late answer is ignored.
   Duration answer_timeout = std::chrono::seconds{30};

@@ -15,11 +15,11 @@ using Duration = std::chrono::nanoseconds;
 using TimePoint = std::chrono::steady_clock::time_point;
 
 /// The longest duration an option accepts: ten years. Longer ones are refused, so that adding one to "now" can't
-/// overflow. Only `Duration::max()` is taken for time-outs, times to live and caps: no limit.
+/// overflow. As an exception, timeouts, TTLs and backoff caps accept `Duration::max()`, meaning no limit.
 inline constexpr Duration max_duration = std::chrono::hours{24 * 3650};
 
-/// The largest key and value the server accepts, in bytes. Larger ones are refused before anything is sent, and by
-/// default those that the server can't read back after a restart (`LimitOptions::entry_bytes`).
+/// The largest key and value the server accepts, in bytes. Larger ones are refused before anything is sent. By default,
+/// so are entries that the server can't read back after a restart (`LimitOptions::entry_bytes`).
 inline constexpr std::size_t max_key_size = 1024;
 inline constexpr std::size_t max_value_size = 1024 * 1024;
 
@@ -31,7 +31,7 @@ struct Version {
   friend bool operator==(const Version&, const Version&) = default;
 };
 
-/// A key that is there. The value may be empty.
+/// The value and version of an existing key. The value may be empty.
 struct Entry {
   std::string value;
   Version version;
@@ -39,10 +39,10 @@ struct Entry {
 
 /// A put that took effect.
 struct Written {
-  Version version;  ///< As `get` tells it; {0, 0}, which no key has, if another write has replaced it at once.
+  Version version;  ///< As `get` reports it; {0, 0} (never a real version) if the value was overwritten at once.
 };
 
-/// A remove that took effect, also of a key that was not there: the server does not say which.
+/// A remove that took effect. The server does not report whether the key existed.
 struct Removed {
   Version version;
 };
@@ -51,7 +51,7 @@ struct Removed {
 enum class Consistency : std::uint8_t {
   lease,         ///< The leader answers. The default.
   linearizable,  ///< The leader answers after it made sure that it still leads.
-  stale,         ///< Any replica may answer with what it has.
+  stale,         ///< Any replica may answer from its local state.
   bounded,       ///< Any replica may answer within the server's own bound of staleness.
 };
 
@@ -72,30 +72,29 @@ enum class Consistency : std::uint8_t {
 
 /// A condition on a write; made by `at(version)`, or `absent`.
 struct Precondition {
-  std::optional<Version> version;  ///< The key must be there with exactly this version.
-  bool is_absent = false;          ///< The key must not be there.
+  std::optional<Version> version;  ///< The key must exist with exactly this version.
+  bool is_absent = false;          ///< The key must not exist.
 };
 
-/// The write takes effect only if the key is there with this version. NoriKV 0.1.0 does not compare and write
-/// atomically: rarely, two writes on one version both succeed (docs/server.md, "Limits of confirmation").
+/// The write takes effect only if the key exists with this version. NoriKV 0.1.0 does not compare and write atomically:
+/// rarely, two writes on one version both succeed (docs/server.md, "Limits of confirmation").
 [[nodiscard]] constexpr Precondition at(Version version) noexcept { return Precondition{version, false}; }
 
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
-/// writes, and reads it again to see whose value is stored. Where acknowledgements count (`WriteOptions::confirm` is
+/// writes, and reads it again to see whose value is stored. If acknowledgements are trusted (`WriteOptions::confirm` is
 /// `never`, or the server's versions have a term) it does not read again, and overwrites what another client has
 /// written in between.
 inline constexpr Precondition absent{std::nullopt, true};
 
-/// Whether a write is confirmed: whether the client reads the key before it writes, and again when the server has
-/// acknowledged the write, to see that it is there. Versions with a term come from servers that lose no acknowledged
-/// write.
+/// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
+/// verify that the write was stored. Servers whose versions have a nonzero term do not lose acknowledged writes.
 enum class Confirm : std::uint8_t {
-  automatic,  ///< As long as acknowledgements carry term 0, as those of NoriKV 0.1.0 do, which loses writes.
-  always,     ///< Whatever the server says.
+  automatic,  ///< Confirm while acknowledgements carry term 0, as with NoriKV 0.1.0, which loses writes.
+  always,     ///< Confirm regardless of the term.
   never,      ///< Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost.
 };
 
-/// The option's value as it is written above.
+/// The enumerator's name.
 [[nodiscard]] constexpr std::string_view to_string(Confirm confirm) noexcept {
   switch (confirm) {
     case Confirm::automatic:
@@ -108,15 +107,15 @@ enum class Confirm : std::uint8_t {
   return "unknown";
 }
 
-/// What carries requests to the nodes. Both transports speak the same protocol and report the same errors. A build has
-/// at least one of them (Meson options `grpc` and `h2`).
+/// The network implementation. Both transports speak the same protocol and report the same errors. A build has at least
+/// one of them (Meson options `grpc` and `h2`).
 enum class TransportKind : std::uint8_t {
   grpc,       ///< The gRPC library, with threads of its own.
   h2,         ///< HTTP/2 on the loop's own thread (libnghttp2), at a fraction of the cost per operation.
   automatic,  ///< `default_transport()`.
 };
 
-/// The kind's name as it is written above.
+/// The enumerator's name.
 [[nodiscard]] constexpr std::string_view to_string(TransportKind kind) noexcept {
   switch (kind) {
     case TransportKind::grpc:
@@ -133,16 +132,18 @@ enum class TransportKind : std::uint8_t {
 struct Automatic {};
 inline constexpr Automatic automatic{};
 
-/// Lets the server recognise a repeated write, so that the client may repeat it after an unknown outcome.
+/// Lets the server deduplicate a write, so that the client can retry it after an unknown outcome.
 ///
-/// The server keeps keys per process, for ever and for all user keys alike: it acknowledges another write under the
-/// same text and drops it. Such a write ends with `aborted`, and so does one that the server has lost: under the same
-/// text it ends like that each time, so read the key and take another text. `automatic` draws 128 random bits for one
-/// operation and keeps them across its attempts; if the write is lost the client takes others by itself.
+/// The server remembers idempotency keys for the lifetime of its process, in one set for all data keys. It acknowledges
+/// and drops any later write with the same idempotency key. Such a write fails with `aborted`, as does a write that the
+/// server lost. Resubmitting with the same idempotency key fails the same way, so read the data and use a new one.
+/// `automatic` generates 128 random bits per operation and reuses them across attempts; if the write is lost, the
+/// client generates a new key itself.
 ///
-/// A conditional write that is submitted again under its text may meet its own first result and end with
-/// `precondition_failed`: the server that knew the text is not asked (`absent`, and removes), or was restarted, or does
-/// not lead any more. So `maybe_applied` is set on that error; read the key.
+/// A conditional write that is resubmitted with the same idempotency key may conflict with its own earlier result and
+/// fail with `precondition_failed`. This happens if the client checks the condition itself (`absent`, and removes), or
+/// if the server that saw the idempotency key has restarted or lost leadership. That error therefore has
+/// `maybe_applied` set; read the data to find out.
 class IdempotencyKey {
  public:
   IdempotencyKey() = default;                                   ///< none

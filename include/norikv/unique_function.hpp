@@ -11,11 +11,11 @@ namespace norikv {
 template <class Signature>
 class UniqueFunction;
 
-/// A move-only callable: what every callback and task of this library is stored in.
+/// A move-only function wrapper, used for all callbacks and tasks of this library.
 ///
-/// Made of an empty `std::function`, or of a null pointer to a function, it is empty too.
-/// Callables of up to `inline_size` bytes are stored without an allocation. A callable that throws ends the
-/// process (`std::terminate`): an exception has nowhere to go on an event loop.
+/// It is empty if constructed from an empty `std::function` or a null function pointer. Callables of up to
+/// `inline_size` bytes are stored without an allocation. A callable that throws ends the process (`std::terminate`): an
+/// exception can't propagate through an event loop.
 template <class R, class... Args>
 class UniqueFunction<R(Args...)> {
  public:
@@ -52,7 +52,7 @@ class UniqueFunction<R(Args...)> {
 
   explicit operator bool() const noexcept { return table_ != nullptr; }
 
-  /// Calls the stored callable. There must be one.
+  /// Calls the stored callable. The object must not be empty.
   R operator()(Args... args) noexcept { return table_->invoke(storage_, std::forward<Args>(args)...); }
 
  private:

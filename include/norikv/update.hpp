@@ -16,7 +16,7 @@ class Change {
  public:
   /// The entry stays as it is: nothing is written.
   [[nodiscard]] static Change keep() { return {}; }
-  /// `value` takes its place, for `ttl` if that is given (positive; under 1 ms rounds up).
+  /// Stores `value`, with an optional TTL (positive; under 1 ms rounds up).
   [[nodiscard]] static Change store(std::string value, std::optional<Duration> ttl = {}) {
     Change change;
     change.value_ = std::move(value);
@@ -41,8 +41,8 @@ struct Updated {
   std::uint32_t rounds = 0;  ///< How often the update function ran.
 };
 
-/// Gets the entry as it is (none: the key is missing) and says what becomes of it. Called on the loop's thread, once a
-/// round: it should depend on its argument alone. It may call the client.
+/// Receives the current entry (`std::nullopt` if the key is missing) and returns the change to make. Called on the
+/// loop's thread once per round, so it should depend only on its argument. It may call the client.
 using UpdateFunction = UniqueFunction<Change(const std::optional<Entry>&)>;
 using UpdateCallback = UniqueFunction<void(Result<Updated>)>;
 

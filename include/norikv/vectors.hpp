@@ -19,8 +19,8 @@
 
 namespace norikv {
 
-/// The largest namespace and vector id the server accepts, in bytes, and the most dimensions. Beyond them, or with
-/// none, nothing is sent.
+/// The server's limits: namespace and vector id in bytes, and number of dimensions. Larger or empty values are rejected
+/// before anything is sent.
 inline constexpr std::size_t max_namespace_size = 256;
 inline constexpr std::size_t max_vector_id_size = 512;
 inline constexpr std::size_t max_dimensions = 4096;
@@ -44,7 +44,7 @@ enum class Distance : std::uint8_t { euclidean, cosine, inner_product };
 /// How an index finds the nearest vectors.
 enum class IndexType : std::uint8_t {
   brute_force,  ///< Compares with every vector: exact.
-  hnsw,         ///< Walks a graph of neighbours: approximate, and fast among many.
+  hnsw,         ///< Searches a neighbour graph: approximate, and fast on large sets.
 };
 
 /// The name of a type: "brute_force", "hnsw".
@@ -58,7 +58,7 @@ enum class IndexType : std::uint8_t {
   return "unknown";
 }
 
-/// What an index is made of. A namespace has one.
+/// Parameters of an index. Each namespace has one index.
 struct VectorIndex {
   std::uint32_t dimensions = 0;  ///< Of each of its vectors, 1 to `max_dimensions`.
   Distance distance = Distance::euclidean;
@@ -78,7 +78,7 @@ struct IndexDropped {
 /// An insert that was acknowledged.
 struct VectorInserted {
   bool inserted = false;
-  /// Of the log the vectors are kept in; not the version of a key. A repeated idempotency key gets a newer one.
+  /// Position in the log that stores vectors, not a key's version. Repeating an idempotency key returns a newer one.
   Version version;
 };
 
@@ -97,36 +97,36 @@ struct VectorMatch {
 /// What a search found.
 struct VectorMatches {
   std::vector<VectorMatch> matches;  ///< At most `k`, in the server's order: nearest first.
-  Duration search_time{};            ///< What the server says it took.
+  Duration search_time{};            ///< As reported by the server.
 };
 
-/// Options of what changes an index: `create_index`, `drop_index`, `insert`, `remove`.
+/// Options of vector writes: `create_index`, `drop_index`, `insert`, `remove`.
 struct VectorWriteOptions {
-  std::optional<Duration> timeout{};    ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
-  IdempotencyKey idempotency_key{};     ///< Text or `automatic`. The server keeps these apart from those of keys.
-  ScopeRef scope{};                     ///< Cancels the operation when it ends.
+  std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
+  IdempotencyKey idempotency_key{};     ///< Text or `automatic`. Tracked separately from those of key-value writes.
+  ScopeRef scope{};                     ///< Ending this scope cancels the operation.
 };
 
 /// Options of one `search`.
 struct VectorSearchOptions {
-  std::optional<Duration> timeout{};    ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
+  std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
   Consistency consistency = Consistency::lease;
-  /// Sent as it is instead of `consistency`, for servers with levels of their own.
+  /// Sent verbatim instead of `consistency`, for servers with custom levels.
   std::optional<std::string> consistency_text{};
-  bool include_vectors = false;  ///< Whether each match brings its vector along.
-  ScopeRef scope{};              ///< Cancels the operation when it ends.
+  bool include_vectors = false;  ///< Whether each match includes its vector.
+  ScopeRef scope{};              ///< Ending this scope cancels the operation.
 };
 
 /// Options of one `get`.
 struct VectorGetOptions {
-  std::optional<Duration> timeout{};    ///< Instead of ClientOptions::timeout; positive.
-  std::optional<TimePoint> deadline{};  ///< An absolute end; the earlier of the two counts.
+  std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
+  std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
   Consistency consistency = Consistency::lease;
-  /// Sent as it is instead of `consistency`, for servers with levels of their own.
+  /// Sent verbatim instead of `consistency`, for servers with custom levels.
   std::optional<std::string> consistency_text{};
-  ScopeRef scope{};  ///< Cancels the operation when it ends.
+  ScopeRef scope{};  ///< Ending this scope cancels the operation.
 };
 
 using IndexCreatedCallback = UniqueFunction<void(Result<IndexCreated>)>;
@@ -136,27 +136,27 @@ using VectorRemovedCallback = UniqueFunction<void(Result<VectorRemoved>)>;
 using VectorSearchCallback = UniqueFunction<void(Result<VectorMatches>)>;
 using VectorGetCallback = UniqueFunction<void(Result<std::optional<std::vector<float>>>)>;
 
-/// The Vector service of a client's cluster, made by `Client::vectors()`. A small value: copy it, keep it; once the
-/// client is gone everything ends with `closed`.
+/// Handle to the cluster's Vector service, returned by `Client::vectors()`. Cheap to copy, and may outlive the client:
+/// calls then fail with `closed`.
 ///
-/// The rules are those of `Client`: any thread may call, each callback comes exactly once on the loop's thread, what is
-/// passed is copied before the call returns, one time bounds it all, and a write's error says whether it may have been
-/// applied.
+/// The rules are those of `Client`: any thread may call, each callback runs exactly once on the loop's thread,
+/// arguments are copied before the call returns, one timeout covers all attempts, and a write's error says whether it
+/// may have been applied.
 ///
-/// Today's NoriKV server does not serve vectors: everything ends with `not_supported`, and is not tried again.
+/// NoriKV 0.1.0 does not serve vectors: every call fails with `not_supported`, without retries.
 ///
-/// Names and ids are UTF-8. Vectors consist of finite numbers. What violates that or the limits above ends with
-/// `invalid_argument`, and nothing is sent. An unknown namespace, one that is there already, and a vector of other
-/// dimensions than the index's are errors of the server (`server_error`), as far as it tells them.
+/// Names and ids must be UTF-8, and vector components finite. A call that violates this or the limits above fails with
+/// `invalid_argument`, and nothing is sent. An unknown namespace, a duplicate namespace or a dimension mismatch gives
+/// `server_error`, if the server reports it.
 ///
-/// Order: writes of one client, of all namespaces, take effect one after the other in the order of their submission
-/// (`WriteOptions`; they wait for each other, but not for those of keys). With more than one in flight per shard only
-/// those of one vector do. Searches and gets wait for none.
+/// Order: one client's vector writes take effect in submission order across all namespaces (`WriteOptions`),
+/// independently of key-value writes. With more than one write in flight per shard, only writes to the same vector are
+/// ordered. Searches and gets do not wait for writes.
 ///
-/// An acknowledgement of a write counts: vectors are not read back as keys are (`WriteOptions::confirm`).
+/// Acknowledgements are trusted: unlike keys (`WriteOptions::confirm`), vectors are not read back.
 class Vectors {
  public:
-  /// Makes the index of a namespace. Result: the server's flag.
+  /// Creates the index of a namespace. Result: the server's flag.
   NORIKV_EXPORT Operation create_index(std::string_view name, VectorIndex index, VectorWriteOptions options,
                                        IndexCreatedCallback callback) const;
   NORIKV_EXPORT Operation create_index(std::string_view name, VectorIndex index, IndexCreatedCallback callback) const;
@@ -166,7 +166,7 @@ class Vectors {
                                      IndexDroppedCallback callback) const;
   NORIKV_EXPORT Operation drop_index(std::string_view name, IndexDroppedCallback callback) const;
 
-  /// Stores a vector under an id, in place of one that is there. Result: the version, and the server's flag.
+  /// Stores a vector under an id, replacing any existing one. Result: the version, and the server's flag.
   NORIKV_EXPORT Operation insert(std::string_view name, std::string_view id, std::span<const float> vector,
                                  VectorWriteOptions options, VectorInsertedCallback callback) const;
   NORIKV_EXPORT Operation insert(std::string_view name, std::string_view id, std::span<const float> vector,
@@ -177,13 +177,13 @@ class Vectors {
                                  VectorRemovedCallback callback) const;
   NORIKV_EXPORT Operation remove(std::string_view name, std::string_view id, VectorRemovedCallback callback) const;
 
-  /// Finds the `k` vectors that are nearest to `query`; `k` is positive. Result: those that were found, maybe none.
+  /// Finds the `k` vectors that are nearest to `query`; `k` is positive. Result: the matches, possibly none.
   NORIKV_EXPORT Operation search(std::string_view name, std::span<const float> query, std::uint32_t k,
                                  VectorSearchOptions options, VectorSearchCallback callback) const;
   NORIKV_EXPORT Operation search(std::string_view name, std::span<const float> query, std::uint32_t k,
                                  VectorSearchCallback callback) const;
 
-  /// Reads the vector of an id. Result: the vector; none, which is a success too, if the id is not there.
+  /// Reads the vector with this id. An unknown id succeeds with `std::nullopt`.
   NORIKV_EXPORT Operation get(std::string_view name, std::string_view id, VectorGetOptions options,
                               VectorGetCallback callback) const;
   NORIKV_EXPORT Operation get(std::string_view name, std::string_view id, VectorGetCallback callback) const;

@@ -26,25 +26,25 @@ class Waiting {
   ~Waiting() { abandon(); }
 
  protected:
-  /// `submit(callback)` starts the operation. False: it has ended inside that call, as it does on a closed client.
+  /// `submit(callback)` starts the operation. Returns false if it completed synchronously, as on a closed client.
   template <class Submit>
   bool suspend(std::coroutine_handle<> coroutine, Submit& submit) {
     coroutine_ = coroutine;
     submitter_.store(std::this_thread::get_id(), std::memory_order_relaxed);
     operation_ = submit(Resumer<Outcome>{*this});
     if (ended_inside_) return false;
-    submitter_.store({}, std::memory_order_release);  // from here on the coroutine may run, and this be gone
+    submitter_.store({}, std::memory_order_release);  // the coroutine may now resume and destroy `this`
     return true;
   }
 
-  /// The coroutine is being destroyed: its operation is cancelled, and the callback has nobody to resume.
+  /// Called when the coroutine is destroyed: detaches the callback and cancels the operation.
   void abandon() noexcept {
     if (resumer_ == nullptr) return;
     std::exchange(resumer_, nullptr)->waiting_ = nullptr;
     operation_.cancel();
   }
 
-  /// The operation had been awaited before: it does not begin again.
+  /// Fails a second `co_await` without starting the operation again.
   void refuse() {
     outcome_.emplace(
         norikv::detail::refused<Outcome>("the operation was awaited before: it can be awaited once", keys_));
@@ -67,8 +67,8 @@ class Waiting {
     coroutine_.resume();
   }
 
-  /// The loop's thread was faster than the one that submits, which still has to note the operation's token. It sleeps,
-  /// because a thread of a lower priority gets no turn otherwise.
+  /// The operation completed before the submitting thread stored its handle; waits for that thread. Sleeps instead of
+  /// spinning, which would starve a submitter of lower priority.
   void await_submitter() const {
     while (submitter_.load(std::memory_order_acquire) != std::thread::id{}) {
       std::this_thread::sleep_for(std::chrono::microseconds{10});
@@ -76,17 +76,17 @@ class Waiting {
   }
 
   std::coroutine_handle<> coroutine_;
-  std::atomic<std::thread::id> submitter_{};  // while it is inside `suspend`
+  std::atomic<std::thread::id> submitter_{};  // the thread inside `suspend`, if any
   bool ended_inside_ = false;
-  Resumer<Outcome>* resumer_ = nullptr;  // none: it was called
+  Resumer<Outcome>* resumer_ = nullptr;  // null once the callback has run
   Operation operation_;
   std::optional<Outcome> outcome_;
   const std::size_t keys_;
 };
 
-/// The callback of an awaited operation. It tells its awaiter where it is moved to, and whichever of the two goes first
-/// tells the other one. That needs no lock: the client moves a callback only inside the submitting call and on the
-/// loop's thread.
+/// The callback of an awaited operation. It updates the awaiter's pointer when moved, and whichever of the two is
+/// destroyed first unlinks itself from the other. No lock is needed: the client moves a callback only inside the
+/// submitting call and on the loop's thread.
 template <class Outcome>
 class Resumer {
  public:
@@ -115,7 +115,7 @@ class Awaiter : private Waiting<Outcome> {
  public:
   Awaiter(Submit&& submit, std::size_t keys, bool awaited_before)
       : Waiting<Outcome>(keys), submit_(std::move(submit)), awaited_before_(awaited_before) {}
-  /// Before `submit_`, which may hold a scope: ended first, it would have the coroutine resumed.
+  /// Detach before `submit_` is destroyed: it may hold a scope, whose end would resume the coroutine.
   ~Awaiter() { this->abandon(); }
   Awaiter(const Awaiter&) = delete;
   Awaiter& operator=(const Awaiter&) = delete;

@@ -19,7 +19,7 @@ inline constexpr bool is_read =
     std::is_void_v<T> || std::is_same_v<T, std::optional<Entry>> || std::is_same_v<T, VectorMatches> ||
     std::is_same_v<T, std::optional<std::vector<float>>>;
 
-/// An outcome is a `Result`, or that of a `get_many`: a list with a result for each key.
+/// An outcome is a `Result` or, for `get_many`, a vector with one `Result` per key.
 template <class Outcome>
 struct Failed {
   [[nodiscard]] static Outcome with(Error error, std::size_t /*keys*/) { return tl::make_unexpected(std::move(error)); }
@@ -34,7 +34,7 @@ struct Failed<std::vector<Result<T>>> {
   static constexpr bool is_write = false;
 };
 
-/// The outcome of a call that was a mistake: nothing was sent.
+/// The outcome of an invalid call. Nothing was sent.
 template <class Outcome>
 [[nodiscard]] Outcome refused(std::string why, std::size_t keys) {
   Error error;
@@ -49,7 +49,7 @@ template <class Outcome>
   Error error;
   error.code = ErrorCode::cancelled;
   error.message = "the operation's scope has ended";
-  error.maybe_applied = Failed<Outcome>::is_write;  // how far it had come is not known
+  error.maybe_applied = Failed<Outcome>::is_write;  // the write may already have been sent
   return Failed<Outcome>::with(std::move(error), keys);
 }
 

@@ -19,8 +19,8 @@ namespace norikv::testing {
 /// Which server is imitated.
 enum class Profile : std::uint8_t {
   norikv,  ///< The real server 0.1.0 with all its quirks: lazy shards, lost overlapping writes, no hints.
-  /// A cluster as it should be: one leader per shard, atomic compare-and-swap, replicated idempotency keys, hints. One
-  /// running node is enough for a leader: quorums are not imitated.
+  /// An ideal cluster: one leader per shard, atomic compare-and-swap, replicated idempotency keys, hints. One running
+  /// node is enough for a leader: quorums are not imitated.
   replicated,
 };
 
@@ -28,12 +28,12 @@ enum class Profile : std::uint8_t {
   return profile == Profile::norikv ? "norikv" : "replicated";
 }
 
-/// What the Vector service is like. It belongs to shard 0: that shard's leader serves it.
+/// Behaviour of the Vector service, which is served by the leader of shard 0.
 enum class VectorService : std::uint8_t {
-  none,     ///< It is not there, as on the real server 0.1.0: UNIMPLEMENTED without a message.
+  none,     ///< Not registered, as on the real server 0.1.0: UNIMPLEMENTED without a message.
   working,  ///< Stores vectors and finds the nearest exactly, whatever the type of the index.
-  /// As the real server's code would be if it was registered: writes are acknowledged and forgotten, reads fail with
-  /// "not yet implemented".
+  /// Like the real server's implementation if it were registered: writes are acknowledged and discarded, reads fail
+  /// with "not yet implemented".
   not_implemented_yet,
 };
 
@@ -41,29 +41,29 @@ enum class VectorService : std::uint8_t {
 enum class WriteLoss : std::uint8_t {
   /// Always the earlier of two that reach one shard within `ClusterConfig::overlap_window`.
   within_window,
-  /// As often as the real server was seen to lose them: the earlier of two writes in 85 % of all cases if they reach
-  /// one shard at once, in half of them at 1 ms, 15 % at 2 ms, 2 % at 5 ms, never from 10 ms on. When more follow each
-  /// other, half of these distances are enough.
+  /// At the rates measured on the real server. The earlier of two writes to one shard is lost in 85 % of cases if they
+  /// arrive together, 50 % at 1 ms apart, 15 % at 2 ms, 2 % at 5 ms, and never from 10 ms on. In longer bursts the same
+  /// rates apply at half these intervals.
   measured,
 };
 
-/// The nodes' certificate and its key: PEM texts. They are dialled as 127.0.0.1, so the certificate has to hold that
-/// address, or the client a `TlsOptions::server_name`.
+/// The nodes' certificate and key, as PEM text. Nodes are dialled as 127.0.0.1, so either the certificate must include
+/// that address or the client must set `TlsOptions::server_name`.
 struct ServerTls {
   std::string certificate;
   std::string key;
-  /// The authorities whose clients are accepted. Empty = no client certificate is asked for.
+  /// CA certificates for verifying clients. Empty = no client certificate is requested.
   std::string client_ca{};
 };
 
-/// What a request and a topology stream have to carry. Others end with UNAUTHENTICATED.
+/// Requests and topology streams must carry one of these tokens, or they fail with UNAUTHENTICATED.
 struct RequiredTokens {
-  std::vector<std::string> accepted;  ///< Empty = none is.
+  std::vector<std::string> accepted;  ///< Empty = every token is rejected.
   std::string metadata_key = "authorization";
   std::string prefix = "Bearer ";  ///< In front of the token.
 };
 
-/// How answers look that differ between servers: a client should accept them all. The defaults are the real server's.
+/// Reply formats that vary between servers; a client should accept them all. The defaults match the real server.
 struct AnswerShapes {
   enum class HintKey : std::uint8_t { leader_hint, x_norikv_leader };
   enum class HintBlock : std::uint8_t { trailing, initial };
@@ -78,14 +78,14 @@ struct AnswerShapes {
   HintBlock hint_block = HintBlock::trailing;        ///< The metadata block that carries it.
   HintForm hint_form = HintForm::address;            ///< "127.0.0.1:7447" or "node0-shard17".
   NotLeader not_leader = NotLeader::unavailable;     ///< The status of NOT_LEADER.
-  MissingKey missing = MissingKey::without_version;  ///< What Get says of a missing key: OK or NOT_FOUND.
-  /// Whether Delete looks at its condition. Profile replicated always does.
+  MissingKey missing = MissingKey::without_version;  ///< Status of a Get for a missing key: OK or NOT_FOUND.
+  /// Whether Delete enforces its condition. Profile replicated always does.
   RemoveCondition remove_condition = RemoveCondition::ignored;
   /// `server`: strong, eventual, bounded_staleness. `sdk`: lease, linearizable, stale_ok. All others are refused.
   ConsistencyNames consistency_names = ConsistencyNames::server;
 };
 
-/// What to start. All of it is in one process and on 127.0.0.1.
+/// Cluster settings. All nodes run in this process and listen on 127.0.0.1.
 struct ClusterConfig {
   std::uint32_t nodes = 1;
   std::uint32_t total_shards = 4;
@@ -109,7 +109,7 @@ struct ClusterConfig {
   std::optional<RequiredTokens> tokens{};  ///< None = no token is required.
   AnswerShapes shapes{};
   WriteLoss write_loss = WriteLoss::within_window;
-  /// Of the random numbers behind `WriteLoss::measured`.
+  /// Seed for `WriteLoss::measured`.
   std::uint64_t random_seed = 1;
 };
 
@@ -125,14 +125,13 @@ class Cluster {
   /// "127.0.0.1:port" of each node, in order.
   [[nodiscard]] NORIKV_EXPORT std::vector<std::string> addresses() const;
   [[nodiscard]] NORIKV_EXPORT const ClusterConfig& config() const noexcept;
-  /// Options of a client for this cluster: its nodes, its number of shards, and values of every size that a server
-  /// takes (`LimitOptions::entry_bytes`).
+  /// Client options for this cluster: its nodes, its shard count, and `LimitOptions::entry_bytes` at its maximum.
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
 
-  /// Stores a value on every node, past the network and past everything that can fail, as if it had been there before
-  /// the start: a cold shard stays cold.
+  /// Stores a value directly on every node, bypassing the network and all faults, as if it predated the start. A shard
+  /// that has had no request yet still holds its election on the first one.
   NORIKV_EXPORT void seed(std::string_view key, std::string_view value);
-  /// What is stored (on the shard's leader in profile replicated, else on node 0); none if the key is missing or
+  /// The stored value (on the shard's leader in profile replicated, else on node 0); unset if the key is missing or
   /// expired.
   [[nodiscard]] NORIKV_EXPORT std::optional<std::string> stored(std::string_view key) const;
 
@@ -142,58 +141,58 @@ class Cluster {
   /// running.
   NORIKV_EXPORT bool move_leader(std::uint32_t shard, std::uint32_t node);
 
-  /// Ends a node as if its process was killed: connections break, the port is closed. Profile norikv: what it stored
-  /// stays, its put versions start again at 1, times to live are forgotten. Profile replicated: its shards elect new
-  /// leaders after `election`. Blocks until the port is closed and nothing of the node runs any more; a node that is
-  /// stopped, or not there, is left as it is.
+  /// Stops a node as if its process were killed: connections break and the port is closed. Profile norikv: its data is
+  /// kept, put versions restart at 1, and TTLs are lost. Profile replicated: its shards elect new leaders after
+  /// `election`. Blocks until the port is closed and the node has fully stopped. No effect on a stopped or unknown
+  /// node.
   NORIKV_EXPORT void stop(std::uint32_t node);
-  /// Starts a stopped node again on its port, with the certificates and tokens of now. It accepts connections when this
-  /// returns. True if it was running, too; false if the port is taken or there is no such node.
+  /// Restarts a stopped node on its port, with the current certificates and tokens. It accepts connections when this
+  /// returns. Returns false if the port is taken or the node does not exist; true if the node was already running.
   NORIKV_EXPORT bool restart(std::uint32_t node);
-  /// The node accepts connections and requests, and stays silent until `thaw`: held requests are carried out then,
-  /// unless the client has given them up meanwhile. Profile replicated: after `election` others lead its shards, and it
-  /// thaws as a follower. With newer versions of gRPC it still ends requests at their deadline (docs/compatibility.md).
+  /// The node accepts connections and requests, and stays silent until `thaw`: held requests are executed then, unless
+  /// the client has abandoned them meanwhile. Profile replicated: after `election` others lead its shards, and it thaws
+  /// as a follower. With newer versions of gRPC it still ends requests at their deadline (docs/compatibility.md).
   NORIKV_EXPORT void freeze(std::uint32_t node);
   NORIKV_EXPORT void thaw(std::uint32_t node);
 
-  // Faults. Each is in effect until the returned object ends, or is healed. Several may be in effect at once: delays
-  // add up, and of the faults that decide an answer the oldest one that matches takes the request, so that faults with
-  // `times` follow each other. A fault of a node that does not exist does nothing.
+  // Faults. Each lasts until the returned object is healed or destroyed. Several may be active at once: delays add up,
+  // and among faults that determine the reply the oldest matching one wins, so faults with `times` apply in sequence. A
+  // fault on a nonexistent node has no effect.
 
-  /// The node takes a request up only after this time. Requests behind it are not held up.
+  /// Delays the processing of each matching request. Later requests are not blocked by it.
   [[nodiscard]] NORIKV_EXPORT Fault delay(Duration time, Requests requests = {});
-  /// The node reads a request's message only this long after its headers came: what does not fit into the flow control
-  /// window (64 KiB) stays with the client meanwhile. `Requests::key` must be none: it has not been read yet.
+  /// The node reads a request's body `pause` after its headers; until then, data beyond the flow-control window (64
+  /// KiB) stays in the client. `Requests::key` must be unset, because the key is in the body.
   [[nodiscard]] NORIKV_EXPORT Fault read_slowly(Duration pause, Requests requests = {});
-  /// The request's connection is reset instead of an answer, and all that is under way on it is cut off with it.
+  /// Resets the connection instead of replying, which also fails all other requests in flight on it.
   [[nodiscard]] NORIKV_EXPORT Fault drop_connection(Moment moment, Requests requests = {});
-  /// This is answered instead of what the server would say. `replies` has the usual ones.
+  /// Sends `reply` instead of the normal reply. See `replies` for common ones.
   [[nodiscard]] NORIKV_EXPORT Fault reply_with(ScriptedReply reply, Requests requests = {});
-  /// Replies are compressed with gzip. (They get an unknown field of 1 KiB, because only what gets smaller is.)
+  /// Compresses replies with gzip. Each is padded with a 1 KiB unknown field, because a message is only compressed if
+  /// that makes it smaller.
   [[nodiscard]] NORIKV_EXPORT Fault compress_replies(Requests requests = {});
 
-  /// The node's views say an epoch that is lower by this; 0 at least. One is pushed at once, and one when it heals.
+  /// Lowers the epoch in the node's views by `by` (not below 0). A view is pushed now, and another on healing.
   [[nodiscard]] NORIKV_EXPORT Fault set_epoch_back(std::uint32_t node, std::uint64_t by);
-  /// The node's views call it by another node's id.
+  /// The node reports the id of node `other` as its own in its views.
   [[nodiscard]] NORIKV_EXPORT Fault claim_id(std::uint32_t node, std::uint32_t other);
 
-  /// Cuts a node off from its clients, and from them alone: it keeps running, keeps its shards, and carries out what
-  /// has arrived.
+  /// Partitions a node from its clients only: it keeps running, keeps its shards, and executes requests it has
+  /// received.
   [[nodiscard]] NORIKV_EXPORT Fault isolate(std::uint32_t node, Isolation how = Isolation::silent);
 
-  /// The node sends GOAWAY on its connections, as a server does before it ends: what it has taken goes on, new requests
-  /// need a new connection. One that arrives at that moment may end with CANCELLED, and is not carried out.
+  /// The node sends GOAWAY on its connections, as in a graceful shutdown: accepted requests continue, and new ones need
+  /// a new connection. A request that races with the GOAWAY may fail with CANCELLED without being executed.
   NORIKV_EXPORT void go_away(std::uint32_t node);
   /// Ends the topology streams that are open now, with OK.
   NORIKV_EXPORT void end_streams(std::uint32_t node);
 
-  /// Other certificates for the nodes: each takes them when it is started again. Error: `invalid_argument`, naming the
-  /// field.
+  /// Replaces the certificates; each node uses them from its next restart. Error: `invalid_argument`, naming the field.
   [[nodiscard]] NORIKV_EXPORT Result<void> set_tls(ServerTls tls);
   /// Which tokens are accepted from now on; none = no token is required. Topology streams that are open stay open.
   NORIKV_EXPORT void require_tokens(std::optional<RequiredTokens> tokens);
 
-  /// What arrived since the start, over all nodes.
+  /// Totals over all nodes since the start.
   struct Counters {
     std::uint64_t puts = 0;
     std::uint64_t gets = 0;
@@ -203,20 +202,20 @@ class Cluster {
     std::uint64_t applied_writes = 0;
     std::uint64_t lost_writes = 0;      ///< Acknowledged and never applied (profile norikv).
     std::uint64_t connections = 0;      ///< TCP connections that carried at least one request (distinct peers).
-    std::uint64_t vectors = 0;          ///< Requests to the Vector service, there or not.
+    std::uint64_t vectors = 0;          ///< Requests to the Vector service, even if it is disabled.
     std::uint64_t unauthenticated = 0;  ///< Refused because of their token.
   };
   [[nodiscard]] NORIKV_EXPORT Counters counters() const;
-  /// The most writes of one shard that were under way at one moment: admitted and not yet due to be answered, those
-  /// that their client gave up on included. (A write that commits at once overlaps with none.)
+  /// Peak number of concurrent writes to one shard. A write counts from admission until its reply is due, even if the
+  /// client abandoned it. A write that commits immediately overlaps with no other.
   [[nodiscard]] NORIKV_EXPORT std::uint32_t max_overlapping_writes(std::uint32_t shard) const;
-  /// The same of the writes of vectors.
+  /// The same for vector writes.
   [[nodiscard]] NORIKV_EXPORT std::uint32_t max_overlapping_vector_writes() const;
 
  private:
   struct Impl;
   explicit Cluster(std::shared_ptr<Impl> impl) noexcept;
-  std::shared_ptr<Impl> impl_;  ///< Faults know it too, weakly.
+  std::shared_ptr<Impl> impl_;  ///< Faults hold weak references.
 };
 
 }  // namespace norikv::testing

@@ -11,23 +11,23 @@
 #include <norikv/export.hpp>
 #include <norikv/types.hpp>
 
-// What can go wrong in the ephemeral cluster. Each fault is started by a method of Cluster and healed when the returned
-// object ends.
+// Fault injection for the ephemeral cluster. A method of Cluster starts each fault, and destroying the returned object
+// heals it.
 namespace norikv::testing {
 
-/// What a request asks for.
+/// The RPC method of a request.
 enum class Method : std::uint8_t { put, get, remove, watch, snapshot_shard, transfer_shard, vector };
 
 /// Which requests a fault hits. By default all but topology streams, on every node, until the fault is healed.
 struct Requests {
   std::optional<std::uint32_t> node{};   ///< None = every node.
-  std::optional<Method> method{};        ///< None = every one but `watch`. `vector` stands for the whole service.
+  std::optional<Method> method{};        ///< None = all except `watch`. `vector` matches the whole service.
   std::optional<std::string> key{};      ///< Only requests for this key; none = all.
-  std::uint64_t skip = 0;                ///< So many of them pass first.
-  std::optional<std::uint64_t> times{};  ///< So many are hit; none = until healed.
+  std::uint64_t skip = 0;                ///< Number of matching requests to let through first.
+  std::optional<std::uint64_t> times{};  ///< Number of requests to hit; none = all until healed.
 };
 
-/// Before or after the server has done what the request asks for.
+/// Before or after the server executes the request.
 enum class Moment : std::uint8_t { before_applied, after_applied };
 
 /// Names and values as they are sent.
@@ -35,10 +35,10 @@ using Metadata = std::vector<std::pair<std::string, std::string>>;
 
 /// An answer that is sent instead of the server's own. `replies` below has the usual ones.
 struct ScriptedReply {
-  int status = 0;  ///< gRPC's number; 0 = OK.
+  int status = 0;  ///< gRPC status code; 0 = OK.
   std::string message{};
-  /// The bytes of the reply's message, whatever they are; none = no message, which with an OK status is a fault of its
-  /// own. For `Method::watch` it is a view that is sent before the stream ends.
+  /// Raw bytes of the reply message. Unset = no message, which is a protocol error with status OK. For `Method::watch`
+  /// it is a view that is sent before the stream ends.
   std::optional<std::string> body{};
   Metadata initial_metadata{};
   Metadata trailing_metadata{};
@@ -66,12 +66,12 @@ namespace replies {
   return reply;
 }
 
-/// The write is applied, and the server says that it does not know.
+/// The write is applied, but the server reports a commit timeout.
 [[nodiscard]] inline ScriptedReply commit_timeout() {
   return {13, "Put failed: CommitTimeout { elapsed_ms: 5000 }", {}, {}, {}, Moment::after_applied};
 }
 
-/// What the server says when the time that a client gave it is over.
+/// The server's reply when the request's deadline has expired.
 [[nodiscard]] inline ScriptedReply timeout_expired(Moment moment = Moment::after_applied) {
   return {1, "Timeout expired", {}, {}, {}, moment};
 }
@@ -81,7 +81,7 @@ namespace replies {
   return {0, {}, {}, {}, {}, moment};
 }
 
-/// OK, and a message that is no protobuf.
+/// OK, with a message that is not valid protobuf.
 [[nodiscard]] inline ScriptedReply unparsable(Moment moment = Moment::after_applied) {
   return {0, {}, "\xff\xff\xff\xff", {}, {}, moment};
 }
@@ -90,9 +90,9 @@ namespace replies {
 
 /// How a node that is isolated looks to its clients.
 enum class Isolation : std::uint8_t {
-  /// Packets vanish: connections stay open and carry nothing, and new ones are never answered. After healing TCP sends
-  /// again what was lost, at its own pace: the longer the isolation, the later. (Not on Linux: connections are
-  /// accepted, and only requests and replies are held.)
+  /// Packets are dropped: open connections carry nothing, and connection attempts get no answer. After healing TCP
+  /// retransmits with its own backoff, so a longer isolation takes longer to recover from. On systems other than Linux,
+  /// connections are accepted and only requests and replies are held.
   silent,
   refused,  ///< Connections are reset and new ones refused.
 };
@@ -101,11 +101,11 @@ enum class Isolation : std::uint8_t {
 class [[nodiscard]] Fault {
  public:
   NORIKV_EXPORT Fault(Fault&&) noexcept;
-  /// Heals the one that was held before.
+  /// Heals the current fault before taking over the other one.
   NORIKV_EXPORT Fault& operator=(Fault&&) noexcept;
   NORIKV_EXPORT ~Fault();
 
-  /// Ends it now. What it has done to requests that it already hit stays done: a request that is delayed stays so.
+  /// Ends the fault. Requests that it already hit remain affected: a delayed request stays delayed.
   NORIKV_EXPORT void heal() noexcept;
   /// Requests that it has hit; 0 for faults that hit no requests.
   [[nodiscard]] NORIKV_EXPORT std::uint64_t hits() const noexcept;

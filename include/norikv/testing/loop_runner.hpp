@@ -12,24 +12,22 @@ struct uv_loop_s;
 
 namespace norikv::testing {
 
-/// A uv loop for tests: runs until a condition holds or a limit is reached, and tells which handles leaked. [one
-/// thread] All methods, the destructor included, are called on one thread, which thereby is the loop's.
+/// A uv loop for tests: runs until a condition holds or a limit is reached, and reports leaked handles. [one thread]
+/// All methods, the destructor included, must be called on one thread, which becomes the loop's thread.
 class LoopRunner {
  public:
   NORIKV_EXPORT LoopRunner();
-  /// Closes the loop. Handles that are still there are printed to stderr and end the process: check `close()` in a
-  /// test.
+  /// Closes the loop. If handles remain, prints them to stderr and terminates the process; check `close()` in tests.
   NORIKV_EXPORT ~LoopRunner();
   LoopRunner(const LoopRunner&) = delete;
   LoopRunner& operator=(const LoopRunner&) = delete;
 
   [[nodiscard]] NORIKV_EXPORT uv_loop_s* loop() noexcept;
 
-  /// Turns the loop until `condition` is true; false if `limit` came first. Keeps turning while the loop has nothing to
-  /// do.
+  /// Runs the loop, even while it is idle, until `condition` is true. Returns false if `limit` expires first.
   [[nodiscard]] NORIKV_EXPORT bool run_until(UniqueFunction<bool()> condition,
                                              Duration limit = std::chrono::seconds{10});
-  /// Turns the loop for this long.
+  /// Runs the loop for this long.
   NORIKV_EXPORT void run_for(Duration time);
   /// Runs until nothing keeps the loop alive; false if `limit` came first.
   [[nodiscard]] NORIKV_EXPORT bool run_until_idle(Duration limit = std::chrono::seconds{10});
