@@ -8,7 +8,7 @@
 #include "client/validation.hpp"
 #include "loop/event_loop.hpp"
 
-// The public API: hands over to the core, which is absent in a client that was moved from.
+// The public API: forwards to ClientCore. A moved-from client has no core.
 namespace norikv {
 namespace {
 
@@ -21,17 +21,17 @@ void fail_closed(Callback& callback) {
 
 struct Client::Impl {
   std::shared_ptr<detail::ClientCore> core;
-  std::unique_ptr<loop::LoopThread> thread;  // with a loop of our own
+  std::unique_ptr<loop::LoopThread> thread;  // null on a borrowed loop
 
   ~Impl() {
     if (core->forked()) {
-      // The parent's threads and connections do not exist here; neither may be touched, so both stay behind.
+      // A forked child must not touch the parent's threads or connections, so leak them.
       if (thread != nullptr) thread->abandon();
       static_cast<void>(new std::shared_ptr<detail::ClientCore>(std::move(core)));
       return;
     }
     core->close(Duration{0}, {});
-    if (thread != nullptr) thread->join();  // what runs until then may use the client: the core goes after it
+    if (thread != nullptr) thread->join();  // callbacks may still use the core, so destroy it after the join
   }
 };
 
@@ -39,14 +39,14 @@ Result<Client> Client::create(uv_loop_s* loop, ClientOptions options) {
   if (loop == nullptr)
     return tl::make_unexpected(
         client::make_error(ErrorCode::invalid_argument,
-                           "the loop is null; uv_default_loop() gives none in a process with too many open files"));
+                           "the loop is null; uv_default_loop() returns null in a process with too many open files"));
   auto core = detail::ClientCore::create(loop, detail::ClientCore::LoopKind::borrowed, std::move(options));
   if (!core) return tl::make_unexpected(std::move(core.error()));
   return Client{std::unique_ptr<Impl>(new Impl{std::move(*core), nullptr})};
 }
 
 Result<Client> Client::create(ClientOptions options) {
-  client::set_limits(options);
+  client::cap_unlimited_durations(options);
   if (std::optional<Error> error = client::check(options)) return tl::make_unexpected(std::move(*error));
   int error = 0;
   std::unique_ptr<loop::LoopThread> thread = loop::LoopThread::create(error);
@@ -58,10 +58,10 @@ Result<Client> Client::create(ClientOptions options) {
   if (!core) return tl::make_unexpected(std::move(core.error()));
   error = thread->start(*core);
   if (error != 0) {
-    (*core)->close(Duration{0}, {});  // carried out when the loop goes
+    (*core)->close(Duration{0}, {});  // completed by ~LoopThread
     return tl::make_unexpected(client::make_error(
         ErrorCode::unavailable,
-        "can't start a thread: " + loop::error_text(error) + " (see the limits of processes, and the container's)"));
+        "can't start a thread: " + loop::error_text(error) + " (check ulimit -u and the container's process limit)"));
   }
   return Client{std::unique_ptr<Impl>(new Impl{std::move(*core), std::move(thread)})};
 }
@@ -71,7 +71,7 @@ Client::Client(Client&&) noexcept = default;
 Client& Client::operator=(Client&&) noexcept = default;
 
 Client::~Client() {
-  delete impl_.get();  // a unique_ptr may forget it first, and callbacks come by way of it until its end
+  delete impl_.get();  // unique_ptr may null itself first, but callbacks use impl_ during ~Impl
   static_cast<void>(impl_.release());
 }
 
@@ -93,7 +93,7 @@ Operation Client::get(std::string_view key, GetCallback callback) { return get(k
 
 Operation Client::get_many(const Keys& keys, GetOptions options, GetManyCallback callback) {
   if (impl_ == nullptr) {
-    detail::ClientCore::tell_all(callback, keys.size(),
+    detail::ClientCore::fail_all(callback, keys.size(),
                                  client::make_error(ErrorCode::closed, "the client was moved from"));
     return Operation{};
   }

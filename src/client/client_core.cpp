@@ -14,13 +14,13 @@
 namespace norikv::detail {
 namespace {
 
-// One operation is four of them and a callback: a start, an attempt with its end, an end.
+// A simple operation produces four observations: its start and end, and those of one attempt.
 constexpr std::size_t observations_per_callback = 4;
 
-/// More than a topology view has: a shard takes some ten bytes, and each of its replicas a node's name.
+/// Upper bound on a topology view's size: about ten bytes per shard, plus a node name per replica.
 std::size_t largest_view(std::uint32_t total_shards) { return 64 * 1024 + std::size_t{128} * total_shards; }
 
-// Runs `run` once, inside the user's hook if there is one. An exception of either has nowhere to go.
+// Runs `run` once, inside the user's hook if there is one. An exception from either terminates the process.
 void run_around(const std::function<void(const std::function<void()>&)>& hook,
                 const std::function<void()>& run) noexcept {
   if (!hook) return run();
@@ -28,14 +28,14 @@ void run_around(const std::function<void(const std::function<void()>&)>& hook,
   hook([&] {
     if (!std::exchange(ran, true)) run();
   });
-  // A hook that does not call its argument must not cost a callback.
+  // Callbacks must run even if the hook does not call its argument.
   if (!ran) run();
 }
 
 }  // namespace
 
 Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind kind, ClientOptions options) {
-  client::set_limits(options);
+  client::cap_unlimited_durations(options);
   if (std::optional<Error> error = client::check(options)) return tl::make_unexpected(std::move(*error));
   client::trim(options.nodes);
   std::optional<core::TlsMaterial> tls;
@@ -43,7 +43,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
     Result<core::TlsMaterial> loaded = client::load(*options.tls);
     if (!loaded) return tl::make_unexpected(std::move(loaded.error()));
     tls = std::move(*loaded);
-    options.tls = TlsOptions{};  // the key has to be in one place only
+    options.tls = TlsOptions{};  // keep only one copy of the private key
   }
   if (options.connection.transport == TransportKind::automatic) options.connection.transport = default_transport();
   if (std::optional<Error> error = client::prepare_transport(options.connection.transport))
@@ -76,7 +76,7 @@ ClientCore::ClientCore(ClientOptions options, LoopKind kind)
 
 // --- turns ---
 
-// What users have given (hooks, sinks, sources) runs in here: an exception that came out of it would leave half a turn.
+// noexcept because user code (hooks, sinks, sources) runs here: an exception would leave the turn half done.
 void ClientCore::on_turn() noexcept {
   const TimePoint time = now();
   in_turn_ = true;
@@ -93,7 +93,7 @@ void ClientCore::on_turn() noexcept {
 }
 
 void ClientCore::after_input() {
-  if (in_turn_) return;  // the turn does all of it at its end
+  if (in_turn_) return;  // on_turn does the following itself
   carry_out_actions();
   view_.update();
   set_loop_state();
@@ -101,7 +101,7 @@ void ClientCore::after_input() {
 
 void ClientCore::advance_to(TimePoint time) {
   const std::optional<TimePoint> carried = transport_ != nullptr ? transport_->next_deadline() : std::nullopt;
-  if (!catch_up_.may_judge(util::earlier(session_.next_deadline(), carried), time, loop_->rounds()))
+  if (!catch_up_.may_time_out(util::earlier(session_.next_deadline(), carried), time, loop_->rounds()))
     return loop_->wake();
   session_.advance_to(time);
   if (carried && *carried <= time) transport_->advance_to(time);
@@ -114,10 +114,10 @@ void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
 void ClientCore::on_stream_end(core::StreamEnd end) noexcept { session_.on_stream_end(end, now()); }
 
 void ClientCore::carry_out_actions() {
-  if (forked()) return;  // by a callback of this turn: what is to be sent is the parent's
+  if (forked()) return;  // a callback of this turn forked: the pending actions belong to the parent
   for (core::Action& action : session_.take_actions()) {
     if (auto* call = std::get_if<core::Call>(&action)) {
-      // It may have waited for the callbacks of this turn.
+      // Extend the deadline by the time that the call spent waiting for this turn's callbacks.
       call->deadline = std::min(call->deadline + (now() - call->decided), call->latest);
       transport_->start(std::move(*call));
     }
@@ -134,7 +134,7 @@ void ClientCore::carry_out_actions() {
 }
 
 void ClientCore::set_loop_state() {
-  if (shutdown_.stage == Shutdown::Stage::over) return;
+  if (shutdown_.stage == Shutdown::Stage::closed) return;
   std::optional<TimePoint> next = session_.next_deadline();
   if (transport_ != nullptr) next = util::earlier(next, transport_->next_deadline());
   loop_->set_timer(next);
@@ -167,7 +167,7 @@ void ClientCore::start_observer() {
 }
 
 void ClientCore::deliver_first() {
-  // Taken out first: the callback may bring about more.
+  // Pop first: the callback may append more deliveries.
   core::Delivery delivery = std::move(session_.deliveries().front());
   session_.deliveries().pop_front();
   std::visit([this](auto& it) { deliver(it); }, delivery);
@@ -228,7 +228,7 @@ void ClientCore::filled_up() {
   enter_later([this](Context context) {
     if (context != Context::on_loop) return;
     report_load();
-    made_room();  // operations that ended meanwhile did not know that an event is due
+    made_room();  // operations may have completed before the client was marked full
   });
 }
 
@@ -239,7 +239,7 @@ void ClientCore::made_room() {
   }
 }
 
-// --- the end ---
+// --- closing ---
 
 void ClientCore::begin_close(Duration grace) {
   if (!shutdown_.begun()) shutdown_.stage = Shutdown::Stage::closing;
@@ -248,7 +248,7 @@ void ClientCore::begin_close(Duration grace) {
         std::move(waiter), tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was closed"))});
   }
   session_.close(grace, now());
-  // The turn that delivers the last callback goes on from here; without one there still has to be a turn.
+  // The close continues at the end of a turn, so request one even if there is nothing to deliver.
   loop_->wake();
 }
 
@@ -259,8 +259,8 @@ void ClientCore::continue_close() {
 }
 
 void ClientCore::finish_close() {
-  // The handles are gone and nothing can be posted: what is left, and what these callbacks still bring about, is
-  // delivered here.
+  // The handles are closed and nothing can be posted, so run the remaining deliveries here, including those that these
+  // callbacks add.
   in_turn_ = true;
   run_user_code([this] {
     events_.end();
@@ -268,11 +268,11 @@ void ClientCore::finish_close() {
     if (observer_.is_open()) observer_.on_end(stats(), now());
     while (!session_.deliveries().empty()) deliver_first();
   });
-  shutdown_.stage = Shutdown::Stage::over;
+  shutdown_.stage = Shutdown::Stage::closed;
   transport_.reset();
   std::vector<Task> callbacks = shutdown_.take_tasks();
   const std::function<void(const std::function<void()>&)> around = options_.around_callbacks;
-  // The callbacks come last: if nobody else holds this object it is destroyed before them.
+  // The close callbacks run last: if this is the last reference, the object is destroyed before them.
   std::shared_ptr<void> self = std::move(shutdown_.client);
   self.reset();
   run_around(around, [&callbacks] {

@@ -29,9 +29,9 @@ namespace norikv::detail {
 [[nodiscard]] inline TimePoint now() noexcept { return std::chrono::steady_clock::now(); }
 
 /// Connects the session to the loop, the transport and the user: gives it the loop's time and the transport's replies,
-/// carries out its actions, and delivers what it has for users, a bounded number per turn. Owned by `Client` and, until
+/// carries out its actions, and delivers callbacks and events, a bounded number per turn. Owned by `Client` and, until
 /// the close callback, by itself; `Operation` and `Subscription` hold it weakly. Methods with [any thread] may be
-/// called from any; all other run on the loop's.
+/// called from any thread; all others run on the loop's thread.
 class ClientCore final : public std::enable_shared_from_this<ClientCore>,
                          private loop::TurnHandler,
                          private core::TransportSink {
@@ -40,7 +40,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   enum class LoopKind : std::uint8_t { borrowed, owned };
   static Result<std::shared_ptr<ClientCore>> create(uv_loop_s* loop, LoopKind kind, ClientOptions options);
 
-  // [any thread] Each takes over the callback: it runs exactly once. An operation's number is 0 if it was refused.
+  // [any thread] These methods take ownership of the callback and run it exactly once. Operation id 0 means rejected.
   [[nodiscard]] client::Drafts drafts() const { return {options_, now()}; }
   template <class Callback>
   std::uint64_t submit(client::Draft&& draft, Callback callback) {
@@ -49,11 +49,11 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   }
   std::uint64_t update(std::string_view key, const UpdateOptions& options, UpdateFunction function,
                        UpdateCallback callback);
-  /// The number of the first key's operation; 0 without a key.
+  /// Returns the operation id of the first key; 0 if there are no keys.
   std::uint64_t get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
-  static void tell_all(GetManyCallback& callback, std::size_t keys, const Error& error);
+  static void fail_all(GetManyCallback& callback, std::size_t keys, const Error& error);
   void cancel(std::uint64_t first, std::uint64_t count);
-  /// In this order, which has to be the latest first.
+  /// Cancels in the given order, which must be newest first.
   void cancel(std::vector<Tied> tied);
   void wait_ready(ReadyOptions options, ReadyCallback callback);
   void when_room(std::size_t operations, ReadyCallback callback);
@@ -88,7 +88,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   // client_core_operations.cpp: from the user's call to the session
   /// Where an input runs: on the loop's thread, or, after the client has closed, inside the user's call.
   enum class Context : std::uint8_t { on_loop, after_close };
-  /// Runs `input(Context)`: at once if this is the loop's thread and nothing is overtaken, else in its turn.
+  /// Runs `input(Context)` immediately if this is the loop's thread and no posted task is waiting; otherwise posts it.
   template <class Input>
   void enter(Input input);
   /// The same, but always in a later turn.
@@ -97,23 +97,24 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   std::uint64_t start(client::Draft& draft, ScopeMember* member, core::Callback&& callback);
   /// Reserves capacity and encodes the request; after an error nothing is reserved.
   tl::expected<void, core::Admission::Full> admit(client::Draft& draft);
-  /// The error is made on the loop's thread: a producer may be refused a million times before the loop turns.
+  /// Rejects a request. The error is built lazily on the loop's thread, because a producer may be rejected a million
+  /// times before the next turn.
   template <class MakeError>
   void refuse(core::Request& request, MakeError error, core::Callback callback);
-  /// Wraps the callback so that a scope can discard it: its entry in the scope, null without one.
+  /// Wraps the callback so that a scope can discard it. Returns its entry in the scope; null without a scope.
   template <class Callback>
   static ScopeMember* tie_to(ScopeRef& scope, Callback& callback);
   /// Adds an operation to its scope. False if that has ended: then the operation must not start. [loop thread]
   [[nodiscard]] bool join(ScopeMember* member, Tied tied);
   /// Ends an operation whose scope ended before the operation reached the session. [loop thread]
-  void turn_away(const core::Request& request, core::Callback callback);
-  /// What a `get_many` asks, key by key; an error: refused.
+  void reject_for_ended_scope(const core::Request& request, core::Callback callback);
+  /// Builds one request per key of a `get_many`, or an error for a rejected key.
   [[nodiscard]] std::vector<Result<core::Request>> requests_of(const Keys& keys, const GetOptions& options,
                                                                std::uint64_t first);
   void submit_many(std::uint64_t first, std::vector<Result<core::Request>> requests, ScopeMember* member,
                    GetManyCallback callback);
 
-  // client_core.cpp: turns, deliveries and the end
+  // client_core.cpp: turns, deliveries and closing
   void after_input();
   void advance_to(TimePoint time);
   void carry_out_actions();
@@ -145,7 +146,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
 
   const ClientOptions options_;
   const util::ProcessMark process_;
-  core::Session session_;  // the loop's thread, but for its counters and its table of leaders
+  core::Session session_;  // loop thread only, except for its counters and leader table
 
   // any thread
   core::Admission admission_;
@@ -174,7 +175,7 @@ ScopeMember* ClientCore::tie_to(ScopeRef& scope, Callback& callback) {
 
 template <class Input>
 void ClientCore::enter(Input input) {
-  if (!loop_->may_start_directly() || shutdown_.stage == Shutdown::Stage::over) return enter_later(std::move(input));
+  if (!loop_->may_start_directly() || shutdown_.stage == Shutdown::Stage::closed) return enter_later(std::move(input));
   input(Context::on_loop);
   after_input();
 }

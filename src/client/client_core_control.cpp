@@ -5,7 +5,7 @@
 #include "client/refusals.hpp"
 #include "client/tls.hpp"
 
-// The calls of users that are not operations, from any thread to the loop.
+// API calls other than operations: forwards them from any thread to the loop.
 namespace norikv::detail {
 
 void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
@@ -103,7 +103,7 @@ Result<void> ClientCore::set_tls(const TlsOptions& options) {
   Result<void> result;
   enter([this, &result, material = std::move(*material)](Context context) {
     if (context == Context::after_close) {
-      result = tl::make_unexpected(closed());  // which is inside this call, unlike the rest
+      result = tl::make_unexpected(closed());  // safe: only this branch is sure to run before set_tls returns
     } else if (!shutdown_.begun()) {
       transport_->secure(material);
       session_.reopen_streams(now());
@@ -124,8 +124,7 @@ std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const Event&)> o
   }
   enter([this, slot](Context context) {
     if (context == Context::after_close) return slot->end();
-    // Events that are still to be delivered are older than the state that is replayed: the subscriber takes its place
-    // behind them.
+    // Undelivered events are older than the replayed state, so add the subscriber only after they are delivered.
     session_.defer([this, slot, view = session_.cluster(), streams = session_.connection_states()] {
       if (shutdown_.stage >= Shutdown::Stage::dropping_connections)
         return slot->end();  // the publishers end, or have ended
@@ -140,7 +139,7 @@ void ClientCore::unsubscribe(std::shared_ptr<Slot> slot) {
   if (forked()) return;
   // Always later: the subscriber may be running at this moment.
   enter_later([this, slot = std::move(slot)](Context context) {
-    if (context == Context::after_close) return;  // the end of the client has released it
+    if (context == Context::after_close) return;  // closing has already released the slot
     events_.remove(*slot);
   });
 }

@@ -13,8 +13,7 @@ constexpr std::string_view client_full = "the client is full (LimitOptions); see
 constexpr std::string_view node_full =
     "too many operations wait for the node that leads this shard (LimitOptions::queued_per_node)";
 constexpr std::string_view node_bytes_full =
-    "the operations for the node that leads this shard hold half of LimitOptions::bytes, which is the most for one of "
-    "several nodes";
+    "the operations for the node that leads this shard hold half of LimitOptions::bytes, which is the limit per node";
 
 Error full(core::Admission::Full what) {
   using Full = core::Admission::Full;
@@ -24,12 +23,12 @@ Error full(core::Admission::Full what) {
 
 Error scope_ended() { return client::make_error(ErrorCode::cancelled, "the operation's scope has ended"); }
 
-// An exception has nowhere to go: the operation has taken its place by now.
+// noexcept because the operation is already admitted: an exception would leak its capacity.
 std::shared_ptr<const TraceContext> trace_of(const std::function<TraceContext()>& hook) noexcept {
   return hook ? util::well_formed(hook()) : nullptr;
 }
 
-/// Gathers the results of one `get_many`, and hands them on with the last. [loop thread]
+/// Collects the results of one `get_many`, and calls back after the last one. [loop thread]
 class Gathering {
  public:
   Gathering(std::size_t keys, GetManyCallback callback)
@@ -69,7 +68,7 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
           admission_.withdraw(request.ticket);
           return core::tell(callback, tl::make_unexpected(closed()));
         }
-        if (!join(member, {Tied::Kind::operations, id})) return turn_away(request, std::move(callback));
+        if (!join(member, {Tied::Kind::operations, id})) return reject_for_ended_scope(request, std::move(callback));
         session_.submit(std::move(request), std::move(callback), now());
       });
   return id;
@@ -91,11 +90,11 @@ tl::expected<void, core::Admission::Full> ClientCore::admit(client::Draft& draft
 template <class MakeError>
 void ClientCore::refuse(core::Request& request, MakeError error, core::Callback callback) {
   const OperationKind kind = request.kind();
-  request.conditional.reset();  // before its callback, which keeps the user's function too, can end on the loop
+  request.conditional.reset();  // leaves the callback as last owner of the update function, to destroy it on the loop
   enter_later([this, kind, error = std::move(error), callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return core::tell(callback, tl::make_unexpected(closed()));
     session_.refuse(std::move(callback), error(), kind, now());
-    made_room();  // what it held for a moment may have kept a waiter from its room
+    made_room();  // its brief reservation may have blocked a when_room waiter
   });
 }
 
@@ -108,7 +107,7 @@ std::uint64_t ClientCore::update(std::string_view key, const UpdateOptions& opti
     const auto over = [&] { return scope != nullptr && scope->ended(); };
     if (over()) return Change::keep();
     Change change = (*kept)(found);
-    return over() ? Change::keep() : change;  // it may have ended the scope itself
+    return over() ? Change::keep() : change;  // the function may have ended the scope
   };
   callback = [kept = std::move(kept), callback = std::move(callback)](Result<Updated> updated) mutable {
     if (callback) callback(std::move(updated));
@@ -118,22 +117,22 @@ std::uint64_t ClientCore::update(std::string_view key, const UpdateOptions& opti
 
 // --- many gets with one callback ---
 
-void ClientCore::tell_all(GetManyCallback& callback, std::size_t keys, const Error& error) {
+void ClientCore::fail_all(GetManyCallback& callback, std::size_t keys, const Error& error) {
   if (callback) callback(std::vector<Result<std::optional<Entry>>>(keys, tl::make_unexpected(error)));
 }
 
 std::uint64_t ClientCore::get_many(const Keys& keys, GetOptions options, GetManyCallback callback) {
   ScopeMember* const member = tie_to(options.scope, callback);
-  if (forked()) return tell_all(callback, keys.size(), closed_by_fork()), 0;
+  if (forked()) return fail_all(callback, keys.size(), closed_by_fork()), 0;
   const std::uint64_t first = keys.size() == 0 ? 0 : next_operation_.fetch_add(keys.size(), std::memory_order_relaxed);
-  // All of them enter together: a concurrent close ends all or none of them inside this call.
+  // Submit all keys as one input, so that a concurrent close rejects either all or none of them.
   enter([this, member, first, requests = requests_of(keys, options, first),
          callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) {
       for (const Result<core::Request>& request : requests) {
         if (request) admission_.withdraw(request->ticket);
       }
-      return tell_all(callback, requests.size(), closed());
+      return fail_all(callback, requests.size(), closed());
     }
     submit_many(first, std::move(requests), member, std::move(callback));
   });
@@ -177,9 +176,9 @@ void ClientCore::submit_many(std::uint64_t first, std::vector<Result<core::Reque
     Result<core::Request>& request = requests[place];
     if (!request) {
       session_.refuse(std::move(one), std::move(request.error()), OperationKind::get, now());
-      made_room();  // what it held for a moment may have kept a waiter from its room
+      made_room();  // its brief reservation may have blocked a when_room waiter
     } else if (!goes) {
-      turn_away(*request, std::move(one));
+      reject_for_ended_scope(*request, std::move(one));
     } else {
       session_.submit(std::move(*request), std::move(one), now());
     }
@@ -192,7 +191,7 @@ bool ClientCore::join(ScopeMember* member, Tied tied) {
   return member == nullptr || member->join(weak_from_this(), this, tied);
 }
 
-void ClientCore::turn_away(const core::Request& request, core::Callback callback) {
+void ClientCore::reject_for_ended_scope(const core::Request& request, core::Callback callback) {
   admission_.release(request.ticket);
   made_room();
   session_.refuse(std::move(callback), scope_ended(), request.kind(), now());
@@ -202,7 +201,7 @@ void ClientCore::cancel(std::uint64_t first, std::uint64_t count) {
   if (forked() || first == 0) return;
   enter([this, first, count](Context context) {
     if (context != Context::on_loop) return;
-    // The latest first: what waits behind others must not get its turn, and be sent, because those end.
+    // Newest first: cancelling an older operation would otherwise let one queued behind it be sent.
     for (std::uint64_t id = first + count; id-- > first;) session_.cancel(core::OpId{id}, now());
   });
 }

@@ -32,7 +32,7 @@ struct Draft {
   ScopeRef scope;
   std::optional<Error> invalid;
 
-  /// The first error counts.
+  /// Keeps the first error.
   void check(std::optional<Error>&& error) {
     if (error && !invalid) invalid = std::move(error);
   }

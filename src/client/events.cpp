@@ -60,7 +60,7 @@ void Events::publish(const ConnectionEvent& event) {
   bool bad = event.state != ConnectionState::connecting && event.state != ConnectionState::connected;
   if (event.state == ConnectionState::connected) stream_errors_.erase(event.node);
   if (event.state == ConnectionState::backing_off) {
-    // A node that stays unreachable is logged once, and again when the reason is another one.
+    // A node that stays unreachable is logged once, and again when the reason changes.
     const auto [logged, first] = stream_errors_.try_emplace(event.node);
     bad = std::exchange(logged->second, event.detail) != event.detail || first;
   }

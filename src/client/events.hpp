@@ -18,7 +18,7 @@ class Events {
  public:
   explicit Events(const ClientOptions& options) : options_(options) {}
 
-  /// What a new subscriber is told first.
+  /// The state that is replayed to a new subscriber.
   struct State {
     std::shared_ptr<const ClusterView> cluster;
     std::vector<ConnectionEvent> streams;
@@ -37,7 +37,7 @@ class Events {
   void publish(const ConnectionEvent& event);
   void publish(const WarningEvent& event);
   void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
-  /// The set of nodes has changed.
+  /// Called when the set of nodes changes.
   void forget_logged_errors() { stream_errors_.clear(); }
 
  private:

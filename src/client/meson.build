@@ -1,4 +1,4 @@
-# Which transports there are (transports.cpp).
+# The transports compiled in (see transports.cpp).
 transport_args = []
 transport_deps = []
 if grpc_enabled

@@ -34,7 +34,7 @@ void ObserverLink::on_start(std::function<std::optional<Stats>()> stats, TimePoi
 }
 
 void ObserverLink::tell(core::Observation& observation) const {
-  if (state_ == State::closed) return;  // of what was submitted after the end
+  if (state_ == State::closed) return;  // for operations submitted after on_client_end
   std::visit(
       [this](auto& facts) {
         facts.client = client_;

@@ -29,7 +29,7 @@ class ObserverLink {
   enum class State : std::uint8_t { before_start, open, closed };
 
   Observer* observer_;
-  std::uint64_t client_;  // its number in the process
+  std::uint64_t client_;  // the client's id within the process
   State state_;
 };
 

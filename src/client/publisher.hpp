@@ -66,8 +66,8 @@ class Publisher {
   void publish(const Event& event) {
     for (const auto& slot : slots_) slot->deliver(event);
   }
-  /// Forgets one that unsubscribed, if it is one of these. As `add`, never called while an event is delivered: what a
-  /// subscriber does about subscriptions comes after that.
+  /// Removes the slot if it belongs to this publisher. Like `add`, never called during `publish`: subscription changes
+  /// made by a subscriber are deferred.
   void remove(Slot* gone) {
     auto* const slot = dynamic_cast<EventSlot<Event>*>(gone);
     if (slot != nullptr && slot->place_) slots_.erase(*std::exchange(slot->place_, std::nullopt));

@@ -32,7 +32,7 @@ std::size_t Scope::operations() const noexcept { return state_ == nullptr ? 0 : 
 
 std::shared_ptr<detail::ScopeState> ScopeRef::state_of(const Scope& scope) {
   if (scope.state_ != nullptr) return scope.state_;
-  // Moved from: not the same as none.
+  // A moved-from scope counts as ended, which differs from having no scope.
   auto ended = std::make_shared<detail::ScopeState>();
   ended->end();
   return ended;
@@ -64,7 +64,7 @@ bool ScopeMember::join(std::weak_ptr<ClientCore> core, const ClientCore* identit
 }
 
 bool ScopeMember::leave() noexcept {
-  // Without the mutex if it can be: in a forked child the thread that holds it may not exist.
+  // Avoid the mutex if possible: in a forked child the thread that holds it may not exist.
   if (!joined_) return !scope_->ended();
   joined_ = false;
   const std::lock_guard lock{scope_->mutex_};

@@ -25,8 +25,8 @@ struct Tied {
   std::uint64_t count = 1;
 };
 
-/// The place of one callback in a scope's list; it lives in the callback, so that what has called back is off the list
-/// by itself. It joins the list when the session takes the operation, on the loop's thread.
+/// A callback's node in its scope's intrusive list. The callback owns it, so a completed operation unlinks itself. It
+/// is linked on the loop's thread, when the session accepts the operation.
 class ScopeMember {
  public:
   explicit ScopeMember(std::shared_ptr<ScopeState> scope) noexcept;
@@ -35,7 +35,7 @@ class ScopeMember {
   ~ScopeMember();
 
   [[nodiscard]] bool scope_ended() const noexcept;
-  /// From now on the end of the scope cancels this. False if it has ended already.
+  /// Joins the list, so that ending the scope cancels `tied`. Returns false if the scope has already ended.
   [[nodiscard]] bool join(std::weak_ptr<ClientCore> core, const ClientCore* identity, Tied tied);
   /// Leaves the list. False if the scope has ended: then the callback must not be called.
   [[nodiscard]] bool leave() noexcept;
@@ -53,8 +53,8 @@ class ScopeMember {
   bool joined_ = false;
 };
 
-/// What a `Scope` and the callbacks that are tied to it share. The mutex is held for a few instructions, but for `end`,
-/// which walks the list once. [any thread]
+/// State shared by a `Scope` and its callbacks. The mutex is held for a few instructions, except in `end`, which walks
+/// the list once. [any thread]
 class ScopeState {
  public:
   void end();
@@ -86,7 +86,7 @@ struct ScopedCallback {
   Callback callback;
 };
 
-/// A callback in the place of the user's one, which is called only while the scope has not ended; and its member.
+/// Wraps `callback` so that it is skipped once the scope has ended. Returns the wrapper and its list node.
 template <class Argument>
 [[nodiscard]] std::pair<UniqueFunction<void(Argument)>, ScopeMember*> tie(std::shared_ptr<ScopeState> scope,
                                                                           UniqueFunction<void(Argument)> callback) {

@@ -9,7 +9,7 @@
 namespace norikv::client {
 namespace {
 
-/// A text that is there, is not too long, and is UTF-8; `what` is such as "the namespace".
+/// Checks that `text` is non-empty UTF-8 of at most `most` bytes. `what` names it in errors, e.g. "the namespace".
 std::optional<Error> check_name(const std::string& what, std::string_view text, std::size_t most) {
   if (text.empty()) return invalid(what + " is empty");
   if (text.size() > most) {
@@ -45,7 +45,7 @@ std::optional<Error> check_index(const VectorIndex& index) {
 std::optional<Error> check_vector(std::string_view what, std::span<const float> vector) {
   const std::string name = "the " + std::string{what};
   if (std::optional<Error> wrong = check_dimensions(name, vector.size())) return wrong;
-  // Nothing is near to what is not a number, and the server does not look.
+  // Distances to NaN or infinity are meaningless, and the server does not check for them.
   if (!std::all_of(vector.begin(), vector.end(), [](float number) { return std::isfinite(number); }))
     return invalid(name + " has a number that is not finite");
   return std::nullopt;

@@ -8,8 +8,8 @@
 #include <norikv/error.hpp>
 #include <norikv/vectors.hpp>
 
-// Checks of what users hand to the Vector and Admin services, as pure functions. An error is `invalid_argument` and
-// says what is wrong; never a name, an id or a number of a vector.
+// Pure validation of Vector and Admin arguments. Errors are `invalid_argument` and describe the problem, but never
+// include a namespace, an id or a vector component.
 namespace norikv::client {
 
 [[nodiscard]] std::optional<Error> check_namespace(std::string_view name);

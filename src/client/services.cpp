@@ -6,7 +6,7 @@
 #include "client/client_core.hpp"
 #include "client/validation.hpp"
 
-// The public API of the Vector and Admin services: hands over to the core, as long as there is one.
+// The public API of the Vector and Admin services: forwards to ClientCore while it exists.
 namespace norikv {
 namespace {
 

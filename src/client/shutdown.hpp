@@ -10,12 +10,12 @@
 
 namespace norikv::detail {
 
-/// How far a client has closed, and what runs when it has. [loop thread, but for `run_last`]
+/// The progress of a close, and the tasks to run when it completes. [loop thread, except for `run_last`]
 class Shutdown {
  public:
-  enum class Stage : std::uint8_t { open, closing, dropping_connections, over };
+  enum class Stage : std::uint8_t { open, closing, dropping_connections, closed };
   Stage stage = Stage::open;
-  std::shared_ptr<void> client;  ///< Keeps it alive until the close callbacks.
+  std::shared_ptr<void> client;  ///< Keeps the ClientCore alive until the close callbacks.
 
   [[nodiscard]] bool begun() const { return stage != Stage::open; }
 
@@ -23,8 +23,8 @@ class Shutdown {
     if (callback) callbacks_.push_back(std::move(callback));
   }
 
-  /// [any thread] For a task that the loop does not accept any more, while earlier operations are still to be called
-  /// back. False, and `task` left as it was: the close callbacks have run.
+  /// [any thread] Queues a task that the loop no longer accepts, so that it still runs after the callbacks of earlier
+  /// operations. Returns false, leaving `task` intact, after `take_tasks`.
   [[nodiscard]] bool run_last(Task& task) {
     const std::lock_guard lock{mutex_};
     if (taken_) return false;
@@ -44,7 +44,7 @@ class Shutdown {
   std::vector<Task> callbacks_;
   std::mutex mutex_;
   std::vector<Task> last_;  // guarded by mutex_
-  bool taken_ = false;      // the same
+  bool taken_ = false;      // guarded by mutex_
 };
 
 }  // namespace norikv::detail

@@ -16,7 +16,7 @@
 namespace norikv::client {
 namespace {
 
-// A bundle of all public authorities has 200 KiB. More is a wrong file, be it one without an end.
+// A bundle of all public CAs is 200 KiB. The limit guards against a wrong file, including an endless one.
 constexpr std::size_t largest_pem = 4 * 1024 * 1024;
 
 tl::unexpected<Error> refused(std::string_view field, std::string_view why) {

@@ -7,8 +7,8 @@
 
 namespace norikv::client {
 
-/// The options as a transport wants them: files read, texts checked. Error: `invalid_argument`, naming the field; never
-/// a part of a text. [any thread]
+/// Reads the files and validates the PEM data for a transport. Error: `invalid_argument`, which names the field but
+/// never quotes PEM data. [any thread]
 [[nodiscard]] Result<core::TlsMaterial> load(const TlsOptions& options);
 
 }  // namespace norikv::client

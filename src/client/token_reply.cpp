@@ -5,7 +5,7 @@
 
 namespace norikv {
 
-/// One answer, whoever gives it first.
+/// Shared by all copies of a reply; the first answer wins.
 class TokenReply::State {
  public:
   explicit State(Answer answer) : answer_(std::move(answer)) {}

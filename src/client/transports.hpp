@@ -22,7 +22,7 @@ using TransportMaker = std::unique_ptr<core::Transport> (*)(loop::EventLoop&, co
 /// Null if this build has no such transport, and for `automatic`.
 [[nodiscard]] TransportMaker transport_maker(TransportKind kind) noexcept;
 
-/// Why this process can't use a transport of this build; none = it can. [any thread]
+/// Initialises the transport's library if needed. Returns an error if this process can't use it. [any thread]
 [[nodiscard]] std::optional<Error> prepare_transport(TransportKind kind);
 
 }  // namespace norikv::client

@@ -13,12 +13,12 @@
 namespace norikv::client {
 namespace {
 
-// 65,536 is the most that is in use; an entry costs a few bytes per node.
+// Clusters use at most 65,536 shards in practice; each shard costs a few bytes per node.
 constexpr std::uint32_t max_total_shards = 1u << 20;
 constexpr std::uint32_t max_connections_per_node = 64;
 constexpr std::size_t max_entry_size = max_key_size + max_value_size;
 
-/// Collects the first thing that is wrong.
+/// Records the first validation error.
 class Checker {
  public:
   void at_least(std::string_view field, std::uint64_t value, std::uint64_t least) {
@@ -107,13 +107,13 @@ void check_tokens(const ClientOptions& options, Checker& checker) {
   if (tokens.source && !options.tls && !tokens.allow_plaintext) {
     checker.fail(
         "TokenOptions::source is set without ClientOptions::tls: tokens are not sent in plain text unless "
-        "TokenOptions::allow_plaintext says so");
+        "TokenOptions::allow_plaintext is set");
   }
 }
 
 }  // namespace
 
-void set_limits(ClientOptions& options) {
+void cap_unlimited_durations(ClientOptions& options) {
   for (Duration* time :
        {&options.timeout, &options.retry.attempt_timeout, &options.connection.connect_timeout,
         &options.connection.keepalive_timeout, &options.connection.silence, &options.tokens.answer_timeout,

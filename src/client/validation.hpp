@@ -10,15 +10,15 @@
 #include <norikv/options.hpp>
 #include <norikv/update.hpp>
 
-// Checks of what users hand in, as pure functions. An error is `invalid_argument` and names the field.
+// Pure validation of user input. An error is `invalid_argument` and names the field.
 namespace norikv::client {
 
 /// A time-out or cap of `Duration::max()` is no limit: it becomes `max_duration`.
-void set_limits(ClientOptions& options);
+void cap_unlimited_durations(ClientOptions& options);
 [[nodiscard]] std::optional<Error> check(const ClientOptions& options);
 
 [[nodiscard]] std::optional<Error> check_nodes(const std::vector<std::string>& nodes);
-/// Takes away the white space around nodes, which the checks pass over.
+/// Strips white space around node addresses; the checks ignore it.
 void trim(std::vector<std::string>& nodes);
 [[nodiscard]] std::optional<Error> check_key(std::string_view key);
 [[nodiscard]] std::optional<Error> check_value(std::string_view value);
@@ -31,14 +31,14 @@ void trim(std::vector<std::string>& nodes);
 /// A condition of a remove; `not_supported` unless the caller knows that the server does not enforce it.
 [[nodiscard]] std::optional<Error> check_remove_precondition(const Precondition& precondition, bool unenforced);
 [[nodiscard]] std::optional<Error> check_update(const UpdateOptions& options, bool has_function);
-/// What an update function wants to store.
+/// Checks the value and TTL returned by an update function.
 [[nodiscard]] std::optional<Error> check_change(const Change& change);
 
-/// A text that travels as a protobuf `string`: `field` names it.
+/// Checks that `text` is UTF-8, as a protobuf `string` requires. `field` names it in the error.
 [[nodiscard]] std::optional<Error> check_text(std::string_view field, std::string_view text);
 
-/// When an operation ends that is submitted at `now`: the earlier of its timeout and its deadline. Error: a timeout
-/// that is not positive or longer than `max_duration`, unless it is `Duration::max()`: no limit.
+/// The effective deadline of an operation submitted at `now`: the earlier of its timeout and its deadline. Error: a
+/// timeout that is not positive or longer than `max_duration`, unless it is `Duration::max()`: no limit.
 [[nodiscard]] Result<TimePoint> deadline_of(const std::optional<Duration>& timeout,
                                             const std::optional<TimePoint>& deadline, Duration default_timeout,
                                             TimePoint now);
