@@ -8,15 +8,16 @@
 
 namespace norikv::loop {
 
-/// When time-outs may be judged. A loop that was blocked serves its timers first, and what arrived meanwhile waits in
-/// sockets and in the mailbox: it counts, so time-outs wait until that has been read.
+/// Defers timeouts after the loop was blocked. Such a loop runs its timers first, while replies that arrived in the
+/// meantime still wait in sockets and in the mailbox. Timeouts must not fire until those have been read.
 class CatchUp {
  public:
   /// Lateness that is usual on a busy machine.
   static constexpr Duration usual = std::chrono::milliseconds{20};
 
-  /// `due`: the earliest time-out; `rounds`: `EventLoop::rounds`. When this is false the next turn has to come at once.
-  [[nodiscard]] bool may_judge(std::optional<TimePoint> due, TimePoint now, std::uint64_t rounds) noexcept {
+  /// Whether timeouts may fire now; if not, the caller must request another turn immediately. `due`: the earliest
+  /// timeout; `rounds`: `EventLoop::rounds`.
+  [[nodiscard]] bool may_time_out(std::optional<TimePoint> due, TimePoint now, std::uint64_t rounds) noexcept {
     if (!due || now - *due <= usual) {
       from_.reset();
       return true;

@@ -19,7 +19,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Longer waits are cut into pieces: when the timer fires, the real clock decides.
+// Longer waits are split: `on_timer` checks the clock and restarts the timer.
 constexpr milliseconds longest_wait = std::chrono::hours{24};
 
 struct Handles {
@@ -27,7 +27,7 @@ struct Handles {
   uv_timer_t timer{};
 };
 
-/// A number of the calling thread's own. The system's ids are used again as soon as their threads have ended.
+/// A unique id for the calling thread. System thread ids won't do: they are reused once a thread exits.
 std::uint64_t this_thread() noexcept {
   static std::atomic<std::uint64_t> last{0};
   thread_local std::uint64_t number = 0;
@@ -49,11 +49,12 @@ bool closing(const Handle& handle) noexcept {
 
 std::string error_text(int error) { return uv_strerror(error); }
 
-/// The handles and what is decided about them. Owned by the `EventLoop`, on the loop's thread but for the mailbox and
-/// the two atomics.
+/// The libuv handles and their state, owned by the `EventLoop`. Loop thread only, except for the mailbox and the two
+/// atomics.
 ///
-/// A host that walks its loop may close our handles. They are then replaced as soon as there is something to carry
-/// (`reopen_if_closed`); the old ones stay in `blocks` to the end, for libuv does not say when it is through with them.
+/// The application may close our handles with `uv_walk`. They are replaced as soon as there is work
+/// (`reopen_if_closed`). The old ones stay in `blocks` until the close, because libuv does not notify us when it has
+/// finished with them.
 struct EventLoop::State {
   State(uv_loop_t* on, TurnHandler& handles_turns) : loop(on), handler(handles_turns) {}
 
@@ -62,7 +63,7 @@ struct EventLoop::State {
   void on_timer();
   void start_timer();
   void apply_hold();
-  void tasks_are_known();
+  void hold_for_tasks();
   void reopen_if_closed();
   void close_handles(Handles& block);
   void start_drain_round();
@@ -73,18 +74,18 @@ struct EventLoop::State {
 
   uv_loop_t* const loop;
   TurnHandler& handler;
-  const util::ProcessMark process;  // a child may run its copy of the loop (uv_loop_fork), and there we do nothing
+  const util::ProcessMark process;  // to stay inactive if a forked child runs its copy of the loop (uv_loop_fork)
   Mailbox mailbox;
   std::atomic<std::uint64_t> thread{0};    // 0 = none yet
   std::atomic<Handles*> handles{nullptr};  // the last of `blocks`; atomic for `owns`
   std::vector<std::unique_ptr<Handles>> blocks;
 
   std::optional<TimePoint> timer_at;
-  std::optional<TimePoint> started_for;  // what the timer runs for: `timer_at`, or earlier
+  std::optional<TimePoint> started_for;  // when the uv timer fires: `timer_at`, or earlier
   bool measured = false;
   Turn current;
   bool held = false;
-  bool task_known = true;  // the first turn is owed like a task
+  bool task_known = true;  // the pending first turn keeps the loop alive, like a task
 
   UniqueFunction<void()> done;
   bool closing_down = false;
@@ -101,7 +102,7 @@ int EventLoop::State::open() {
   const int error =
       uv_async_init(loop, &fresh->async, [](uv_async_t* async) { static_cast<State*>(async->data)->turn(); });
   if (error != 0) return error;
-  uv_timer_init(loop, &fresh->timer);  // has no way to fail
+  uv_timer_init(loop, &fresh->timer);  // can't fail
   fresh->async.data = this;
   fresh->timer.data = this;
   uv_unref(base(&fresh->timer));
@@ -114,7 +115,7 @@ int EventLoop::State::open() {
 void EventLoop::State::reopen_if_closed() {
   Handles& old = *handles;
   if (closing_down || (!closing(old.async) && !closing(old.timer))) return;
-  if (open() != 0) return;  // out of descriptors; `close` gets by without
+  if (open() != 0) return;  // out of descriptors; `close` works without new handles
   close_handles(old);
   apply_hold();
   if (timer_at) start_timer();
@@ -146,7 +147,7 @@ void EventLoop::State::turn() {
   apply_hold();
 }
 
-// The parent's client must not hold a child's copy of the loop: nothing would end that.
+// The parent's client must not keep a child's copy of the loop alive: it could never be closed there.
 void EventLoop::State::release_in_child() { uv_unref(base(&handles.load()->async)); }
 
 void EventLoop::State::record_thread() {
@@ -155,7 +156,7 @@ void EventLoop::State::record_thread() {
 }
 
 bool EventLoop::State::on_thread() const noexcept {
-  // Relaxed: nobody but this thread stores its own number.
+  // Relaxed is enough: only this thread ever stores this thread's id.
   return thread.load(std::memory_order_relaxed) == this_thread();
 }
 
@@ -169,7 +170,7 @@ void EventLoop::State::apply_hold() {
   }
 }
 
-void EventLoop::State::tasks_are_known() {
+void EventLoop::State::hold_for_tasks() {
   task_known = true;
   reopen_if_closed();
   apply_hold();
@@ -181,7 +182,7 @@ void EventLoop::State::start_timer() {
   uv_timer_t& timer = handles.load()->timer;
   const auto now = std::chrono::steady_clock::now();
   if (*timer_at <= now) {
-    // Not a timer of zero: set again whenever it fires, it would keep older libuv inside its timers for ever.
+    // Avoid a zero timeout: restarting it from its own callback would keep older libuv in its timer phase forever.
     timer_at.reset();
     started_for.reset();
     uv_timer_stop(&timer);
@@ -190,8 +191,8 @@ void EventLoop::State::start_timer() {
   }
   const auto wait = std::min(std::chrono::ceil<milliseconds>(*timer_at - now), longest_wait);
   started_for = timer_at;
-  uv_update_time(loop);  // a wait counts from the loop's cached time, which is as old as the callbacks before us took
-  uv_timer_start(        // refused if a host closed the timer; `timer_at` is kept
+  uv_update_time(loop);  // timeouts count from the loop's cached time, which is stale after slow callbacks
+  uv_timer_start(        // fails if the application closed the timer; `timer_at` is kept
       &timer, [](uv_timer_t* fired) { static_cast<State*>(fired->data)->on_timer(); },
       static_cast<std::uint64_t>(wait.count()), 0);
 }
@@ -200,7 +201,7 @@ void EventLoop::State::on_timer() {
   if (process.forked()) return release_in_child();
   record_thread();
   const TimePoint now = std::chrono::steady_clock::now();
-  if (now < *timer_at) return start_timer();  // it was put off, or libuv's clock is coarse
+  if (now < *timer_at) return start_timer();  // the deadline was postponed, or libuv's clock is coarse
   if (measured) current = {now, std::nullopt, now - *timer_at, 0};
   timer_at.reset();
   started_for.reset();
@@ -215,9 +216,9 @@ void EventLoop::State::start_drain_round() {
   uv_close(base(&drain_handle), [](uv_handle_t* handle) { static_cast<State*>(handle->data)->on_drain_round(); });
 }
 
-// The drain phase: tasks that were posted before the end still run, in one round per iteration of the loop, which is
-// the close callback of a timer that never ran. A handle that the host closed is through at the end of the iteration,
-// but not yet in the first round if that is the same one, because libuv finishes the newest first.
+// The drain phase runs the remaining posted tasks, one round per loop iteration. Each round is the close callback of a
+// dummy timer. At least two rounds are needed: libuv finishes closing handles newest first, so a handle that the
+// application closed in the same iteration is still in use during the first round.
 void EventLoop::State::on_drain_round() {
   if (process.forked()) return;
   record_thread();
@@ -250,10 +251,10 @@ std::unique_ptr<EventLoop> EventLoop::create(uv_loop_s* loop, TurnHandler& handl
 }
 
 bool EventLoop::post(Task& task) {
-  // Asked first: another thread's task may be run, and this object destroyed by it, before `post` returns.
+  // Check first: a task posted from another thread may run and destroy this object before `post` returns.
   const bool here = state_->on_thread();
   if (!state_->mailbox.post(task, here ? Mailbox::From::loop : Mailbox::From::elsewhere)) return false;
-  if (here && !state_->closing_down) state_->tasks_are_known();
+  if (here && !state_->closing_down) state_->hold_for_tasks();
   return true;
 }
 
@@ -289,7 +290,7 @@ void EventLoop::set_timer(std::optional<TimePoint> at) {
     uv_timer_stop(&state.handles.load()->timer);
   } else if (!state.started_for || *at < *state.started_for) {
     state.start_timer();
-  }  // else it finds out when it fires: with every operation the next deadline moves on
+  }  // else on_timer restarts the timer, which avoids a restart for every operation
 }
 
 void EventLoop::hold(bool keep_alive) {

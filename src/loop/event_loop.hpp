@@ -18,18 +18,18 @@ namespace norikv::loop {
 
 using Task = UniqueFunction<void()>;
 
-/// What an error code of libuv means.
+/// The message for a libuv error code.
 [[nodiscard]] std::string error_text(int error);
 
-/// One turn, measured.
+/// Measurements of one turn.
 struct Turn {
   TimePoint began{};
-  std::optional<Duration> queue_lag;  ///< Since the turn was asked for; none if it was not.
-  std::optional<Duration> timer_lag;  ///< How late the timer was; none if it is not its turn.
+  std::optional<Duration> queue_lag;  ///< Time since the turn was requested; unset if it was not.
+  std::optional<Duration> timer_lag;  ///< How late the timer fired; unset if it did not trigger the turn.
   std::size_t tasks = 0;
 };
 
-/// What an `EventLoop` calls on the loop's thread.
+/// The callback interface of an `EventLoop`, called on the loop's thread.
 class TurnHandler {
  public:
   /// After the tasks of a turn ran, and when the timer is due.
@@ -39,30 +39,30 @@ class TurnHandler {
   ~TurnHandler() = default;
 };
 
-/// The client's place on one uv loop: a mailbox with one `uv_async_t`, and one `uv_timer_t`.
+/// Attaches a client to a uv loop: a mailbox with one `uv_async_t`, and one `uv_timer_t`.
 ///
 /// Created on the thread that runs the loop, or before the loop runs. It leaves its async handle referenced and wakes
 /// itself; the first turn records the loop's thread and from then on `hold` decides whether the handle keeps the loop
 /// alive.
 ///
-/// Order: tasks run in the order in which they were posted. `may_start_directly` tells the loop's own thread when doing
-/// a thing at once does not overtake anything that was posted.
+/// Order: tasks run in the order in which they were posted. `may_start_directly` returns whether the loop's thread can
+/// run work inline without overtaking a posted task.
 ///
-/// A host that walks its loop may close the handles: `hold(true)`, a post on the loop's thread and `close` then make
-/// new ones and carry on with what waits. Until one of these, nothing runs.
+/// The application may close the handles with `uv_walk`. Nothing runs then until `hold(true)` or a post on the loop's
+/// thread creates new handles, or `close` drains the queued tasks.
 class EventLoop {
  public:
-  /// Most tasks one turn runs; the rest comes in the next.
+  /// Maximum tasks per turn; the rest run in the next.
   static constexpr std::size_t tasks_per_turn = 256;
 
-  /// Null if libuv refused (`error` then tells why). `handler` outlives the close callback.
+  /// Returns null and sets `error` if libuv fails. `handler` must outlive the close callback.
   static std::unique_ptr<EventLoop> create(uv_loop_s* loop, TurnHandler& handler, int& error);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  /// [any thread] Queues a task and wakes the loop if nobody has. False, and `task` left as it was, once the mailbox is
-  /// sealed (just before the close callback).
+  /// [any thread] Queues a task and wakes the loop unless a wake-up is pending. Returns false, leaving `task` intact,
+  /// once the mailbox is sealed (just before the close callback).
   [[nodiscard]] bool post(Task& task);
   [[nodiscard]] bool post(Task&& task) { return post(task); }
 
@@ -72,39 +72,39 @@ class EventLoop {
   /// [any thread] Whether this is the loop's thread and nothing that was posted is waiting.
   [[nodiscard]] bool may_start_directly() const noexcept;
 
-  /// [loop thread, in a task] This task was long: those behind it are left to the next turn.
+  /// [loop thread, in a task] Defers the remaining tasks to the next turn. For use by a slow task.
   void leave_rest() noexcept;
 
   /// [any thread] Asks for one more turn.
   void wake();
 
-  /// [loop thread, from a callback of libuv that is none of ours] Runs the turn now, within the same iteration of the
-  /// loop: for a transport that reads sockets on the loop and has results for the handler.
+  /// [loop thread, from a libuv callback of another handle] Runs the turn now, within the same iteration of the loop:
+  /// for a transport that reads sockets on the loop and has results for the handler.
   void turn_now();
 
-  /// From now on turns are measured, which costs two looks at the clock for each.
+  /// Enables measuring of turns, at the cost of two clock reads per turn.
   void measure();
   /// [loop thread, inside `on_turn`] The turn that is running. Empty unless turns are measured.
   [[nodiscard]] const Turn& turn() const noexcept;
 
-  /// [loop thread] Grows by one whenever all tasks have run that waited when a turn began.
+  /// [loop thread] Counts completed batches. A batch is all tasks that were queued when a turn began.
   [[nodiscard]] std::uint64_t rounds() const noexcept;
 
   /// [loop thread] When the handler wants its next turn; none = only when something is posted. Earlier than now means
   /// in the next turn of the loop. Never keeps the loop alive.
   void set_timer(std::optional<TimePoint> at);
 
-  /// [loop thread] Whether the loop is to be kept alive. The mailbox keeps it alive by itself while it is known, on the
-  /// loop's thread, to hold tasks.
+  /// [loop thread] Sets whether to keep the loop alive. Queued tasks also keep it alive, once the loop's thread has
+  /// seen them.
   void hold(bool keep_alive);
-  /// [loop thread] What `hold` was told last.
+  /// [loop thread] The last value passed to `hold`.
   [[nodiscard]] bool held() const noexcept;
 
   /// [loop thread] The loop itself, for a transport's own handles.
   [[nodiscard]] uv_loop_s* raw() const noexcept;
 
-  /// [loop thread] Closes both handles. Tasks that were taken in still run (without a turn); then the mailbox is sealed
-  /// and `done` runs as the last thing that touches this object, which it may destroy.
+  /// [loop thread] Closes both handles. Tasks already queued still run (without a turn); then the mailbox is sealed and
+  /// `done` runs as the last thing that touches this object, which it may destroy.
   void close(UniqueFunction<void()> done);
 
   /// [any thread] Whether a handle is one of the two.
@@ -122,16 +122,16 @@ class EventLoop {
 /// The loop runs as long as something holds it, so an `EventLoop` on it is held (`hold(true)`) from its creation on.
 class LoopThread {
  public:
-  /// Null if libuv refused. The thread does not run yet.
+  /// Returns null and sets `error` if libuv fails. Does not start the thread.
   static std::unique_ptr<LoopThread> create(int& error);
   ~LoopThread();
 
-  /// There until the thread ends.
+  /// Valid until the thread exits.
   [[nodiscard]] uv_loop_s* loop() noexcept;
-  /// Starts the thread; it runs the loop until no handle is left, closes it, and destroys `keep_alive` last. A libuv
-  /// error code if the system has no thread to give; 0 = started. Once only.
+  /// Starts the thread; it runs the loop until no handle is left, closes it, and destroys `keep_alive` last. Returns 0,
+  /// or a libuv error code if the thread can't be created. Call at most once.
   [[nodiscard]] int start(std::shared_ptr<void> keep_alive);
-  /// Waits for the thread to end; on the thread itself lets it end alone. Nothing to wait for if it was never started.
+  /// Joins the thread, or detaches it when called on that thread. No effect if it was never started.
   void join();
   /// In a forked child, where the thread does not exist: forgets it.
   void abandon() noexcept;

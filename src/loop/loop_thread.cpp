@@ -13,8 +13,8 @@
 namespace norikv::loop {
 namespace {
 
-/// All signals are the host's business, but for those that a thread raises by its own fault: blocked, they would kill
-/// without a trace.
+/// The signals to block, so that the application's threads handle them. Synchronous fault signals stay unblocked:
+/// otherwise they would kill the process without running its handlers.
 sigset_t signals_of_the_host() noexcept {
   sigset_t signals;
   sigfillset(&signals);
@@ -35,7 +35,7 @@ struct CloseLoop {
     if (uv_loop_close(loop) != 0) {
       std::fputs("norikv: handles were left on the client's own loop:\n", stderr);
       uv_print_all_handles(loop, stderr);
-      std::abort();  // libuv would go on using freed memory
+      std::abort();  // libuv would use freed memory
     }
     delete loop;
   }
@@ -64,7 +64,7 @@ struct Body {
   void run() {
     { const std::lock_guard started(starting); }
     name_this_thread("norikv-loop");
-    while (uv_run(loop.get(), UV_RUN_DEFAULT) != 0) continue;  // not ours to be stopped by uv_stop
+    while (uv_run(loop.get(), UV_RUN_DEFAULT) != 0) continue;  // ignore uv_stop
     loop.reset();
     keep_alive.reset();
   }
@@ -76,7 +76,7 @@ LoopThread::LoopThread(std::unique_ptr<State> state) : state_(std::move(state)) 
 
 LoopThread::~LoopThread() {
   join();
-  // Never started: what was closed on it still has to be told.
+  // If the thread never started, pending close callbacks still have to run.
   if (state_->unstarted) uv_run(state_->unstarted.get(), UV_RUN_DEFAULT);
 }
 
@@ -100,7 +100,7 @@ int LoopThread::start(std::shared_ptr<void> keep_alive) {
   auto body = std::unique_ptr<Body>(new Body{std::move(state_->unstarted), std::move(keep_alive), state_->starting});
   const sigset_t blocked = signals_of_the_host();
   sigset_t before;
-  pthread_sigmask(SIG_BLOCK, &blocked, &before);  // inherited: there is no moment without it
+  pthread_sigmask(SIG_BLOCK, &blocked, &before);  // the thread inherits the mask, so it applies from the start
   const int error = pthread_create(
       &state_->thread, nullptr,
       [](void* argument) -> void* {
@@ -113,7 +113,7 @@ int LoopThread::start(std::shared_ptr<void> keep_alive) {
     state_->unstarted = std::move(body->loop);
     return uv_translate_sys_error(error);
   }
-  static_cast<void>(body.release());  // the thread's now
+  static_cast<void>(body.release());  // now owned by the thread
   state_->joinable = true;
   return 0;
 }

@@ -50,7 +50,7 @@ std::optional<TimePoint> Mailbox::fetch() {
   std::lock_guard lock(mutex_);
   armed_ = false;
   const std::optional<TimePoint> armed_at = std::exchange(armed_at_, std::nullopt);
-  if (!batch_used_up()) return armed_at;  // what was posted later stays behind it
+  if (!batch_used_up()) return armed_at;  // finish this batch before newer tasks
   batch_.clear();
   next_ = 0;
   batch_.swap(posted_);

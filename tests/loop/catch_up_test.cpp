@@ -9,25 +9,25 @@ namespace norikv::catch_up_test {
 using namespace std::chrono_literals;
 using loop::CatchUp;
 
-TEST_CASE("A loop that is on time judges time-outs at once") {
+TEST_CASE("A loop that is on time fires time-outs at once") {
   CatchUp catch_up;
   const TimePoint due{};
-  CHECK(catch_up.may_judge(std::nullopt, due, 0));
-  CHECK(catch_up.may_judge(due, due - 1s, 0));
-  CHECK(catch_up.may_judge(due, due + CatchUp::usual, 0));
+  CHECK(catch_up.may_time_out(std::nullopt, due, 0));
+  CHECK(catch_up.may_time_out(due, due - 1s, 0));
+  CHECK(catch_up.may_time_out(due, due + CatchUp::usual, 0));
 }
 
 TEST_CASE("After a delay time-outs wait for two rounds, once") {
   CatchUp catch_up;
   const TimePoint due{}, late = due + 1s;
-  CHECK_FALSE(catch_up.may_judge(due, late, 7));
-  CHECK_FALSE(catch_up.may_judge(due, late, 7));
-  CHECK_FALSE(catch_up.may_judge(due, late, 8));
-  CHECK(catch_up.may_judge(due, late, 9));
-  // The next delay is another one.
-  CHECK_FALSE(catch_up.may_judge(due, late, 9));
-  CHECK(catch_up.may_judge(std::nullopt, late, 10));
-  CHECK_FALSE(catch_up.may_judge(due, late, 11));
+  CHECK_FALSE(catch_up.may_time_out(due, late, 7));
+  CHECK_FALSE(catch_up.may_time_out(due, late, 7));
+  CHECK_FALSE(catch_up.may_time_out(due, late, 8));
+  CHECK(catch_up.may_time_out(due, late, 9));
+  // A new delay starts a new wait.
+  CHECK_FALSE(catch_up.may_time_out(due, late, 9));
+  CHECK(catch_up.may_time_out(std::nullopt, late, 10));
+  CHECK_FALSE(catch_up.may_time_out(due, late, 11));
 }
 
 }  // namespace norikv::catch_up_test

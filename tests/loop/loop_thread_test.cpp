@@ -24,7 +24,7 @@ using norikv::loop::TurnHandler;
 
 namespace {
 
-/// What owns an event loop on a thread of its own in the library: kept alive by that thread.
+/// Stands in for ClientCore: owns an event loop on its own thread, and is kept alive by that thread.
 struct Core final : TurnHandler {
   Core() {
     int error = 0;
@@ -63,7 +63,8 @@ int signal_of(Body body) {
   return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
 }
 
-/// Counts the threads of the process at its start; waits for all later ones to end. What is detached can't be joined.
+/// Counts the threads of the process at its start; waits for all later ones to end. Needed because detached threads
+/// can't be joined.
 class Threads {
  public:
   Threads() {
@@ -125,7 +126,7 @@ TEST_CASE("The thread has a name and leaves the host's signals alone", "[thread]
   core->thread->join();
 }
 
-TEST_CASE("Joining on the thread itself lets it end alone", "[thread]") {
+TEST_CASE("Joining on the thread itself detaches it", "[thread]") {
   const Threads threads;
   auto core = std::make_shared<Core>();
   auto destroyed = core->destroyed.get_future();
@@ -201,7 +202,7 @@ TEST_CASE("A loop that never got its thread is closed with it", "[thread]") {
   CHECK(done);
 }
 
-TEST_CASE("A system without a thread to give is an error, and the event loop can still be closed", "[thread]") {
+TEST_CASE("Failure to create a thread is an error, and the event loop can still be closed", "[thread]") {
   auto core = std::make_shared<Core>();
   seams::refuse_threads = true;
   const int error = core->thread->start(core);
@@ -213,7 +214,7 @@ TEST_CASE("A system without a thread to give is an error, and the event loop can
   CHECK_FALSE(core->loop);
 }
 
-TEST_CASE("Threads and descriptors come back", "[thread]") {
+TEST_CASE("Threads and descriptors are released", "[thread]") {
   const auto cycle = [] {
     auto core = std::make_shared<Core>();
     REQUIRE(core->thread->start(core) == 0);

@@ -308,7 +308,7 @@ TEST_CASE("Posting and running tasks allocates nothing once the mailbox has its 
   CHECK(seams::allocations == before);
 }
 
-TEST_CASE("What a flood needed is given back", "[order]") {
+TEST_CASE("The mailbox frees the extra memory of a burst", "[order]") {
   LoopFixture host;
   EventLoopFixture events(host);
   events.settle();

@@ -3,7 +3,7 @@
 #include <atomic>
 #include <cstddef>
 
-// What the library under test asked of libuv and of the system, counted by seams.cpp; what it allocated, too.
+// Counts of the library's libuv calls, system calls and allocations, kept by seams.cpp.
 namespace norikv::test::seams {
 
 inline std::atomic<int> async_sends{0};
@@ -12,6 +12,6 @@ inline std::atomic<int> joins{0};
 inline std::atomic<bool> refuse_threads{false};
 
 inline std::atomic<std::size_t> allocations{0};
-inline std::atomic<std::size_t> bytes_allocated{0};  // now
+inline std::atomic<std::size_t> bytes_allocated{0};  // currently allocated
 
 }  // namespace norikv::test::seams

@@ -171,7 +171,7 @@ TEST_CASE("A handler that always wants its next turn at once gets one in each ro
   uv_close(reinterpret_cast<uv_handle_t*>(&check), nullptr);
 }
 
-TEST_CASE("The end of time is a time like any other", "[timer]") {
+TEST_CASE("The timer accepts the largest time point", "[timer]") {
   LoopFixture host;
   EventLoopFixture events(host);
   events.settle()->set_timer(TimePoint::max());

@@ -6,7 +6,7 @@
 
 namespace norikv::turn_test {
 
-// What a turn tells of itself. Real time, but only as a least one: a loop that is late is what is measured.
+// Turn measurements. Uses real time, but checks only lower bounds on the lag.
 using namespace norikv::test;
 using norikv::TimePoint;
 using norikv::loop::Turn;
