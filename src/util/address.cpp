@@ -59,11 +59,11 @@ Parsed parse_address(std::string_view text) {
     if (path.front() != '/') return wrong("the path is not absolute; write unix:/path");
     if (path.size() > max_unix_path) return wrong("the path is longer than 107 bytes");
     if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
-      return wrong("character " + std::to_string(zero + 1) + " is a zero byte, which no path has");
+      return wrong("character " + std::to_string(zero + 1) + " is a zero byte, which is not allowed in a path");
     return Address{Address::Kind::unix_socket, std::string{path}, 0};
   }
   if (text.find("://") != std::string_view::npos) return wrong("URLs are not supported; write host:port");
-  if (text.find(',') != std::string_view::npos) return wrong("several nodes in one entry; name each on its own");
+  if (text.find(',') != std::string_view::npos) return wrong("several nodes in one entry; use one entry per node");
   const auto odd =
       std::ranges::find_if_not(text, [](char c) { return is_in_names(c) || c == ':' || c == '[' || c == ']'; });
   if (odd != text.end())

@@ -10,13 +10,12 @@
 
 namespace norikv::util {
 
-/// When the calls of a map by id are to be over. A call that has ended is not taken out but passed over, since most
-/// calls have the same time and so end in the order in which they were added: both ends of the heap are cheap then.
-/// Pure.
+/// A min-heap of deadlines for calls that are stored in a map by id. Entries of completed calls are removed lazily:
+/// most calls have the same timeout and complete in insertion order, which keeps push and pop cheap. No clock or I/O.
 template <class Id>
 class Deadlines {
  public:
-  /// `TimePoint::max()` never comes.
+  /// `TimePoint::max()` means no deadline.
   template <class Calls>
   void add(TimePoint at, Id id, const Calls& calls) {
     if (at == TimePoint::max()) return;
@@ -25,7 +24,7 @@ class Deadlines {
     std::push_heap(heap_.begin(), heap_.end(), std::greater<>{});
   }
 
-  /// The earliest of a call that is there.
+  /// The earliest deadline of a call that is still in `calls`.
   template <class Calls>
   [[nodiscard]] std::optional<TimePoint> next(const Calls& calls) {
     while (!heap_.empty() && !calls.contains(heap_.front().second)) pop();
@@ -33,7 +32,7 @@ class Deadlines {
     return heap_.front().first;
   }
 
-  /// Takes out one that is due.
+  /// Removes one expired entry and returns its id.
   template <class Calls>
   [[nodiscard]] std::optional<Id> take_due(TimePoint now, const Calls& calls) {
     const std::optional<TimePoint> at = next(calls);
@@ -48,7 +47,7 @@ class Deadlines {
  private:
   using Entry = std::pair<TimePoint, Id>;
 
-  // So many entries of calls that have ended are no burden.
+  // Number of stale entries that is always tolerated without pruning.
   static constexpr std::size_t few = 1024;
 
   template <class Calls>

@@ -9,7 +9,7 @@
 
 namespace norikv::util {
 
-/// Zero, or why so many descriptors can't be opened. For libraries that abort instead of reporting it.
+/// Returns EMFILE or ENFILE if `count` more descriptors can't be opened, else 0. For libraries that would abort.
 [[nodiscard]] inline int try_descriptors(std::size_t count) {
   std::vector<int> opened;
   int error = 0;

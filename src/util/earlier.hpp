@@ -6,7 +6,7 @@
 
 namespace norikv::util {
 
-/// The earlier one of two moments, of which none = never.
+/// The earlier of two times; unset means never.
 [[nodiscard]] inline std::optional<TimePoint> earlier(std::optional<TimePoint> one,
                                                       std::optional<TimePoint> other) noexcept {
   if (!one || !other) return one ? one : other;

@@ -9,7 +9,7 @@
 namespace norikv {
 namespace {
 
-/// All that is said about a code, in one place. `Error::advice` refines the advice.
+/// Name, description and default advice of an error code. `Error::advice` refines the advice.
 struct CodeFacts {
   std::string_view name;
   const char* meaning;
@@ -67,7 +67,7 @@ class Category final : public std::error_category {
  public:
   const char* name() const noexcept override { return "norikv"; }
   std::string message(int value) const override { return facts(static_cast<ErrorCode>(value)).meaning; }
-  /// What the standard library has a name for compares equal to it.
+  /// Codes with a `std::errc` equivalent compare equal to it.
   std::error_condition default_error_condition(int value) const noexcept override {
     switch (static_cast<ErrorCode>(value)) {
       case ErrorCode::invalid_argument:
@@ -90,7 +90,7 @@ class Category final : public std::error_category {
 
 std::string to_text(Version version) { return fmt::format("{}:{}", version.term, version.index); }
 
-/// Whether it is worth telling how far an operation had come when it ended.
+/// Whether the operation was interrupted, so that its phase is worth reporting.
 bool ended_from_outside(ErrorCode code) noexcept {
   return code == ErrorCode::deadline_exceeded || code == ErrorCode::cancelled || code == ErrorCode::closed;
 }
@@ -115,7 +115,7 @@ bool same_outcome(const Attempt& one, const Attempt& other) {
   return one.node == other.node && one.outcome == other.outcome && one.detail == other.detail;
 }
 
-/// "127.0.0.1:7447 not_leader \"NOT_LEADER\" 15 times in 4.2 ms, ...": equal neighbours are told once.
+/// "127.0.0.1:7447 not_leader \"NOT_LEADER\" 15 times in 4.2 ms, ...": consecutive equal attempts are merged.
 std::string describe_attempts(const std::vector<Attempt>& attempts) {
   std::string line;
   for (auto first = attempts.begin(); first != attempts.end();) {

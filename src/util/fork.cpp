@@ -20,7 +20,7 @@ std::uint32_t fork_generation() noexcept {
 }
 
 bool may_use_grpc() noexcept {
-  static std::atomic<std::uint32_t> used_in{0};  // the generation and 1; 0 = not yet
+  static std::atomic<std::uint32_t> used_in{0};  // fork generation + 1; 0 = not used yet
   const std::uint32_t here = fork_generation() + 1;
   std::uint32_t first = 0;
   return used_in.compare_exchange_strong(first, here, std::memory_order_relaxed) || first == here;

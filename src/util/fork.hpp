@@ -7,8 +7,8 @@ namespace norikv::util {
 /// How many forks lie between the start of the program and this process. [any thread]
 [[nodiscard]] std::uint32_t fork_generation() noexcept;
 
-/// A part of what can only be used in the process that made it: in a child there are no threads, and connections are
-/// the parent's. [any thread]
+/// Detects forks. Embed it in objects that only work in the process that created them: a child lacks their threads, and
+/// their connections belong to the parent. [any thread]
 class ProcessMark {
  public:
   /// Whether this is a child of that process.
@@ -18,8 +18,8 @@ class ProcessMark {
   std::uint32_t generation_ = fork_generation();
 };
 
-/// Whether gRPC can be used in this process, which counts as having used it from then on. Not in a child of one that
-/// has: gRPC's threads are not there. [any thread]
+/// Returns whether this process may use gRPC, and records the use. False in a child of a process that has used it,
+/// because gRPC's threads do not survive a fork. [any thread]
 [[nodiscard]] bool may_use_grpc() noexcept;
 
 }  // namespace norikv::util

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-// Texts from users and their files. Inline, because the command uses them too and is not linked to this layer.
+// Helpers for user-supplied text. Inline, because the command uses them too and is not linked to this layer.
 namespace norikv::util {
 
 inline constexpr std::string_view white_space = " \t\r\n\v\f";
@@ -22,8 +22,8 @@ inline constexpr std::string_view white_space = " \t\r\n\v\f";
   return text.substr(0, text.find_last_not_of(white_space) + 1);
 }
 
-/// Why a text can't be sent as a token, which is called `name`: the first wrong character and its place, and nothing
-/// else of the text. None = it can.
+/// Returns an error message if `text` can't be sent as a token. The message calls the token `name`, and reveals only
+/// the first invalid character and its position.
 [[nodiscard]] inline std::optional<std::string> wrong_in_token(std::string_view text, std::string_view name) {
   const auto wrong = std::ranges::find_if(text, [](char c) { return c < ' ' || c > '~'; });
   if (wrong == text.end()) return std::nullopt;

@@ -20,7 +20,7 @@ Duration LatencyHistogram::upper_bound(std::size_t bucket) noexcept {
 
 Duration LatencyHistogram::quantile(double q) const noexcept {
   if (count == 0) return Duration{0};
-  const double wanted = q > 0 ? std::min(q, 1.0) * static_cast<double>(count) : 0;  // not a number: as 0
+  const double wanted = q > 0 ? std::min(q, 1.0) * static_cast<double>(count) : 0;  // NaN counts as 0
   std::uint64_t seen = 0;
   for (std::size_t bucket = 0; bucket < last_bucket; ++bucket) {
     seen += buckets[bucket];

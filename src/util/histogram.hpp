@@ -10,7 +10,7 @@
 
 namespace norikv::util {
 
-/// The bucket of `LatencyHistogram` that a duration falls into; the first and the last also take what is beyond them.
+/// The bucket of `LatencyHistogram` that a duration falls into; the first and the last also take out-of-range values.
 [[nodiscard]] std::size_t bucket_of(Duration duration) noexcept;
 
 /// Records what a `LatencyHistogram` shows. One thread records, any thread takes a snapshot.

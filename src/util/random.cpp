@@ -22,7 +22,7 @@ std::uint64_t split_mix(std::uint64_t& state) noexcept {
 std::array<std::uint64_t, 2> system_bits() noexcept {
   std::array<std::uint64_t, 2> bits{};
   if (::getentropy(bits.data(), sizeof bits) == 0) return bits;
-  // A kernel without the call, or a sandbox that forbids it; this one opens a device file.
+  // Fallback if the kernel lacks getentropy or a sandbox forbids it.
   std::random_device device;
   for (std::uint64_t& word : bits) word = std::uint64_t{device()} << 32 | device();
   return bits;
@@ -50,7 +50,7 @@ double Random::unit() noexcept { return static_cast<double>((next() >> 11) + 1) 
 
 std::uint64_t Random::below(std::uint64_t bound) noexcept {
   if (bound == 0) return 0;
-  // Numbers above the largest multiple of `bound` are drawn again, else the low ones came more often.
+  // Reject the lowest 2^64 % bound values, to avoid modulo bias.
   const std::uint64_t excess = (0 - bound) % bound;
   std::uint64_t drawn = next();
   while (drawn < excess) drawn = next();

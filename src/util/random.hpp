@@ -8,8 +8,8 @@
 
 namespace norikv::util {
 
-/// The random numbers of back-off and choice: xoshiro256** (Blackman and Vigna, 2018). A value that its user owns; the
-/// same seed gives the same numbers on every system. Not for secrets.
+/// The generator for backoff and random choices: xoshiro256** (Blackman and Vigna, 2018). No global state; the same
+/// seed gives the same numbers on every system. Not for secrets.
 class Random {
  public:
   explicit Random(std::uint64_t seed) noexcept;

@@ -6,11 +6,11 @@
 
 namespace norikv::util {
 
-/// Memory for the nodes of containers that fill and empty all the time: a block that is given back is kept for the next
-/// one of its size, up to a bound. Outlives its containers. Not for several threads.
+/// A memory resource for node-based containers with high churn: freed blocks go to a bounded free list per size class.
+/// Must outlive its containers. Not thread-safe.
 class Recycler final : public std::pmr::memory_resource {
  public:
-  // AddressSanitizer tells of a use after the end only if the memory was given back.
+  // AddressSanitizer detects a use after free only if the memory is really freed.
 #if defined(__SANITIZE_ADDRESS__)
   static constexpr bool keeps_blocks = false;
 #elif defined(__has_feature)
@@ -40,7 +40,7 @@ class Recycler final : public std::pmr::memory_resource {
   void* do_allocate(std::size_t size, std::size_t alignment) override;
   void do_deallocate(void* memory, std::size_t size, std::size_t alignment) override;
   [[nodiscard]] bool do_is_equal(const std::pmr::memory_resource& other) const noexcept override;
-  /// Those of this size; null if such blocks are not kept.
+  /// The free list for this size; null if such blocks are not recycled.
   [[nodiscard]] Kept* kept(std::size_t size, std::size_t alignment) noexcept;
 
   std::array<Kept, classes> kept_;

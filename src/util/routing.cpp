@@ -28,8 +28,8 @@ std::int64_t jump_from(std::int64_t bucket, double divisor) noexcept {
 
 }  // namespace
 
-// One jump waits for the one before, so what is between them counts: here an integer multiplication, where doubles take
-// two conversions more. The divisions depend on the hash alone and are under way by then.
+// Each jump depends on the previous one, so the latency of that chain dominates. Here it is one integer multiplication;
+// doubles would add two conversions. The divisions depend only on the hash, so the CPU runs them ahead.
 std::uint32_t jump_hash(std::uint64_t hash, std::uint32_t buckets) noexcept {
   constexpr std::int64_t one = std::int64_t{1} << 31;
   std::int64_t bucket = 0;
@@ -38,13 +38,13 @@ std::uint32_t jump_hash(std::uint64_t hash, std::uint32_t buckets) noexcept {
     bucket = next;
     hash = hash * 2862933555777941757u + 1;
     const auto divisor = static_cast<double>(static_cast<std::int64_t>(hash >> 33) + 1);
-    // The server's quotient, exactly, in units of 2^-31; what is finer is cut off.
+    // The server's quotient in fixed point, truncated to units of 2^-31.
     const auto quotient = static_cast<std::int64_t>(4611686018427387904.0 / divisor);
     std::int64_t product = 0;
     if (__builtin_mul_overflow(bucket + 1, quotient, &product)) break;  // beyond 2^32 buckets
     next = product >> 31;
-    // It lacks less than bucket + 1 units by what was cut off, and the server's rounding adds at most 2^10. Where that
-    // may reach the next bucket, which is rare, the server's own way decides.
+    // Truncation makes the product too small by less than bucket + 1 units, and the server's rounding adds at most
+    // 2^10. In the rare case that this could reach the next bucket, use the server's floating-point formula.
     if ((product & (one - 1)) + bucket + 1 + 1024 >= one) [[unlikely]]
       next = jump_from(bucket, divisor);
   } while (next < static_cast<std::int64_t>(buckets));

@@ -52,7 +52,7 @@ bool is_utf8(std::string_view bytes) noexcept {
     for (std::size_t k = 1; k < length; ++k) {
       if ((byte(i + k) & 0xc0) != 0x80) return false;
     }
-    // Too long for what it says, a surrogate, or beyond U+10FFFF.
+    // An overlong encoding, a surrogate, or beyond U+10FFFF.
     const unsigned second = byte(i + 1);
     if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second > 0x9f) || (lead == 0xf0 && second < 0x90) ||
         (lead == 0xf4 && second > 0x8f)) {

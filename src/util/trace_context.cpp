@@ -10,9 +10,9 @@ namespace {
 
 // "00-" + 32 + "-" + 16 + "-" + 2. Later versions may append more after another dash.
 constexpr std::size_t version_0_size = 55;
-// A later version's parent is passed on as it is, within reason.
+// A traceparent of a later version is propagated unchanged, up to this size.
 constexpr std::size_t longest_parent = 256;
-// What the recommendation asks everybody to pass on at least; longer lists are dropped here.
+// The minimum size that the W3C recommendation asks implementations to propagate; longer lists are dropped.
 constexpr std::size_t longest_state = 512;
 constexpr std::size_t most_members = 32;
 constexpr std::size_t longest_name = 256;
@@ -42,7 +42,7 @@ bool is_value(std::string_view text) noexcept {
 }
 
 std::string_view trimmed(std::string_view text) noexcept {
-  // No tabs: gRPC carries none.
+  // Tabs are not trimmed: gRPC metadata can't contain them.
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with(' ')) text.remove_suffix(1);
   return text;
@@ -70,7 +70,7 @@ bool is_tracestate(std::string_view text) noexcept {
   while (true) {
     const std::size_t comma = text.find(',');
     const std::string_view member = trimmed(text.substr(0, comma));
-    if (!member.empty()) {  // an empty one is allowed, and means nothing
+    if (!member.empty()) {  // empty members are allowed and ignored
       const std::size_t equals = member.find('=');
       if (equals == std::string_view::npos || count == most_members) return false;
       const std::string_view name = member.substr(0, equals);
