@@ -11,8 +11,8 @@
 
 namespace norikv::metrics {
 
-/// Durations by upper bounds in seconds, the same for every histogram: fine where a local cluster answers, coarse up to
-/// the default timeout and beyond.
+/// A duration histogram. All metrics use the same upper bounds, in seconds: fine around the latency of a local cluster,
+/// coarse up to the default timeout and beyond.
 class Buckets {
  public:
   static constexpr std::array bounds{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,

@@ -21,7 +21,7 @@ struct Definition {
   const char* help;
 };
 
-/// The families of one scrape. Each that was ever named is there, in the order of its first mention, samples or not.
+/// The metric families of one scrape, in order of first use, including those without samples.
 class Families {
  public:
   using Label = ::prometheus::ClientMetric::Label;
@@ -43,7 +43,7 @@ class Families {
   std::map<std::string_view, std::size_t> places_;  // by name
 };
 
-/// What Prometheus allows of a client's labels, less those that metrics have themselves.
+/// Drops labels whose names are invalid in Prometheus or used by the metrics themselves.
 [[nodiscard]] Labels allowed(Labels labels);
 
 }  // namespace norikv::metrics

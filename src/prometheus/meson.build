@@ -1,4 +1,4 @@
-# A user of the public API; what it links of it is named where it is linked itself.
+# Uses only the public API. Targets that link this library add norikv themselves.
 norikv_prometheus = static_library('norikv_prometheus',
   files('exporter.cpp', 'families.cpp', 'recorder.cpp', 'state.cpp'),
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true, build_by_default: false,

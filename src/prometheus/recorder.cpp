@@ -7,7 +7,7 @@ namespace {
 
 using ::prometheus::MetricType;
 
-// Between two scrapes; one that is never scraped must not grow with the nodes that come and go.
+// Old nodes are dropped only by a scrape, so this limit bounds the memory of a recorder that is never scraped.
 constexpr std::size_t most_nodes = 256;
 constexpr std::string_view other_nodes = "other";
 
@@ -83,7 +83,7 @@ Recorder::Node& Recorder::node(std::string_view name) {
   return seen_.nodes[text(seen_.nodes.size() < most_nodes ? name : other_nodes)];
 }
 
-// Their counts go with them: added to those of "other" they would look like a burst of requests.
+// The counts of dropped nodes are discarded: added to "other", they would look like a burst of requests.
 void Recorder::drop_old_nodes(const std::map<std::string, NodeStats>& current) {
   const std::lock_guard lock{mutex_};
   std::erase_if(seen_.nodes,

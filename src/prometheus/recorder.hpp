@@ -17,7 +17,7 @@
 
 namespace norikv::metrics {
 
-/// The observer of all clients with the same labels. Adds up what it is told, for the next scrape. Owned by the
+/// The observer of all clients with the same labels. Accumulates observations for the next scrape. Owned by the
 /// exporter and by the clients. [any thread: the clients' loops write, scrapes read]
 class Recorder final : public Observer {
  public:

@@ -72,7 +72,7 @@ void collect_node(const NodeStats& node, Families& families) {
   families.number(queued, {{"node", node.node}}, static_cast<double>(node.queued));
 }
 
-// Two clients of one recorder may use a node: what they hold adds up, and the worse health and breaker state counts.
+// Merges two clients' statistics of one node: sums the gauges, and takes the worse health and breaker state.
 void merge(NodeStats& into, const NodeStats& more) {
   into.health = std::max(into.health, more.health);
   into.breaker = into.breaker == BreakerState::closed ? more.breaker : into.breaker;
@@ -111,7 +111,7 @@ std::map<std::string, NodeStats> Clients::collect(Families& families) {
     const std::lock_guard lock{mutex_};  // a client that ends meanwhile must not count twice
     for (auto client = open_.begin(); client != open_.end();) {
       const std::optional<Stats> stats = client->second.read();
-      if (!stats) {  // its loop was never run to its end
+      if (!stats) {  // destroyed without on_client_end
         add_to(ended_, client->second.last);
         client = open_.erase(client);
         continue;

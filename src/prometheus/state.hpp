@@ -15,22 +15,22 @@
 
 namespace norikv::metrics {
 
-/// The clients of one recorder, for their `stats()`: gauges of those that are open, and counters that keep what those
-/// that ended had counted. [any thread]
+/// Aggregates the `stats()` of one recorder's clients. Gauges cover open clients; counters also include closed ones.
+/// [any thread]
 class Clients {
  public:
   static constexpr std::size_t counter_count = 15;
 
   void add(const ClientStart& start);
   void remove(const ClientEnd& end);
-  /// The nodes of the clients that are open.
+  /// Adds the metrics to `families`, and returns the nodes of all open clients.
   std::map<std::string, NodeStats> collect(Families& families);
 
  private:
   using Counts = std::array<std::uint64_t, counter_count>;
   struct Client {
     std::function<std::optional<Stats>()> read;
-    Counts last{};  // of a client that is gone without having ended
+    Counts last{};  // from the last scrape; kept if the client is destroyed without on_client_end
   };
   static void add_to(Counts& sum, const Counts& more);
   [[nodiscard]] static Counts counts_of(const Stats& stats);
