@@ -1,6 +1,6 @@
-# What is installed: the layers linked whole into shared libraries that export the public API alone (tests/build/exports.py).
-# norikv-testing has its own hidden copy of util and wire. So it needs no internal symbol of norikv, the two need not be of
-# one build, and the lite proto may be in a process twice (tests/build/two_copies).
+# The installed libraries: the layers are linked whole, and only the public API is exported (tests/build/exports.py).
+# norikv-testing has a hidden copy of util and wire, so it needs no internal symbol of norikv and may come from a
+# different build. A process may contain the lite proto twice (tests/build/two_copies).
 # nodelete: gRPC's threads outlive the last client, so a dlclose must not unmap the code that they run.
 nodelete = cpp.get_supported_link_arguments('-Wl,-z,nodelete')
 norikv_map = meson.current_source_dir() / 'norikv.map'
@@ -18,7 +18,7 @@ norikv_library = library('norikv',
 norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: uv_dep)
 meson.override_dependency('norikv', norikv_dep)
 
-# A subproject's user needs it for tests, not for what he installs.
+# A parent project needs norikv-testing only for its tests, so a subproject does not install it.
 install_testing = testing_enabled and not meson.is_subproject()
 if testing_enabled
   norikv_testing_library = library('norikv-testing',
@@ -57,8 +57,8 @@ if install_prometheus
     requires: [norikv_library, 'prometheus-cpp-core >= 1.0'])
 endif
 
-# The CMake package. It finds everything from its own place, so an installation may be moved. Meson chooses lib64 on a Debian
-# without dpkg-dev, where CMake does not look; everybody's CMake looks into lib.
+# The CMake package. Its paths are relative, so an installation may be moved. Meson chooses lib64 on a Debian without
+# dpkg-dev, where CMake does not look; CMake always searches lib.
 cmake_dir = (get_option('libdir') == 'lib64' ? 'lib' : get_option('libdir')) / 'cmake' / 'norikv'
 prefix_from_config = []
 foreach part : cmake_dir.split('/')
