@@ -1,5 +1,5 @@
-// A producer that is faster than the cluster. The client takes what its limits allow; `has_room` says when to stop and
-// `when_room` when to go on, so nothing is refused and memory stays bounded.
+// A producer that is faster than the cluster. The client accepts work up to its limits; `has_room` says when to stop
+// and `when_room` when to resume, so nothing is rejected and memory stays bounded.
 #include <algorithm>
 #include <iostream>
 #include <string>

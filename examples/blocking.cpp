@@ -16,7 +16,7 @@ int main() {
   if (!found) return std::cerr << found.error().describe() << '\n', 1;
   std::cout << "user:alice = " << (*found ? (*found)->value : "nothing") << '\n';
 
-  // In a callback, which runs on the loop's thread, a blocking call is refused: it would wait for itself.
+  // In a callback, which runs on the loop's thread, a blocking call is rejected: it would deadlock.
   client->client().get("user:alice", [&](const auto&) {
     const auto refused = client->get("user:alice");
     std::cout << "in a callback: " << (refused ? "a value" : refused.error().describe()) << '\n';

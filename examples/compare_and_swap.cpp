@@ -1,9 +1,9 @@
-// Two clients count in one key. Each reads it, adds one, and writes only if the key still has the version that was
-// read; if it has not, the other was faster: read again.
+// Two clients increment one counter. Each reads it, adds one, and writes only if the version is unchanged. On a
+// conflict it reads again.
 //
-// The cluster here compares and writes in one step. NoriKV 0.1.0 does not (see docs/server.md): there
-// the client reads back what it has written, and can't always tell it from the same number of another client. With
-// something of the writer's own in the value ("42 by host-7") every success counts.
+// This cluster compares and writes atomically. NoriKV 0.1.0 does not (see docs/server.md): there the client reads its
+// write back, and can't always distinguish it from the same number written by another client. With a writer id in the
+// value ("42 by host-7") every successful increment is counted.
 #include <functional>
 #include <iostream>
 #include <string>
@@ -16,7 +16,7 @@
 struct Counter {
   norikv::Client& client;
   int left;           // increments still to do
-  int overtaken = 0;  // how often the other one was faster
+  int overtaken = 0;  // conflicts with the other client
 
   void next() { left > 0 ? read() : client.close(); }
 
@@ -31,7 +31,7 @@ struct Counter {
   void write(int value, norikv::Version seen) {
     client.put("counter", std::to_string(value), {.precondition = norikv::at(seen)}, [this](auto written) {
       if (written) return --left, next();
-      // retry_now: surely not applied. With any other advice counting again could count twice.
+      // retry_now: definitely not applied. With any other advice a retry could increment twice.
       if (written.error().advice() == norikv::Advice::retry_now) return ++overtaken, read();
       std::cerr << written.error().describe() << '\n';
       client.close();

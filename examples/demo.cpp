@@ -1,6 +1,5 @@
-// The demonstration: a cluster of three nodes and a client of it, in one process, over real TCP. It writes and reads,
-// moves leaders and ends a node while a writer goes on, and checks that nothing got lost. Exit code 0 only if all of it
-// held.
+// Demo: a three-node cluster and a client in one process, over real TCP. It writes and reads, moves leaders and kills a
+// node under write load, and checks that no write was lost. Exits with 0 only if all checks pass.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -57,14 +56,14 @@ class Writer {
 
   struct Key {
     std::string name;
-    std::uint64_t acknowledged = 0;  ///< The last value that was.
+    std::uint64_t acknowledged = 0;  ///< The last acknowledged value.
   };
   [[nodiscard]] const std::map<std::uint32_t, Key>& keys() const { return keys_; }
 
  private:
   void write(Key& key) {
     ++pending_;
-    // With an idempotency key the client may repeat a write whose node went away before it answered.
+    // With an idempotency key the client can retry a write whose node died before it answered.
     const norikv::PutOptions options{.idempotency_key = norikv::automatic};
     client_.put(key.name, std::to_string(key.acknowledged + 1), options,
                 [this, &key, start = Clock::now()](auto written) {
@@ -88,13 +87,13 @@ class Writer {
   bool going_ = false;
 };
 
-/// The story in five chapters. Each says whether it held.
-class Story {
+/// The five steps of the demo. Each returns whether its checks passed.
+class Demo {
  public:
-  Story(norikv::testing::Cluster& cluster, norikv::Client& client, norikv::testing::LoopRunner& loop)
+  Demo(norikv::testing::Cluster& cluster, norikv::Client& client, norikv::testing::LoopRunner& loop)
       : cluster_(cluster), client_(client), loop_(loop), writer_(client), nodes_(cluster.addresses()) {}
 
-  bool tell() { return write_and_read() && move_leaders() && end_a_node() && read_everything_back() && close(); }
+  bool run() { return write_and_read() && move_leaders() && end_a_node() && read_everything_back() && close(); }
 
  private:
   bool write_and_read();
@@ -107,10 +106,10 @@ class Story {
     const auto at = std::find(nodes_.begin(), nodes_.end(), address);
     return at == nodes_.end() ? "nobody" : "node " + std::to_string(at - nodes_.begin() + 1);
   }
-  /// Lets the writer go on for half a second, doing `meanwhile` every 100 ms; then says how it did.
+  /// Runs the writer for half a second, calling `meanwhile` every 100 ms, then prints its figures.
   template <class Meanwhile>
   void watch_writer(Meanwhile meanwhile);
-  [[nodiscard]] bool writer_went_on();
+  [[nodiscard]] bool stop_and_check_writer();
   bool fail(const std::string& why) {
     std::printf("\n   That did not work: %s\n", why.c_str());
     return false;
@@ -121,10 +120,10 @@ class Story {
   norikv::testing::LoopRunner& loop_;
   Writer writer_;
   std::vector<std::string> nodes_;
-  norikv::Duration slowest_{0};  ///< Of all writes in this chapter.
+  norikv::Duration slowest_{0};  ///< The slowest write of the current step.
 };
 
-bool Story::write_and_read() {
+bool Demo::write_and_read() {
   std::puts("\n1  Write and read\n");
   std::optional<norikv::Result<norikv::Written>> written;
   std::optional<Found> found;
@@ -153,7 +152,7 @@ bool Story::write_and_read() {
 }
 
 template <class Meanwhile>
-void Story::watch_writer(Meanwhile meanwhile) {
+void Demo::watch_writer(Meanwhile meanwhile) {
   const std::uint64_t before = writer_.done();
   std::string news;
   for (int i = 0; i < 5; ++i) {
@@ -166,15 +165,15 @@ void Story::watch_writer(Meanwhile meanwhile) {
               milliseconds(slowest), news.empty() ? "" : "   ", news.c_str());
 }
 
-bool Story::writer_went_on() {
+bool Demo::stop_and_check_writer() {
   writer_.stop();
   if (!loop_.run_until([&] { return writer_.idle(); })) return fail("a write never called back");
   slowest_ = std::max(slowest_, writer_.take_slowest());
   return writer_.errors() == 0 || fail(grouped(writer_.errors()) + " writes failed; " + writer_.first_error());
 }
 
-bool Story::move_leaders() {
-  std::puts("\n2  Every 100 ms a shard's leader moves to the next node; a writer goes on\n");
+bool Demo::move_leaders() {
+  std::puts("\n2  Every 100 ms a shard's leader moves to the next node; writes continue\n");
   std::uint32_t moves = 0;
   writer_.start();
   for (int line = 0; line < 6; ++line) {
@@ -185,7 +184,7 @@ bool Story::move_leaders() {
       return "shard " + std::to_string(shard) + " -> " + name_of(nodes_[next]);
     });
   }
-  if (!writer_went_on()) return false;
+  if (!stop_and_check_writer()) return false;
   // Each leader that the client knows has to be the true one.
   const auto agrees = [&] {
     for (std::uint32_t shard = 0; shard < shard_count; ++shard) {
@@ -200,8 +199,8 @@ bool Story::move_leaders() {
   return true;
 }
 
-bool Story::end_a_node() {
-  std::puts("\n3  A node ends without a word; the others elect new leaders after 300 ms\n");
+bool Demo::end_a_node() {
+  std::puts("\n3  A node crashes; the others elect new leaders after 300 ms\n");
   slowest_ = norikv::Duration{0};
   const std::uint64_t before = writer_.done();
   writer_.start();
@@ -215,14 +214,14 @@ bool Story::end_a_node() {
   watch_writer([] { return std::string{}; });
   cluster_.restart(0);
   watch_writer([] { return std::string{"node 1 is back"}; });
-  if (!writer_went_on()) return false;
+  if (!stop_and_check_writer()) return false;
   std::printf("\n   %s writes, errors 0, slowest %.1f ms.\n", grouped(writer_.done() - before).c_str(),
               milliseconds(slowest_));
-  std::puts("   What got no answer was repeated, under its idempotency key.");
+  std::puts("   Unanswered writes were retried with their idempotency keys.");
   return true;
 }
 
-bool Story::read_everything_back() {
+bool Demo::read_everything_back() {
   std::puts("\n4  Read everything back\n");
   std::uint32_t answers = 0, right = 0;
   for (const auto& [shard, key] : writer_.keys()) {
@@ -237,7 +236,7 @@ bool Story::read_everything_back() {
   return true;
 }
 
-bool Story::close() {
+bool Demo::close() {
   std::puts("\n5  Close\n");
   const auto start = Clock::now();
   bool closed = false;
@@ -267,7 +266,7 @@ int main() {
 
   std::printf("A NoriKV cluster in this process: %u nodes, %u shards, over TCP on 127.0.0.1\n", node_count,
               shard_count);
-  if (Story{*cluster, *client, loop}.tell()) return 0;
+  if (Demo{*cluster, *client, loop}.run()) return 0;
   client->close();
   static_cast<void>(loop.run_until_idle());
   return 1;

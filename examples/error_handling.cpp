@@ -1,5 +1,5 @@
-// What can go wrong, and how to tell what to do about it: `code` for programs, `describe()` for people, `maybe_applied`
-// for writes whose outcome is unknown, `advice()` for whether to try again.
+// Common errors and how to handle them: `code` for programs, `describe()` for logs, `maybe_applied` for writes with an
+// unknown outcome, and `advice()` to decide whether to retry.
 #include <iostream>
 #include <string>
 

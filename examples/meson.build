@@ -1,4 +1,4 @@
-# Each is linked as a user's program is: norikv and norikv-testing by their names.
+# The examples link like a user's program: they look up norikv and norikv-testing by dependency name.
 norikv_user_dep = dependency('norikv')
 norikv_testing_user_dep = testing_enabled ? dependency('norikv-testing') : dependency('', required: false)
 

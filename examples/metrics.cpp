@@ -1,5 +1,5 @@
-// A service that Prometheus can scrape: one exporter for all clients of the process, told by their observers. The
-// program serves its metrics on a free port of this machine and prints where; it ends when it is told to on stdin.
+// A service that Prometheus can scrape: one exporter for all clients of the process, fed by their observers. The
+// program serves its metrics on a free local port, prints the URL, and exits when stdin is closed.
 #include <iostream>
 #include <memory>
 #include <string>

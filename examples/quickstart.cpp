@@ -24,8 +24,8 @@ int main() {
       status = 0;
     });
   });
-  uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // until every callback has come
+  uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // until every callback has run
   client->close();
-  uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // until everything is given back
+  uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // until all handles are released
   return status;
 }

@@ -1,5 +1,5 @@
-// A service that ends on SIGINT or SIGTERM without dropping what it has begun: pending operations may finish for a
-// while, later ones are refused, and every callback comes. Then everything is given back and `uv_run` returns.
+// Graceful shutdown on SIGINT or SIGTERM: pending operations get a grace period, new ones are rejected, and every
+// callback runs. Then all resources are released and `uv_run` returns.
 #include <csignal>
 #include <iostream>
 #include <string>
@@ -49,6 +49,6 @@ int main() {
   Service service{*client};
   service.start(uv_default_loop());
   service.work();
-  uv_kill(uv_os_getpid(), SIGTERM);  // stands in for whoever ends the service
+  uv_kill(uv_os_getpid(), SIGTERM);  // simulates a service manager
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);
 }

@@ -1,7 +1,7 @@
-// Watches who leads a shard. An event carries the state before and after, so there is nothing to remember and nothing
-// to miss.
+// Watches a shard's leader. Each event carries the state before and after, so the subscriber needs no state of its own
+// and misses no change.
 //
-// The first event is a replay of the state as it is. A subscription alone does not keep the loop alive: `ref()` does.
+// The first event is a replay of the current state. A subscription alone does not keep the loop alive: `ref()` does.
 #include <chrono>
 #include <iostream>
 #include <string>

@@ -1,4 +1,4 @@
-// Places by their latitude and longitude, and the two that are nearest to where we are.
+// Indexes places by latitude and longitude, and finds the two nearest to a position.
 //
 // The cluster here serves vectors. NoriKV 0.1.0 does not: there every call ends with not_supported, and says so.
 #include <array>

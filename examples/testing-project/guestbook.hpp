@@ -6,7 +6,7 @@
 
 #include <norikv/norikv.hpp>
 
-// The application: who signs the guestbook is remembered.
+// The application under test: records who has signed the guestbook.
 class Guestbook {
  public:
   enum class Signed { yes, no, perhaps };
@@ -15,7 +15,7 @@ class Guestbook {
 
   // `perhaps`: whether it was stored is not known. Ask `has_signed` before signing again.
   void sign(const std::string& guest, std::function<void(Signed)> done);
-  // None: not known, because nobody could be asked.
+  // Passes `std::nullopt` if the read failed.
   void has_signed(const std::string& guest, std::function<void(std::optional<bool>)> done);
 
  private:
