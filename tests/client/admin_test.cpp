@@ -25,7 +25,7 @@ Result<ShardInfo> transfer(Guest& guest, std::uint32_t shard, std::string_view n
 
 }  // namespace
 
-TEST_CASE("A snapshot tells the shard and the leader's replica") {
+TEST_CASE("A snapshot returns the shard and the leader's replica") {
   const Cluster cluster = start();
   Guest guest{cluster};
   const auto info = snapshot(guest, 0);
@@ -36,7 +36,7 @@ TEST_CASE("A snapshot tells the shard and the leader's replica") {
   CHECK(info->replicas[0].leader);
 }
 
-TEST_CASE("A snapshot of a shard that was never used is not_found, and does not bring it about") {
+TEST_CASE("A snapshot of a shard that was never used is not_found, and does not create it") {
   const Cluster cluster = start();
   Guest guest{cluster};
   const auto info = snapshot(guest, 1);
@@ -112,7 +112,7 @@ TEST_CASE("Moving a shard is not_supported by today's server, in its own words")
   CHECK_FALSE(info.error().maybe_applied);
 }
 
-TEST_CASE("A shard that there is not, and a node without an id, are refused and not sent") {
+TEST_CASE("A nonexistent shard, and a node without an id, are refused and not sent") {
   const Cluster cluster = start();
   Guest guest{cluster};
   const auto beyond = snapshot(guest, 4);

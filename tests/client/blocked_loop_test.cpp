@@ -5,8 +5,8 @@
 
 namespace norikv::blocked_loop_test {
 
-// The program holds up its own loop: a long callback, a garbage collection, a suspended machine. Real time, for the
-// order in which libuv serves timers and sockets is what counts.
+// The program blocks its own loop: a long callback, a garbage collection, a suspended machine. Uses real time, because
+// the order in which libuv serves timers and sockets matters.
 using namespace norikv::test;
 using testing::Fault;
 
@@ -58,7 +58,7 @@ TEST_CASE("Answers that came while the loop was blocked count, also after the de
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value")) == "ok");
   const Fault slow = cluster.delay(100ms);
-  std::vector<GetOutcome> reads(600);  // more than one turn takes in
+  std::vector<GetOutcome> reads(600);  // more than one turn can process
   for (const GetOutcome& read : reads) guest->get("key", {.timeout = 300ms}, read.callback());
   guest.loop().run_for(80ms);  // they are sent
   std::this_thread::sleep_for(500ms);

@@ -10,7 +10,7 @@
 
 namespace norikv::blocking_test {
 
-// Calls that wait.
+// The blocking API.
 using namespace norikv::test;
 
 namespace {
@@ -21,7 +21,7 @@ namespace {
   return std::move(*client);
 }
 
-/// How all calls end on the loop's thread.
+/// Tries every blocking call and returns the outcomes.
 [[nodiscard]] std::vector<std::string> try_all(blocking::Client& client) {
   const std::array<float, 2> origin{0, 0};
   const auto keep = [](const std::optional<Entry>&) { return Change::keep(); };

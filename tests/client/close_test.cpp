@@ -173,7 +173,7 @@ TEST_CASE("With grace, pending operations may finish and new ones are refused") 
   CHECK(ended(late) == "closed");
 }
 
-TEST_CASE("The longest grace there is, is a grace") {
+TEST_CASE("The maximum grace period is honoured") {
   const Cluster cluster = start({.election = 50ms});
   Guest guest{cluster};
   const PutOutcome write;
@@ -262,7 +262,7 @@ TEST_CASE("A drain is kept when the client closes, after the operations before i
 TEST_CASE("Threads that go on submitting while the client closes get every callback once") {
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
-  options.limits.operations = 64;  // what is refused is answered too; the server has a thread for each request
+  options.limits.operations = 64;  // rejected calls get callbacks too; the server uses a thread per request
   for (int round = 0; round < 8; ++round) {
     Guest guest{options};
     std::atomic<int> calls{0};
@@ -293,7 +293,7 @@ TEST_CASE("What a thread asks for last is called back last, however late it come
       std::this_thread::sleep_for(2ms);
       client.close();
     });
-    // It goes on until it is told inside a call that the client has closed.
+    // The thread keeps submitting until a call reports `closed` synchronously.
     std::atomic<bool> refused{false};
     std::atomic<int> pending{0};
     while (!refused) {

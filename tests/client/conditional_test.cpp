@@ -136,7 +136,7 @@ TEST_CASE("Every kind of write is repeated under its idempotency key, the client
   const auto lose_answer = [&](Method method) {
     return cluster.drop_connection(Moment::after_applied, {.method = method, .times = 1});
   };
-  REQUIRE(guest.put("other key", "value"));  // tells what kind of server it is
+  REQUIRE(guest.put("other key", "value"));  // lets the client detect the server type
   {
     const auto fault = lose_answer(Method::put);
     const UpdateOutcome updated;
@@ -168,7 +168,7 @@ TEST_CASE("An unenforced remove sends its condition to a server that may keep it
   const auto fault = cluster.delay(300ms, {.method = norikv::testing::Method::remove});
   const Outcome<Removed> removed;
   guest->remove("key", {.precondition = at(version), .unenforced = true}, removed.callback());
-  guest.loop().run_for(100ms);  // it has looked by now, and is on its way
+  guest.loop().run_for(100ms);  // by now it has read the key and sent the remove
   Guest other{cluster};
   REQUIRE(other.put("key", "new"));
   REQUIRE(guest.wait(removed));
@@ -176,14 +176,14 @@ TEST_CASE("An unenforced remove sends its condition to a server that may keep it
   CHECK(cluster.stored("key") == "new");
 }
 
-TEST_CASE("Clients that raise one number count no success twice, also where writes take effect at once") {
+TEST_CASE("Clients that increment one counter count no success twice, also where writes take effect at once") {
   const Cluster cluster = start({.election = 5ms, .overlap_window = 0ms});
   Guest guest{cluster};
   std::vector<Client> others;
   int ended = 0, succeeded = 0, unsure = 0;
   for (int i = 0; i < 3; ++i) {
     others.push_back(made(create(guest.loop().loop(), cluster.client_options())));
-    // Until its first write has ended a client takes the server for a slow one.
+    // Until its first write completes, a client assumes that the server is slow.
     const PutOutcome first;
     others.back().put("key " + std::to_string(i), "value", {}, first.callback());
     REQUIRE(guest.wait(first));

@@ -18,7 +18,7 @@ using Read = Result<std::optional<Entry>>;
 /// Shards find no leader while a test lasts: operations on them stay pending.
 [[nodiscard]] Cluster start_without_leaders() { return start({.election = 60s}); }
 
-/// A read whose result is noted as its coroutine gets it.
+/// Awaits a read and appends its outcome to `results`.
 coro::Task<> read(Client& client, std::string key, std::vector<std::string>& results) {
   results.push_back(ended(co_await coro::get(client, key)));
 }

@@ -19,8 +19,8 @@ namespace {
 
 using Read = Result<std::optional<Entry>>;
 
-/// How awaited operations ended. A coroutine notes it here, and its test checks it: `CHECK(co_await ...)` awaits twice
-/// with g++, which evaluates what Catch2 only means to look at.
+/// Outcomes of awaited operations, recorded by a coroutine and checked later: with g++, `CHECK(co_await ...)` awaits
+/// twice, because it also evaluates Catch2's unevaluated copy of the expression.
 struct Outcomes {
   template <class T>
   void add(const std::string& what, const Result<T>& result) {
@@ -41,7 +41,7 @@ void run(Guest& guest, coro::Task<> task) {
 /// Shards find no leader while a test lasts: operations on them stay pending.
 [[nodiscard]] Cluster start_without_leaders() { return start({.election = 60s}); }
 
-/// A read whose result is noted as its coroutine gets it.
+/// Awaits a read and appends its outcome to `results`.
 coro::Task<> read(Client& client, std::string key, std::vector<std::string>& results) {
   results.push_back(ended(co_await coro::get(client, key)));
 }
@@ -108,10 +108,10 @@ TEST_CASE("Every operation on vectors and shards can be awaited") {
                                                  "drop ok", "snapshot ok", "transfer not_supported"});
 }
 
-TEST_CASE("Options and functions of an awaited operation count") {
+TEST_CASE("Options and functions of an awaited operation take effect") {
   const Cluster cluster = start();
   Guest guest{cluster};
-  const std::string text(100, 'x');  // too long to be kept in place
+  const std::string text(100, 'x');  // too long for the small-string buffer
   Outcomes outcomes;
   run(guest, [](Client& client, const std::string& value, Outcomes& to) -> coro::Task<> {
     const PutOptions only_new{.precondition = absent, .idempotency_key = value};
@@ -141,7 +141,7 @@ TEST_CASE("A coroutine type of the program's own can await") {
   CHECK(result == "ok");
 }
 
-TEST_CASE("An operation can only be awaited where it is not kept, so not twice") {
+TEST_CASE("An operation can only be awaited as an rvalue, so not twice") {
   using Operation = decltype(coro::get(std::declval<Client&>(), "key"));
   STATIC_REQUIRE(Awaited<Operation>);
   STATIC_REQUIRE_FALSE(Awaited<Operation&>);
@@ -223,7 +223,7 @@ TEST_CASE("A coroutine may destroy another one that waits, and a client that it 
   other.start();
   coro::Task<> task = [](std::unique_ptr<Client>& to_close, coro::Task<>& to_destroy) -> coro::Task<> {
     static_cast<void>(
-        co_await coro::get(*to_close, std::string(max_key_size + 1, 'k')));  // is refused: before the other
+        co_await coro::get(*to_close, std::string(max_key_size + 1, 'k')));  // rejected, so it completes first
     to_destroy = {};
     static_cast<void>(co_await coro::close(*to_close));
     to_close.reset();
@@ -274,7 +274,7 @@ TEST_CASE("When the scope in the options ends, the coroutine goes on with cancel
   CHECK(errors[1].maybe_applied);
 }
 
-TEST_CASE("What is refused at once is an error of the coroutine") {
+TEST_CASE("A coroutine receives the error of an operation rejected on submission") {
   const Cluster cluster = start_without_leaders();
   ClientOptions options = cluster.client_options();
   options.limits.operations = 1;
@@ -289,12 +289,12 @@ TEST_CASE("What is refused at once is an error of the coroutine") {
   CHECK(results == std::vector<std::string>{"overloaded", "invalid_argument"});
 }
 
-TEST_CASE("A coroutine goes on in the thread of the client's loop") {
+TEST_CASE("A coroutine resumes on the thread of the client's loop") {
   const Cluster cluster = start();
   Client client = made(create(cluster.client_options()));
   constexpr int coroutines = 1000;
   std::atomic<int> ended{0}, elsewhere{0};
-  // What is refused is called back at once: maybe while this thread is still inside the call.
+  // A rejected operation completes immediately, possibly while this thread is still in the submitting call.
   const std::string refused(max_key_size + 1, 'k');
   for (int i = 0; i < coroutines; ++i) {
     coro::spawn([](Client& with, std::string_view key, std::atomic<int>& to, std::atomic<int>& wrong) -> coro::Task<> {
@@ -313,7 +313,7 @@ TEST_CASE("A result that is there before the submitting call has returned waits 
   bool too_early = false;
   const auto submit = [&](auto callback) {
     other = std::thread([callback = std::move(callback)]() mutable { callback({}); });
-    std::this_thread::sleep_for(5ms);  // time for the coroutine to go on, which it must not
+    std::this_thread::sleep_for(5ms);  // the coroutine must not resume during this time
     too_early = went_on;
     return Operation{};
   };

@@ -6,8 +6,8 @@
 
 namespace norikv::cycles_test {
 
-// Many clients one after the other leave no thread and no descriptor behind. The server is another process, for its
-// threads come and go.
+// Many clients one after the other leave no thread and no descriptor behind. The server is another process, because its
+// thread count varies.
 using namespace norikv::test;
 
 namespace {

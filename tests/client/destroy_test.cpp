@@ -11,7 +11,7 @@ using namespace norikv::test;
 
 namespace {
 
-/// Tells when it is destroyed, and on which thread.
+/// Records when it is destroyed, and on which thread.
 class Sentinel {
  public:
   explicit Sentinel(std::atomic<std::thread::id>& where) : where_(&where) {}

@@ -4,7 +4,7 @@
 
 namespace norikv::failure_test {
 
-// Nodes that can't be reached, are silent, or talk nonsense.
+// Nodes that can't be reached, are silent, or send malformed replies.
 using namespace norikv::test;
 
 namespace {
@@ -26,11 +26,11 @@ class Answered {
   Guest guest_;
 };
 
-/// What a put, a remove and a get make of it, after a moment.
+/// Checks that a put, a remove and a get all fail with `code` when the server sends `answer`.
 void check_answer(const Answer& answer, const std::string& code) {
   Answered client{answer};
   const auto written = client->put(key_of(1), "value");
-  const auto removed = client->remove(key_of(2));  // of another shard: the lane of the first one settles
+  const auto removed = client->remove(key_of(2));  // another shard: the first is paused by lane_settle
   const auto found = client->get("key");
   CHECK(ended(written) == code);
   CHECK(written.error().maybe_applied);
@@ -40,7 +40,7 @@ void check_answer(const Answer& answer, const std::string& code) {
   CHECK_FALSE(found.error().maybe_applied);
 }
 
-/// What a write does on the wire, without the reads that confirm it.
+/// Options that turn off confirmation reads, so that only the writes are sent.
 ClientOptions unconfirmed(const Cluster& cluster) {
   ClientOptions options = cluster.client_options();
   options.writes.confirm = Confirm::never;
@@ -83,7 +83,7 @@ TEST_CASE("When a leader dies, writing goes on with its successor") {
   Guest guest{cluster};
   for (std::uint32_t shard = 0; shard < 4; ++shard) REQUIRE(ended(guest.put(key_of(shard), "one")) == "ok");
   cluster.stop(cluster.leader(0).value());
-  // With a key: the client may send before it has noticed that the connection is gone, and then it can't know.
+  // Needs an idempotency key: a write sent before the client notices the lost connection has an unknown outcome.
   for (std::uint32_t shard = 0; shard < 4; ++shard) {
     CHECK(ended(guest.put(key_of(shard), "two", {.idempotency_key = automatic})) == "ok");
     CHECK(value_of(guest.get(key_of(shard))) == "two");
@@ -166,7 +166,7 @@ TEST_CASE("An answer without a message is a protocol error, not an empty success
 }
 
 TEST_CASE("An empty reply to a write is a protocol error, and to a read a missing key") {
-  // The empty message is what the server says of a key that is not there; to a write it lacks the version.
+  // An empty message is the normal reply for a missing key, but as a write reply it lacks the version.
   Answered client{{.body = ""}};
   const auto written = client->put(key_of(1), "value");
   CHECK(ended(written) == "protocol");

@@ -12,7 +12,7 @@ using namespace norikv::testing;
 
 namespace {
 
-/// A cluster as it should be, and a client with a loop of its own.
+/// A replicated cluster, and a client with its own loop.
 struct World {
   explicit World(ClusterConfig config = {.nodes = 3, .profile = Profile::replicated})
       : cluster(Cluster::start(config).value()), client(create(cluster.client_options()).value()) {}
@@ -77,7 +77,7 @@ TEST_CASE("Compressed views are read like others") {
   Cluster cluster = Cluster::start({}).value();
   const Fault fault = cluster.compress_replies({.method = Method::watch});
   const Client client = create(cluster.client_options()).value();
-  CHECK(eventually([&] { return !client.cluster()->nodes[0].id.empty(); }));  // which views alone tell
+  CHECK(eventually([&] { return !client.cluster()->nodes[0].id.empty(); }));  // only views carry the id
   CHECK(fault.hits() > 0);
 }
 
@@ -139,7 +139,7 @@ TEST_CASE("Operations go on over GOAWAY, streams that end, epochs that go back a
 
 TEST_CASE("Requests that a node has taken are answered after GOAWAY, and not sent again") {
   World on({.profile = Profile::replicated});
-  REQUIRE(on.put("key").result());  // From now on the client writes without a look before.
+  REQUIRE(on.put("key").result());  // From now on the client does not read before it writes.
   constexpr std::uint64_t each = 4;
   const bool unread = GENERATE(false, true);
   const Fault slow = unread ? on.cluster.read_slowly(200ms) : on.cluster.delay(200ms);
@@ -168,7 +168,7 @@ TEST_CASE("A stream that ended with OK is opened again") {
   CHECK(eventually([&] { return on.cluster.counters().watches == 6; }));
 }
 
-TEST_CASE("The leader's isolation costs its shard's operations their time, and they work again after it") {
+TEST_CASE("Operations time out while their leader is isolated, and succeed afterwards") {
   World on;
   REQUIRE(on.put("key").result());
   const std::uint32_t leader = on.cluster.leader(shard_of("key", 4)).value();
@@ -179,7 +179,7 @@ TEST_CASE("The leader's isolation costs its shard's operations their time, and t
   CHECK(eventually([&] { return on.reads("key"); }));
 }
 
-TEST_CASE("Servers of other shapes are understood") {
+TEST_CASE("Servers with other reply formats are understood") {
   ClusterConfig config{.nodes = 3, .profile = Profile::replicated};
   config.shapes.missing = AnswerShapes::MissingKey::not_found;
   config.shapes.consistency_names = AnswerShapes::ConsistencyNames::sdk;
@@ -198,7 +198,7 @@ TEST_CASE("Servers of other shapes are understood") {
   CHECK(on.reads("key"));
 }
 
-TEST_CASE("A line that is silent ends an operation at its time, and works again") {
+TEST_CASE("An operation times out on a silent connection, and the client recovers") {
   Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
   Proxy proxy = Proxy::start(cluster.addresses()[0]).value();
   ClientOptions options = cluster.client_options();

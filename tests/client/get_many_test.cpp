@@ -119,7 +119,7 @@ TEST_CASE("A get_many keeps nothing of the caller's keys") {
   CHECK(many.endings() == Words{"ok", "ok"});
 }
 
-TEST_CASE("One key of a get_many that can't be right spoils only its own result") {
+TEST_CASE("An invalid key of a get_many fails only its own result") {
   const Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value")) == "ok");

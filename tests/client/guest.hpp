@@ -44,8 +44,8 @@ using testing::Profile;
   return std::move(*client);
 }
 
-/// The fixture of most tests: a client on a loop of the test, as a guest of that loop's host. In the end it is closed,
-/// and the loop has to be as clean as it was.
+/// The fixture of most tests: a client on a loop that the test owns. The destructor closes the client, which must leave
+/// no handle on the loop.
 class Guest {
  public:
   explicit Guest(ClientOptions options) : client_(made(create(loop_.loop(), std::move(options)))) {}
@@ -70,7 +70,7 @@ class Guest {
     return loop_.run_until([&] { return all_came(outcomes); }, limit);
   }
 
-  // One operation, and the loop turned until it has ended.
+  // Each runs one operation to completion.
   Result<Written> put(std::string_view key, std::string_view value, PutOptions options = {}) {
     const PutOutcome outcome;
     client_.put(key, value, std::move(options), outcome.callback());
@@ -103,7 +103,7 @@ class Guest {
   }
 
  private:
-  LoopFixture loop_;  // the last to go
+  LoopFixture loop_;  // destroyed last
   Client client_;
 };
 

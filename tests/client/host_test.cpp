@@ -14,7 +14,7 @@
 
 namespace norikv::host_test {
 
-// The client as a guest: what keeps a borrowed loop alive, hosts that close every handle, hosts that fork.
+// The client on a borrowed loop: what keeps the loop alive, and applications (hosts) that close every handle or fork.
 using namespace norikv::test;
 
 namespace {
@@ -31,7 +31,7 @@ int exit_code_of(pid_t pid) {
   return -1;
 }
 
-/// What the child of a fork does; its result is the number of the first thing that went wrong, 0 = nothing.
+/// Runs `child` in a forked process. It returns the number of its first failed check, or 0.
 template <class Child>
 int exit_code_of_fork(Child child) {
   const pid_t pid = fork();
@@ -212,7 +212,7 @@ TEST_CASE("In a forked child a client on a borrowed loop is closed and harmless"
   client->get(key_of(1), pending.callback());
   loop.run_for(20ms);
   CHECK(exit_code_of_fork([&] { return use_in_child(std::move(client)); }) == 0);
-  // The parent's is as it was.
+  // The parent's client is unaffected.
   const GetOutcome read;
   client->get(key_of(0), read.callback());
   REQUIRE(loop.run_until([&] { return read.came(); }));
@@ -243,10 +243,10 @@ TEST_CASE("A forked child may run its copy of the loop, and the parent's client 
     const auto end = std::chrono::steady_clock::now() + 300ms;
     while (std::chrono::steady_clock::now() < end) uv_run(loop.loop(), UV_RUN_NOWAIT);
     if (came() != at_fork) _exit(2);
-    uv_run(loop.loop(), UV_RUN_DEFAULT);  // nothing of the parent's holds it
+    uv_run(loop.loop(), UV_RUN_DEFAULT);  // the parent's client does not keep it alive
     _exit(0);
   }
-  std::this_thread::sleep_for(100ms);  // the child has them to itself
+  std::this_thread::sleep_for(100ms);  // only the child can read replies meanwhile
   REQUIRE(loop.run_until([&] { return all_came(after); }));
   for (const GetOutcome& get : after) CHECK(ended(get) == "ok");
   CHECK(client.stats().retries == 0);  // an answer that the child took would be asked for again
@@ -295,7 +295,7 @@ TEST_CASE("A forked child of a process that has used gRPC is refused a client ov
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.connection.transport = TransportKind::h2;
-  if (!Client::create(options)) return;  // built without it
+  if (!Client::create(options)) return;  // transport not in this build
   options.connection.transport = GENERATE(TransportKind::grpc, TransportKind::automatic);
   static_cast<void>(made(Client::create(options)));
   CHECK(exit_code_of_fork([&] {
@@ -316,7 +316,7 @@ TEST_CASE("A hook that throws ends the process, also where its host would catch 
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.connection.transport = TransportKind::h2;
-  if (!Client::create(options)) return;  // built without it
+  if (!Client::create(options)) return;  // transport not in this build
   for (const int hook : {0, 1, 2}) {
     if (hook == 0) options.log = [](LogLevel, std::string_view) { throw std::runtime_error("a bad sink"); };
     if (hook == 1)
@@ -330,7 +330,7 @@ TEST_CASE("A hook that throws ends the process, also where its host would catch 
     options.log_level = LogLevel::debug;
     CHECK(exit_code_of_fork([&] {
             std::signal(SIGABRT, SIG_DFL);                              // Catch reports it otherwise
-            static_cast<void>(std::freopen("/dev/null", "w", stderr));  // and the last words
+            static_cast<void>(std::freopen("/dev/null", "w", stderr));  // hide the terminate message
             uv_loop_t loop;
             uv_loop_init(&loop);
             Client client = made(Client::create(&loop, options));

@@ -8,8 +8,8 @@
 
 namespace norikv::lanes_test {
 
-// Writes of one shard that overlap on the server are acknowledged and lost (default profile, as the real server): what
-// the lanes make of it, and what is seen without them.
+// Like the real server, the default profile acknowledges and loses overlapping writes to one shard. Tests the client
+// with and without its per-shard write queues (lanes).
 using namespace norikv::test;
 
 namespace {
@@ -69,7 +69,7 @@ class Burst {
   Subscription warnings_;
 };
 
-/// A write that is given up on the wire, and another to its shard; the most writes that overlapped on the server.
+/// Abandons a write in flight and sends another to its shard. Returns the peak of overlapping writes on the server.
 std::uint32_t overlap_after(Duration lane_settle, const std::function<void(const Operation&)>& give_up,
                             PutOptions abandoned_options) {
   const Cluster cluster = start({.commit_delay = true, .election = 5ms});

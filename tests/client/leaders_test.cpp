@@ -127,7 +127,7 @@ TEST_CASE("A server that is stopped and started again on its port is found again
   REQUIRE(guest.loop().run_until([&] { return writer.idle(); }));
   for (const Error& error : writer.errors()) {
     INFO(error.describe());
-    CHECK(error.code == ErrorCode::unavailable);  // was on the wire when the server went
+    CHECK(error.code == ErrorCode::unavailable);  // in flight when the server stopped
     CHECK(error.maybe_applied);
   }
   CHECK(writer.errors().size() <= shards);  // at most one of each shard was on the wire

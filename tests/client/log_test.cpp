@@ -7,7 +7,7 @@
 
 namespace norikv::log_test {
 
-// What `ClientOptions::log` is told, and at which level. docs/metrics.md lists the lines.
+// What `ClientOptions::log` receives, and at which level. docs/metrics.md lists the lines.
 using namespace norikv::test;
 
 namespace {
@@ -61,7 +61,7 @@ TEST_CASE("At level info the log is silent as long as all is well, and tells a s
       [&] { return has(lines, LogLevel::info, "topology stream of " + node + ": backing_off ("); }));
 }
 
-TEST_CASE("A node that stays away is told of once for each reason, not for each attempt") {
+TEST_CASE("A node that stays unreachable is logged once for each reason, not for each attempt") {
   Cluster cluster = start();
   Lines lines;
   ClientOptions options = logging(cluster, lines, LogLevel::info);

@@ -8,7 +8,7 @@
 
 namespace norikv::memory_test {
 
-// What the client holds: in a long run, and against a producer that floods it.
+// The client's memory use in a long run, and under a flood of submissions.
 using namespace norikv::test;
 
 namespace {
@@ -27,7 +27,7 @@ double resident() {
   return pages * static_cast<double>(sysconf(_SC_PAGESIZE));
 }
 
-/// So many gets with so many in flight; how many failed.
+/// Runs `count` gets, `in_flight` at a time. Returns the number of failures.
 int run_gets(Guest& guest, int count, int in_flight) {
   int started = 0, ended_gets = 0, failed = 0;
   std::function<void()> next = [&] {
@@ -59,8 +59,8 @@ TEST_CASE("100,000 gets at 64 in flight, twice: no error, and no more memory aft
 }
 
 TEST_CASE("A flood of 1,000,000 puts of 1 MiB against a blocked loop: bounded memory, each callback once", "[slow]") {
-  // The bound: what is accepted, LimitOptions::bytes, and for each refused put what its callback takes. The mailbox is
-  // an array that doubles, so while it grows it is there one and a half times: 250 bytes each, where one is 150.
+  // The bound is LimitOptions::bytes for accepted puts, plus one callback per rejected put. The mailbox is an array
+  // that doubles, and needs 1.5 times its size while it grows: allow 250 bytes for each entry of 150.
   const Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.ready()) == "ok");
@@ -121,7 +121,7 @@ TEST_CASE("A producer is told when to stop and when to go on") {
   CHECK(guest->has_room());
 }
 
-TEST_CASE("Who waits for room gets it in the order of waiting") {
+TEST_CASE("Callers of when_room are served in FIFO order") {
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.limits.operations = 4;
@@ -130,7 +130,7 @@ TEST_CASE("Who waits for room gets it in the order of waiting") {
   std::vector<int> order;
   guest->when_room(4, [&](Result<void>) { order.push_back(1); });
   guest->when_room(1, [&](Result<void>) { order.push_back(2); });
-  guest->when_room(1000, [&](Result<void>) { order.push_back(3); });  // as much as there can be
+  guest->when_room(1000, [&](Result<void>) { order.push_back(3); });  // capped at the limit
   REQUIRE(guest.loop().run_until([&] { return order.size() == 3; }));
   CHECK(order == std::vector{1, 2, 3});
 }
@@ -148,7 +148,7 @@ TEST_CASE("A producer that waits for room while one node is full is not called a
   std::vector<GetOutcome> hanging(4);
   for (const GetOutcome& read : hanging) guest->get(frozen_key, {.timeout = 10s}, read.callback());
 
-  // It goes on with the same read whenever it is told that there is room.
+  // Resubmits the same read whenever when_room calls back.
   int tries = 0, refused = 0;
   std::function<void()> produce = [&] {
     ++tries;
@@ -189,7 +189,7 @@ TEST_CASE("A callback sees the room that its operation made") {
 }
 
 TEST_CASE("An operation that is larger than the limit is refused for good, and the client has room") {
-  // Overloaded would be wrong: who waits for room and tries again would do so for ever.
+  // `overloaded` would be wrong: a caller that waits for room and retries would loop forever.
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.limits.bytes = 1000;

@@ -18,7 +18,7 @@ namespace {
 
 const std::string parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
-/// Keeps all that it is told. [any thread]
+/// Records all observations. [any thread]
 class Recorder : public Observer {
  public:
   void on_client_start(const ClientStart& start) override {
@@ -52,7 +52,7 @@ class Recorder : public Observer {
     return one_thread_;
   }
 
-  /// Judged on the thread that asks, for Catch2 takes assertions from one alone.
+  /// Validates on the calling thread, because Catch2 assertions are not thread-safe.
   [[nodiscard]] Story story() const {
     Story judged;
     const std::lock_guard lock{mutex_};

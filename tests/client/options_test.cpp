@@ -22,11 +22,11 @@ TEST_CASE("A put without a time to live lifts the one that was there") {
   REQUIRE(ended(guest.put("key", "value", {.ttl = 60ms})) == "ok");
   REQUIRE(ended(guest.put("key", "value")) == "ok");
   CHECK(guest.loop().run_until([&] { return !cluster.stored("other"); }, 5s));
-  guest.loop().run_for(60ms);  // its time would be over by now
+  guest.loop().run_for(60ms);  // the TTL would have expired by now
   CHECK(value_of(guest.get("key")) == "value");
 }
 
-TEST_CASE("A time to live of less than a millisecond is one, not for ever") {
+TEST_CASE("A time to live under a millisecond rounds up and still expires") {
   const Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value", {.ttl = 1us})) == "ok");
@@ -173,7 +173,7 @@ TEST_CASE("An operation ends at its time-out, wherever it waits") {
   CHECK_FALSE(first.error().maybe_applied);
 }
 
-TEST_CASE("A deadline that is over sends nothing") {
+TEST_CASE("An expired deadline sends nothing") {
   const Cluster cluster = start();
   Guest guest{cluster};
   CHECK(ended(guest.get("key", {.deadline = std::chrono::steady_clock::now() - 1s})) == "deadline_exceeded");

@@ -9,7 +9,7 @@
 
 namespace norikv::order_test {
 
-// Threads and order: who starts before whom, and where callbacks run.
+// Threads and order: the order in which operations start, and where callbacks run.
 using namespace norikv::test;
 
 namespace {

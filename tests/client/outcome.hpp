@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 template <class T>
 class Outcome {
  public:
-  /// The callback to hand in; once only, for it is to be called once.
+  /// The callback to pass to the client. Use it for one operation only.
   [[nodiscard]] auto callback() const {
     return [state = state_](Result<T> result) {
       const std::lock_guard lock(state->mutex);
@@ -46,7 +46,7 @@ class Outcome {
     const std::lock_guard lock(state_->mutex);
     return state_->thread;
   }
-  /// There must be one. Any thread may ask, and Catch2 takes assertions from one alone: so it throws.
+  /// Throws if there is no result yet: any thread may call this, and Catch2 assertions are not thread-safe.
   [[nodiscard]] Result<T> result() const {
     const std::lock_guard lock(state_->mutex);
     if (!state_->result) throw std::logic_error("the operation has not ended: there is no result yet");

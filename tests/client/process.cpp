@@ -22,7 +22,7 @@ extern char** environ;
 namespace norikv::test {
 namespace {
 
-constexpr int telling = 3;  // the descriptor through which a child tells
+constexpr int telling = 3;  // the descriptor on which a child writes to its parent
 
 std::array<int, 2> make_pipe() {
   std::array<int, 2> ends{};

@@ -11,7 +11,7 @@
 namespace norikv::test {
 
 /// Another process that runs one hidden test case of this program: a server or a client that shares nothing with us.
-/// It ends when this object does, for its input ends then.
+/// Destroying this object closes its input, which makes it exit.
 class Process {
  public:
   /// `settings` are "NAME=value" and come on top of our environment.
@@ -21,7 +21,7 @@ class Process {
   ~Process();
 
   void write_line(const std::string& line) const;
-  /// The next line that the process told; none if it ended, or said nothing for so long.
+  /// The next line from the process; none if it has exited or `limit` expires.
   [[nodiscard]] std::optional<std::string> read_line(Duration limit);
 
  private:
@@ -33,12 +33,12 @@ class Process {
 
 // In the other process.
 
-/// A line of the parent's; none when it is gone.
+/// The next line from the parent; none at end of input.
 [[nodiscard]] std::optional<std::string> line_of_parent();
 void tell_parent(const std::string& line);
 [[nodiscard]] std::string setting(const char* name);
 
-/// A process with a cluster of one node and 4 shards; tells its address.
+/// A process with a cluster of one node and 4 shards; it reports its address.
 [[nodiscard]] inline Process server_process() { return Process{"A server for another process", {}}; }
 
 }  // namespace norikv::test

@@ -9,7 +9,7 @@
 
 namespace norikv::scenario_test {
 
-// One scenario with everything in it that can be pending, ended after each of its events.
+// A scenario with every kind of pending work, interrupted after each of its events in turn.
 using namespace norikv::test;
 
 namespace {
@@ -17,13 +17,13 @@ namespace {
 // Replies as the wire has them.
 constexpr const char* a_view = "\x08\x01";
 constexpr const char* an_entry = "\x0a\x01v\x12\x02\x10\x05";
-constexpr const char* a_version = "\x0a\x04\x08\x01\x10\x07";  // with a term: it counts
+constexpr const char* a_version = "\x0a\x04\x08\x01\x10\x07";  // has a term, so needs no confirmation
 
 /// A server whose every shard is cold for two requests, that loses sight of one write, and refuses another for a while.
 class Server {
  public:
   [[nodiscard]] const std::string& address() const { return server_.address(); }
-  /// As it was at the start. [between two runs]
+  /// Restores the initial state. Call between runs.
   void reset() {
     cold_ = 2;
     busy_ = 1;
@@ -74,17 +74,17 @@ class Run {
     client_->post(once("task"));
   }
 
-  /// Turns the loop so often, or until everything has come.
+  /// Runs the loop for `limit` iterations, or until all callbacks have run.
   [[nodiscard]] int turn(int limit) {
     int turns = 0;
-    // The two ends of subscriptions come with the end of the client.
+    // The two on_end callbacks run only when the client closes.
     for (; turns < limit && came() + 2 < calls_.size(); ++turns) uv_run(loop_.loop(), UV_RUN_ONCE);
     return turns;
   }
   void close(CloseOptions options = {}) { client_->close(options, once("close")); }
   void destroy() { client_.reset(); }
 
-  /// What did not come exactly once; empty = all is well.
+  /// Lists the callbacks that did not run exactly once; empty on success.
   [[nodiscard]] std::string wrong() {
     if (!loop_.run_until_idle()) return "the loop does not end";
     for (const auto& [name, count] : calls_) {
@@ -142,7 +142,7 @@ void end_after_every_event(const std::function<void(Run&)>& end) {
     INFO("ended after event " << event);
     REQUIRE(run.wrong() == "");
   }
-  CHECK(event > 10);  // else it is no scenario; how much one turn of the loop brings is up to the machine
+  CHECK(event > 10);  // guards against a trivial run; the exact number depends on timing
 }
 
 }  // namespace

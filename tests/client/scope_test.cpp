@@ -13,7 +13,7 @@ using namespace norikv::test;
 
 namespace {
 
-/// Makes callbacks that note what becomes of them. [any thread]
+/// Creates callbacks that record their calls and destruction. [any thread]
 class Callbacks {
  public:
   /// One that runs `then` when it is called.
@@ -83,7 +83,7 @@ TEST_CASE("The operations of a scope call back as always while it lasts") {
 
 TEST_CASE("A scope that ends cancels its operations and destroys their callbacks uncalled, later") {
   Cluster cluster = start_without_leaders();
-  // The Vector service needs no leader, and one that is not there says so.
+  // Delay vector requests: a missing Vector service would fail them immediately, even without a leader.
   const testing::Fault silent = cluster.delay(60s, {.method = testing::Method::vector});
   Guest guest{cluster};
   Callbacks callbacks;
@@ -466,7 +466,7 @@ TEST_CASE("A write that waits behind another one of its scope is not sent when t
   Callbacks callbacks;
   Scope scope;
   {
-    // The first one pauses, which is not on the wire, and holds the lane of its shard: the others are next.
+    // The first write is backing off, not in flight, and holds its shard's lane; the others queue behind it.
     const testing::Fault refused = cluster.reply_with(testing::replies::not_leader());
     for (int i = 0; i < 5; ++i) guest->put("key", "lost", {.timeout = 300s, .scope = scope}, callbacks.make());
     REQUIRE(guest.loop().run_until([&] { return refused.hits() > 0; }));

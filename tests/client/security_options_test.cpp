@@ -90,7 +90,7 @@ TokenSource silent_source() {
 
 }  // namespace
 
-TEST_CASE("TLS options that can't be right are refused at create, naming the field and no text") {
+TEST_CASE("TLS options that are invalid are refused at create, naming the field and no text") {
   for (const BadTls& bad : bad_tls()) {
     INFO(bad.what);
     const Result<Client> made = Client::create(secured(bad.options));
@@ -99,7 +99,7 @@ TEST_CASE("TLS options that can't be right are refused at create, naming the fie
   }
 }
 
-TEST_CASE("TLS options that can't be right are refused at run time, too") {
+TEST_CASE("TLS options that are invalid are refused at run time, too") {
   LoopFixture loop;
   Client client = made(create(loop.loop(), secured({})));
   for (const BadTls& bad : bad_tls()) {
@@ -158,7 +158,7 @@ TEST_CASE("Tokens over plain text are refused at create unless they are allowed"
   CHECK(loop.run_until_idle());
 }
 
-TEST_CASE("Token options that can't be right are refused, naming the field") {
+TEST_CASE("Token options that are invalid are refused, naming the field") {
   struct Bad {
     std::function<void(TokenOptions&)> change;
     std::string field;

@@ -7,7 +7,7 @@
 namespace norikv::silence_test {
 
 // gRPC up to 1.70 reads an answer that comes after a second of silence up to 100 ms late; the heartbeat prevents it. It
-// is of the whole process, as gRPC's threads are, so each client has a process of its own, and so has the server.
+// is process-wide, like gRPC's threads, so each client has a process of its own, and so has the server.
 using namespace norikv::test;
 
 namespace {
@@ -73,7 +73,7 @@ TEST_CASE("A get after a silence is as fast as any, thanks to the heartbeat; wit
   for (auto* group : {&with, &without}) {
     for (Process& client : *group) REQUIRE(client.read_line(60s) == "ready");
   }
-  const bool needs_it = chosen_transport() == TransportKind::grpc;  // h2 has no threads that could doze off
+  const bool needs_it = chosen_transport() == TransportKind::grpc;  // h2 has no background threads
   std::size_t slow_with = 0;
   std::size_t slow_without = 0;
   // A machine that is busy with other things makes a get late too, but not the same test three times over.

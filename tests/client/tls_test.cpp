@@ -32,7 +32,7 @@ TlsOptions known_as(const Identity& identity) {
 }
 TlsOptions naming(const std::string& name) { return {.ca = {.text = certificates().ca}, .server_name = name}; }
 
-/// What a client says, by any way but its results.
+/// A client's diagnostic output, other than operation results.
 struct Heard {
   std::string log;
   std::string streams;
@@ -107,10 +107,10 @@ TEST_CASE("TLS works with a server whose certificate the authority signed") {
 TEST_CASE("TLS with several authorities takes a server of any of them") {
   check_success(shown(certificates().server), trusting(certificates().other_ca + certificates().ca));
 }
-TEST_CASE("A server certificate of another authority is told as such, or as expired") {
+TEST_CASE("A server certificate of another authority is reported as such, or as expired") {
   check_failure(shown(certificates().foreign_server), trusting(certificates().ca), "not signed by TlsOptions::ca");
 }
-TEST_CASE("An expired server certificate is told as such, or as one of another authority") {
+TEST_CASE("An expired server certificate is reported as such, or as one of another authority") {
   check_failure(shown(certificates().expired_server), trusting(certificates().ca), "has expired");
 }
 TEST_CASE("Without an authority of its own the client trusts the system's") {
@@ -120,25 +120,25 @@ TEST_CASE("Without an authority of its own the client trusts the system's") {
 TEST_CASE("A server with another name works when that name is expected") {
   check_success(shown(certificates().named_server), naming("node.norikv.test"));
 }
-TEST_CASE("A server certificate for another name is told as such") {
+TEST_CASE("A server certificate for another name is reported as such") {
   check_failure(shown(certificates().named_server), trusting(certificates().ca), "TlsOptions::server_name");
 }
-TEST_CASE("A server that does not hold the expected name is told by that name") {
+TEST_CASE("A server that does not hold the expected name is reported with that name") {
   check_failure(shown(certificates().server), naming("node.norikv.test"), "\"node.norikv.test\"");
 }
 
 TEST_CASE("Mutual TLS works with a certificate that the server's authority signed") {
   check_success(shown(certificates().server, certificates().ca), known_as(certificates().client));
 }
-TEST_CASE("A missing client certificate is told as the likely cause") {
+TEST_CASE("A missing client certificate is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), trusting(certificates().ca),
                 "TlsOptions::certificate has none");
 }
-TEST_CASE("A client certificate of another authority is told as the likely cause") {
+TEST_CASE("A client certificate of another authority is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().foreign_client),
                 "may not know the authority of TlsOptions::certificate");
 }
-TEST_CASE("An expired client certificate is told as the likely cause") {
+TEST_CASE("An expired client certificate is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().expired_client),
                 "TlsOptions::certificate, which has expired");
 }
@@ -155,7 +155,7 @@ TEST_CASE("An operation that waits for a connection goes on when the right certi
   Guest guest{options_for(cluster, trusting(certificates().other_ca))};
   const PutOutcome written;
   guest->put("key", "value", {.timeout = 20s}, written.callback());
-  guest.loop().run_for(50ms);  // real time: that it does not end
+  guest.loop().run_for(50ms);  // real time, to check that it stays pending
   REQUIRE_FALSE(written.came());
   REQUIRE(guest->set_tls(known_as(certificates().client)).has_value());
   REQUIRE(guest.wait(written, 20s));

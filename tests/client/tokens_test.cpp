@@ -69,7 +69,7 @@ TEST_CASE("An accepted token opens operations and topology streams") {
   CHECK(cluster.counters().unauthenticated == 0);
 }
 
-TEST_CASE("A wrong token ends with unauthenticated and the server's words, and tells no token") {
+TEST_CASE("A wrong token ends with unauthenticated and the server's message, and reveals no token") {
   Cluster cluster = asking_for({"good"});
   std::string log;
   ClientOptions options = with_source(cluster, giving({"secret-wrong-token"}));
@@ -104,7 +104,7 @@ TEST_CASE("A refused token is renewed, and nobody notices") {
   CHECK(reasons == Reasons{"first", "refused"});
 }
 
-TEST_CASE("A token that ends is renewed ahead of its end while operations go on") {
+TEST_CASE("A token is refreshed before it expires while operations continue") {
   Cluster cluster = asking_for({"one", "two"});
   Reasons reasons;
   Guest guest{with_source(cluster, giving({"one", "two"}, &reasons, 1s))};
@@ -158,7 +158,7 @@ TEST_CASE("A source that answers twice is heard once") {
   CHECK(cluster.counters().unauthenticated == 0);
 }
 
-TEST_CASE("A source that drops its reply fails those who wait, with a word about it") {
+TEST_CASE("A source that drops its reply fails the waiting operations with an explanation") {
   Cluster cluster = asking_for({"good"});
   Guest guest{with_source(cluster, [](TokenReason, const TokenReply&) {})};
   const Result<Written> written = guest.put("key", "value");
@@ -187,7 +187,7 @@ TEST_CASE("1,000 waiting operations ask for one token") {
   const std::vector<GetOutcome> reads(1000);
   for (const GetOutcome& read : reads) guest->get("key", {.timeout = 30s}, read.callback());
   REQUIRE(guest.loop().run_until([&] { return !kept.replies.empty(); }));
-  guest.loop().run_for(20ms);  // real time: that nothing more comes
+  guest.loop().run_for(20ms);  // real time, to check that no second request follows
   CHECK(kept.replies.size() == 1);
   CHECK(cluster.counters().gets == 0);
   kept.replies.front().second.succeed({"good"});
@@ -196,7 +196,7 @@ TEST_CASE("1,000 waiting operations ask for one token") {
   CHECK(kept.replies.size() == 1);
 }
 
-TEST_CASE("A source is called on the loop's thread, and its answer calls nobody back inside") {
+TEST_CASE("A source is called on the loop's thread, and its answer runs no callback synchronously") {
   Cluster cluster = asking_for({"good"});
   std::atomic<std::thread::id> where{};
   Client client = made(create(with_source(cluster, [&](TokenReason, const TokenReply& reply) {
@@ -210,7 +210,7 @@ TEST_CASE("A source is called on the loop's thread, and its answer calls nobody 
   CHECK(where.load() != std::this_thread::get_id());
 }
 
-TEST_CASE("A client that closes while it waits for a token tells everybody, and a late reply is harmless") {
+TEST_CASE("A client that closes while it waits for a token runs every callback, and a late reply is harmless") {
   Cluster cluster = asking_for({"good"});
   KeptReplies kept;
   {
@@ -271,7 +271,7 @@ TEST_CASE("Tokens go over TLS without further ado") {
   CHECK(ended(guest.ready({.timeout = 10s, .need = Need::all_nodes})) == "ok");
 }
 
-TEST_CASE("A token that can't be sent fails, and is not told") {
+TEST_CASE("A token that can't be sent fails, and is not revealed") {
   Cluster cluster = asking_for({"good"});
   Guest guest{with_source(cluster, giving({"secret\r\nx-evil: 1"}))};
   const Result<Written> written = guest.put("key", "value");

@@ -74,7 +74,7 @@ TEST_CASE("The leaders that a view tells are the cluster's") {
   for (std::uint32_t shard = 0; shard < 4; ++shard) {
     CHECK(guest->cluster()->leader_of(shard)->address == cluster.addresses()[cluster.leader(shard).value()]);
   }
-  // Who subscribes now is told of all of them.
+  // A new subscriber gets a replay of all leaders.
   std::vector<LeadershipEvent> events;
   const auto late = guest->leadership().subscribe([&](const LeadershipEvent& event) { events.push_back(event); });
   REQUIRE(guest.loop().run_until([&] { return !events.empty(); }));
@@ -231,7 +231,7 @@ TEST_CASE("Thousands of subscribers hear all events in order, whoever of them le
           self.in_order = self.in_order && (self.last == 0 || event.before->generation == self.last);
           self.last = event.after->generation;
           last = std::max(last, self.last);
-          // Every third one leaves in its first change, and takes the one after it along.
+          // Every third subscriber unsubscribes itself and the next one on its first change event.
           if (event.kind == EventKind::change && i % 3 == 0) {
             self.subscription.unsubscribe();
             if (i + 1 < count) all[i + 1].subscription.unsubscribe();

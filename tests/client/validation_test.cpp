@@ -6,7 +6,7 @@
 
 namespace norikv::validation_test {
 
-// What can't be right, and what the message says about it.
+// Invalid input, and the error messages for it.
 using namespace norikv::test;
 
 namespace {
@@ -37,7 +37,7 @@ const std::vector<BadOptions>& bad_options() {
       bad_node("[nonsense]:7447", "IPv6"),
       bad_node("::1:7447", "brackets"),
       bad_node("http://localhost:7447", "URL"),
-      bad_node("a:7447,b:7447", "on its own"),
+      bad_node("a:7447,b:7447", "use one entry per node"),
       bad_node("unix:", "path"),
       bad_node("unix:relative", "path"),
       bad_node("http://host:7447", "host"),

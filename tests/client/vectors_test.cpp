@@ -6,7 +6,7 @@
 
 namespace norikv::vectors_test {
 
-// The Vector service through the public API, against a cluster that has it, has not, or only half.
+// The Vector service through the public API, against clusters with a working, missing or incomplete service.
 using namespace norikv::test;
 using testing::VectorService;
 
@@ -71,7 +71,7 @@ Cluster with_vectors(Profile profile = Profile::norikv) {
                 .vectors = VectorService::working});
 }
 
-/// Only what nodes answer tells who leads.
+/// Without streams the client learns leaders only from replies.
 ClientOptions without_streams(const Cluster& cluster) {
   ClientOptions options = cluster.client_options();
   options.connection.watch_topology = false;
@@ -164,7 +164,7 @@ TEST_CASE("Every level of consistency is understood") {
   CHECK(refused.error().message.find("Unknown consistency level: psychic") != std::string::npos);
 }
 
-TEST_CASE("What can't be right about a vector is refused with its reason, and not sent") {
+TEST_CASE("An invalid vector argument is refused with its reason, and not sent") {
   const Cluster cluster = with_vectors();
   VectorGuest guest{cluster};
   const auto refused = [&](const auto& result, const std::string& why) {
@@ -223,7 +223,7 @@ TEST_CASE("A server without vectors: not_supported, said clearly and asked once"
   refused(guest.get("ns", "a"));
 }
 
-TEST_CASE("A server that only takes vectors in: reads are not_supported, asked once") {
+TEST_CASE("A server that only accepts vector writes: reads are not_supported, asked once") {
   const Cluster cluster = start({.election = 5ms, .vectors = VectorService::not_implemented_yet});
   VectorGuest guest{cluster};
   CHECK(ended(guest.create("ns")) == "ok");
@@ -285,7 +285,7 @@ TEST_CASE("A leader of the vectors that moved is followed by writes and reads, w
   }
 }
 
-TEST_CASE("Without a known leader a vector's way is found, whatever comes first") {
+TEST_CASE("Any vector operation finds the leader if none is known") {
   const Cluster cluster = with_vectors(Profile::replicated);
   REQUIRE(VectorGuest{cluster}.create("ns"));
   VectorGuest by_write{without_streams(cluster)};
@@ -312,7 +312,7 @@ TEST_CASE("Vectors are written one after the other, and not behind the writes of
   CHECK(cluster.max_overlapping_vector_writes() == 1);
 }
 
-TEST_CASE("A vector's operation can be cancelled, and has a time") {
+TEST_CASE("A vector's operation can be cancelled, and can time out") {
   Cluster cluster = with_vectors();
   VectorGuest guest{cluster};
   REQUIRE(guest.create("ns"));
