@@ -17,7 +17,7 @@
 
 #include "norikv.pb.h"
 
-// What the encoders and decoders of all messages share. For the .cpp files of this layer alone: it knows protobuf.
+// Helpers shared by all encoders and decoders. Includes protobuf, so only the .cpp files of this layer may include it.
 namespace norikv::wire {
 
 using WireFormat = google::protobuf::internal::WireFormatLite;
@@ -45,14 +45,14 @@ class FieldWriter {
     if (!value.empty()) present(field, value);
     return *this;
   }
-  /// A field that is there even when it is empty.
+  /// Writes the field even if it is empty.
   FieldWriter& present(std::uint32_t field, std::string_view value) {
     varint(field << 3 | 2);
     varint(value.size());
     bytes_.append(value);
     return *this;
   }
-  /// A packed field: its numbers lie side by side, least significant byte first.
+  /// Writes a packed field of little-endian floats.
   FieldWriter& floats(std::uint32_t field, std::span<const float> numbers) {
     if (numbers.empty()) return *this;
     varint(field << 3 | 2);
@@ -74,12 +74,12 @@ class FieldWriter {
   std::string bytes_;
 };
 
-/// Bytes that every field but texts takes at most, and a text takes beside its content.
+/// The maximum size in bytes of a numeric field, and of the tag and length of a string field.
 inline constexpr std::size_t max_overhead = 11;
 
-/// Reads the fields of a message in the order in which `FieldWriter` and protobuf write them, and takes nothing that is
-/// not the field it was asked for. If it is `done` at the end, it has read what protobuf would have; otherwise protobuf
-/// has to parse the message.
+/// Reads the fields of a message in the order in which `FieldWriter` and protobuf write them. A read consumes nothing
+/// unless the next field is the requested one. If `done` is true at the end, the result equals protobuf's; otherwise
+/// protobuf has to parse the message.
 class FieldReader {
  public:
   explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
@@ -99,10 +99,10 @@ class FieldReader {
   [[nodiscard]] bool done() const { return rest_.empty(); }
 
  private:
-  // The number behind a tag of one byte.
+  // Reads the varint that follows the one-byte `tag`.
   std::optional<std::uint64_t> after(std::uint32_t tag) {
     if (rest_.empty() || static_cast<unsigned char>(rest_.front()) != tag) return std::nullopt;
-    constexpr std::size_t longest = 9;  // 63 bits; more is for protobuf
+    constexpr std::size_t longest = 9;  // 63 bits; longer varints are left to protobuf
     std::uint64_t number = 0;
     for (std::size_t at = 0; at < longest && at + 1 < rest_.size(); ++at) {
       const auto byte = static_cast<unsigned char>(rest_[at + 1]);
@@ -128,17 +128,17 @@ bool any_field(std::string_view message, Predicate odd) {
   return false;
 }
 
-/// A message whose memory is the arena's.
+/// Allocates a message in the arena.
 template <class Message>
 Message& make(google::protobuf::Arena& arena) {
-#if GOOGLE_PROTOBUF_VERSION >= 5026000  // protobuf 30 has no other name for it
+#if GOOGLE_PROTOBUF_VERSION >= 5026000  // protobuf 30 has no CreateMessage
   return *google::protobuf::Arena::Create<Message>(&arena);
 #else
   return *google::protobuf::Arena::CreateMessage<Message>(&arena);
 #endif
 }
 
-/// Parses a whole message; an error text if that fails. Fields of a newer server are allowed.
+/// Parses a whole message. Returns an error text on failure. Unknown fields, e.g. of a newer server, are allowed.
 template <class Message>
 std::optional<std::string> parse(Message& message, std::string_view bytes, std::string_view name) {
   const auto failed = [&](std::string_view why) { return std::string(name).append(" ").append(why); };

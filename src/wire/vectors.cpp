@@ -13,7 +13,7 @@ namespace {
 
 namespace pb = norikv::v1;
 
-// The protocol's 0 says that nothing was specified.
+// In the protocol, 0 means unspecified.
 std::uint64_t to_proto(Distance distance) { return static_cast<std::uint64_t>(distance) + 1; }
 std::uint64_t to_proto(IndexType type) { return static_cast<std::uint64_t>(type) + 1; }
 
@@ -27,8 +27,8 @@ tl::unexpected<std::string> failed(std::string_view message, std::string_view wh
   return tl::make_unexpected(std::string(message).append(" ").append(why));
 }
 
-/// Whether a reply consists of nothing but fields with these tags. Protobuf passes over others, so bytes of another
-/// kind can parse as a message without any content.
+/// Whether all fields of a reply have one of these tags. Protobuf skips unknown fields, so a message of another type
+/// can parse as an empty message.
 bool consists_of(std::string_view reply, std::initializer_list<std::uint32_t> tags) {
   return !any_field(reply, [&](std::uint32_t tag) { return std::find(tags.begin(), tags.end(), tag) == tags.end(); });
 }
@@ -140,7 +140,7 @@ Decoded<VectorInserted> decode_inserted(std::string_view reply) {
 }
 
 Decoded<VectorMatches> decode_matches(std::string_view reply) {
-  // A search can bring thousands of vectors: the arena takes them in a few blocks.
+  // A search can return thousands of vectors; the arena stores them in a few allocations.
   google::protobuf::Arena arena;
   auto& message = make<pb::VectorSearchResponse>(arena);
   if (auto error = parse(message, reply, "VectorSearchResponse")) return tl::make_unexpected(std::move(*error));
@@ -161,9 +161,10 @@ Decoded<VectorMatches> decode_matches(std::string_view reply) {
 Decoded<std::optional<std::vector<float>>> decode_vector(std::string_view reply) {
   pb::VectorGetResponse message;
   if (auto error = parse(message, reply, "VectorGetResponse")) return tl::make_unexpected(std::move(*error));
-  if (message.found() && message.vector().empty()) return failed("VectorGetResponse", "lacks the vector it found");
+  if (message.found() && message.vector().empty())
+    return failed("VectorGetResponse", "reports found, but has no vector");
   if (message.found()) return to_vector(message.vector());
-  if (!message.vector().empty()) return failed("VectorGetResponse", "has a vector it did not find");
+  if (!message.vector().empty()) return failed("VectorGetResponse", "reports not found, but has a vector");
   using Fields = pb::VectorGetResponse;
   if (!consists_of(reply, {text_tag(Fields::kVectorFieldNumber), number_tag(Fields::kFoundFieldNumber)}))
     return failed("VectorGetResponse", "holds neither a vector nor a missing one");

@@ -38,7 +38,7 @@ struct RemoveVectorRequest {
   std::string_view idempotency_key{};
 };
 
-/// Without its consistency, which depends on the node: append `encode_consistency` to it.
+/// Omits the consistency, which depends on the node: append `encode_consistency` to the encoded request.
 struct SearchRequest {
   std::string_view name{};
   std::span<const float> query{};
@@ -46,7 +46,7 @@ struct SearchRequest {
   bool include_vectors = false;
 };
 
-/// Without its consistency, as `SearchRequest`.
+/// Omits the consistency, like `SearchRequest`.
 struct GetVectorRequest {
   std::string_view name{};
   std::string_view id{};
@@ -59,8 +59,8 @@ struct GetVectorRequest {
 [[nodiscard]] std::string encode(const SearchRequest& request);
 [[nodiscard]] std::string encode(const GetVectorRequest& request);
 
-// As strict as the decoders of keys: a flag that is not set, an empty result and a vector that was not found are
-// accepted only if the reply holds nothing but its own fields.
+// As strict as the key-value decoders: a false flag, an empty result and "not found" are accepted only if the reply has
+// no unknown fields.
 [[nodiscard]] Decoded<IndexCreated> decode_index_created(std::string_view reply);
 [[nodiscard]] Decoded<IndexDropped> decode_index_dropped(std::string_view reply);
 [[nodiscard]] Decoded<VectorInserted> decode_inserted(std::string_view reply);

@@ -13,8 +13,8 @@ namespace {
 
 namespace pb = norikv::v1;
 
-/// Fields one after the other. Protobuf's own reader, given 65,536 shards with three replicas each, makes an object of
-/// every one of them.
+/// Iterates over the fields of a message without allocating. Protobuf's parser would create an object for each of up to
+/// 65,536 shards and their replicas.
 class FieldCursor {
  public:
   explicit FieldCursor(std::string_view bytes) : at_(bytes.data()), end_(at_ + bytes.size()) {}
@@ -25,7 +25,7 @@ class FieldCursor {
   [[nodiscard]] std::uint64_t number() const { return number_; }
   [[nodiscard]] std::string_view text() const { return text_; }
 
-  /// Reads the next field; false if that can't be.
+  /// Reads the next field. Returns false if it is malformed.
   [[nodiscard]] bool next() {
     std::uint64_t tag = 0;
     if (!varint(tag) || tag > std::numeric_limits<std::uint32_t>::max()) return false;
@@ -89,12 +89,12 @@ std::optional<ReadReplica> read_replica(std::string_view bytes) {
 
 }  // namespace
 
-std::uint32_t LeaderNames::place_of(std::string_view id) {
-  if (const auto found = places_.find(id); found != places_.end()) return found->second;
-  const auto place = static_cast<std::uint32_t>(leaders_.size());
+std::uint32_t LeaderNames::index_of(std::string_view id) {
+  if (const auto found = indices_.find(id); found != indices_.end()) return found->second;
+  const auto index = static_cast<std::uint32_t>(leaders_.size());
   leaders_.emplace_back(id);
-  places_.emplace(id, place);
-  return place;
+  indices_.emplace(id, index);
+  return index;
 }
 
 LeaderView::LeaderView(const View& view) : epoch(view.epoch), nodes(view.nodes) {
@@ -102,7 +102,7 @@ LeaderView::LeaderView(const View& view) : epoch(view.epoch), nodes(view.nodes) 
   for (const ShardInfo& shard : view.shards) {
     const std::size_t first = shards.size();
     for (const ShardReplica& replica : shard.replicas) {
-      if (replica.leader) shards.push_back({shard.id, names.place_of(replica.node_id)});
+      if (replica.leader) shards.push_back({shard.id, names.index_of(replica.node_id)});
     }
     if (shards.size() == first) shards.push_back({shard.id, nobody});
   }
@@ -115,7 +115,7 @@ bool ViewDecoder::advance(std::size_t bytes) {
 }
 
 Decoded<LeaderView> ViewDecoder::take() {
-  // Protobuf refuses any text that is no UTF-8. Of the replicas' names only these are kept.
+  // Protobuf rejects strings that are not UTF-8. Of the replica ids, only those of leaders are kept and checked.
   if (broken_ || !std::ranges::all_of(view_.leaders, util::is_utf8))
     return tl::make_unexpected("ClusterView does not parse");
   return std::move(view_);
@@ -149,10 +149,10 @@ bool ViewDecoder::read_shard(std::string_view bytes) {
     if (fields.tag() != text_tag(pb::ShardInfo::kReplicasFieldNumber)) continue;
     const std::optional<ReadReplica> replica = read_replica(fields.text());
     if (!replica) return false;
-    if (replica->leader) view_.shards.push_back({0, names_.place_of(replica->id)});
+    if (replica->leader) view_.shards.push_back({0, names_.index_of(replica->id)});
   }
   if (view_.shards.size() == first) view_.shards.emplace_back();
-  for (std::size_t i = first; i < view_.shards.size(); ++i) view_.shards[i].id = id;  // it may have come last
+  for (std::size_t i = first; i < view_.shards.size(); ++i) view_.shards[i].id = id;  // the id can come last
   return true;
 }
 

@@ -12,48 +12,48 @@
 
 namespace norikv::wire {
 
-/// What the client takes from a node's view: which nodes there are, and which of them is said to lead each shard that
-/// is listed. A shard takes 8 bytes here, whatever its replicas are called.
+/// The part of a node's view that the client uses: the nodes, and the reported leader of each listed shard. A shard
+/// takes 8 bytes, regardless of the length of its replicas' ids.
 struct LeaderView {
   static constexpr std::uint32_t nobody = 0xffffffff;
   struct Shard {
     std::uint32_t id = 0;
-    std::uint32_t leader = nobody;  ///< Its place in `leaders`.
+    std::uint32_t leader = nobody;  ///< Index into `leaders`.
   };
 
   std::uint64_t epoch = 0;
   std::vector<Node> nodes;
-  std::vector<std::string> leaders;  ///< The ids of those that are said to lead, each once.
-  std::vector<Shard> shards;         ///< As they are listed. Where several are said to lead, one entry for each.
+  std::vector<std::string> leaders;  ///< The distinct ids of the reported leaders.
+  std::vector<Shard> shards;         ///< In message order. A shard with several leaders has an entry for each.
 
   LeaderView() = default;
   LeaderView(const View& view);  // NOLINT(google-explicit-constructor): it is the same view
 };
 
-/// Gives a place to each id that it has not met before.
+/// Maps node ids to their index in `leaders`, and appends new ids.
 class LeaderNames {
  public:
   explicit LeaderNames(std::vector<std::string>& leaders) : leaders_(leaders) {}
-  [[nodiscard]] std::uint32_t place_of(std::string_view id);
+  [[nodiscard]] std::uint32_t index_of(std::string_view id);
 
  private:
   struct Hash : std::hash<std::string_view> {
     using is_transparent = void;
   };
   std::vector<std::string>& leaders_;
-  std::unordered_map<std::string, std::uint32_t, Hash, std::equal_to<>> places_;
+  std::unordered_map<std::string, std::uint32_t, Hash, std::equal_to<>> indices_;
 };
 
-/// Decodes the message of a topology stream, a piece at a time: a view may hold 65,536 shards and several megabytes,
-/// and the thread that decodes it may have other work to do. Strict as the other decoders are. [one thread]
+/// Decodes a message of a topology stream incrementally, because a view can have 65,536 shards and several megabytes,
+/// and the decoding thread may have other work. As strict as the other decoders. [one thread]
 class ViewDecoder {
  public:
   explicit ViewDecoder(std::string message) : message_(std::move(message)) {}
   ViewDecoder(ViewDecoder&&) = delete;
 
-  /// Goes on for about so many bytes; whether it is through, one way or the other.
+  /// Decodes about `bytes` more bytes. Returns true when decoding has finished or failed.
   [[nodiscard]] bool advance(std::size_t bytes);
-  /// When it is through.
+  /// Call after `advance` has returned true.
   [[nodiscard]] Decoded<LeaderView> take();
 
  private:

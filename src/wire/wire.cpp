@@ -13,14 +13,14 @@ namespace {
 
 namespace pb = norikv::v1;
 std::string encode_version(Version version) {
-  return FieldWriter(0)  // nearly always short enough for the string itself
+  return FieldWriter(0)  // nearly always fits in the small-string buffer
       .number(pb::Version::kTermFieldNumber, version.term)
       .number(pb::Version::kIndexFieldNumber, version.index)
       .take();
 }
 
-// Replies look the same nearly always, and are read without a message object then: `plain_...` gives none for what
-// protobuf has to look at.
+// Fast path: nearly all replies have the same layout and are read without a message object. The `plain_...` functions
+// return nullopt if protobuf has to parse the reply.
 
 std::optional<Version> plain_version(std::string_view bytes) {
   FieldReader reader(bytes);
@@ -30,13 +30,13 @@ std::optional<Version> plain_version(std::string_view bytes) {
   return Version{term, index};
 }
 
-/// The version that is all there is, or all that is left.
+/// Reads a version that must be the only remaining field.
 std::optional<Version> plain_version(FieldReader reader, std::uint32_t field) {
   const std::optional<std::string_view> bytes = reader.text(field);
   return bytes && reader.done() ? plain_version(*bytes) : std::nullopt;
 }
 
-/// The value stays in the buffer it came in.
+/// Reuses the reply's buffer for the value.
 std::optional<Entry> plain_entry(std::string& reply) {
   FieldReader reader(reply);
   const std::string_view value = reader.text(pb::GetResponse::kValueFieldNumber).value_or(std::string_view{});
@@ -48,7 +48,7 @@ std::optional<Entry> plain_entry(std::string& reply) {
   return Entry{std::move(reply), *version};
 }
 
-/// A reply that says no more than which version was written.
+/// Decodes a reply that only reports the written version.
 template <class Message>
 Decoded<Version> decode_written(FieldReader reader, std::string_view reply, std::string_view name) {
   if (const auto version = plain_version(reader, Message::kVersionFieldNumber)) return *version;
@@ -58,8 +58,8 @@ Decoded<Version> decode_written(FieldReader reader, std::string_view reply, std:
   return from_proto(message.version());
 }
 
-/// Protobuf passes over fields it does not know and known ones of a wrong type, so bytes of another kind can parse.
-/// Whether a reply without a value is really an empty value, or really a missing key (nothing at all, `meta` aside).
+/// Whether a reply without a value really is an empty value or a missing key (no field except `meta`). Protobuf skips
+/// unknown fields and known ones of the wrong type, so a message of another type can parse.
 bool has_only_expected_fields(const pb::GetResponse& message, std::string_view reply) {
   return !any_field(reply, [&](std::uint32_t tag) {
     if (!message.has_version()) return tag != text_tag(pb::GetResponse::kMetaFieldNumber);
@@ -100,7 +100,7 @@ const std::string& path(Method method) noexcept {
 
 std::string encode(const PutRequest& request) {
   using Fields = pb::PutRequest;
-  // Room for all five fields, the version's two among them.
+  // Capacity for the five fields and the two nested fields of the version.
   FieldWriter writer(request.key.size() + request.value.size() + request.idempotency_key.size() + 7 * max_overhead);
   writer.text(Fields::kKeyFieldNumber, request.key)
       .text(Fields::kValueFieldNumber, request.value)

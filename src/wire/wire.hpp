@@ -11,7 +11,7 @@
 #include <norikv/error.hpp>
 #include <norikv/types.hpp>
 
-// Types to bytes and back, as pure functions. The only layer that knows protobuf; its headers do not.
+// Pure functions that encode requests and decode replies. Only this layer uses protobuf, and it does not expose it.
 namespace norikv::wire {
 
 /// The methods this client calls.
@@ -31,14 +31,14 @@ enum class Method : std::uint8_t {
 };
 inline constexpr std::size_t method_count = 12;
 
-/// Whether it is one of the Vector service.
+/// Whether the method belongs to the Vector service.
 [[nodiscard]] constexpr bool is_vector(Method method) noexcept {
   return method >= Method::vector_create_index && method <= Method::vector_get;
 }
-/// Whether it is one of the Admin service.
+/// Whether the method belongs to the Admin service.
 [[nodiscard]] constexpr bool is_admin(Method method) noexcept { return method >= Method::snapshot_shard; }
 
-/// The HTTP/2 path, such as "/norikv.v1.Kv/Put". Lives for ever.
+/// The HTTP/2 path, such as "/norikv.v1.Kv/Put". The reference stays valid forever.
 [[nodiscard]] const std::string& path(Method method) noexcept;
 
 /// One encoded request, shared between the attempts of an operation and the transport that still sends it.
@@ -47,7 +47,7 @@ using Payload = std::shared_ptr<const std::string>;
 struct PutRequest {
   std::string_view key{};
   std::string_view value{};
-  std::uint64_t ttl_ms = 0;  ///< 0 = for ever
+  std::uint64_t ttl_ms = 0;  ///< 0 = no expiry
   std::string_view idempotency_key{};
   std::optional<Version> if_match{};
 };
@@ -58,13 +58,13 @@ struct RemoveRequest {
   std::optional<Version> if_match{};
 };
 
-/// A ShardInfo that asks for something: a snapshot of a shard, or that `leader` (a node's id; empty = none) leads it.
+/// An Admin request, sent as a ShardInfo: snapshot a shard, or transfer it to `leader` (a node id; empty = none).
 struct ShardRequest {
   std::uint32_t id = 0;
   std::string_view leader{};
 };
 
-/// A time to live as the wire has it: milliseconds, rounded up, because 0 means for ever.
+/// Converts a TTL to the protocol's milliseconds. Rounds up, because 0 means no expiry.
 [[nodiscard]] std::uint64_t ttl_in_milliseconds(const std::optional<Duration>& ttl);
 
 [[nodiscard]] std::string encode(const PutRequest& request);
@@ -77,10 +77,10 @@ struct ShardRequest {
 [[nodiscard]] std::string encode_get_of(std::string_view request);
 /// The field to append to an encoded GetRequest, VectorSearchRequest or VectorGetRequest; empty for an empty text.
 [[nodiscard]] std::string encode_consistency(std::string_view text, Method method = Method::get);
-/// The field to append to an encoded put or remove to give it another idempotency key: of two, the last one counts.
+/// The field to append to an encoded put or remove to override its idempotency key (the last occurrence wins).
 [[nodiscard]] std::string encode_idempotency_key(std::string_view text, Method method);
 
-/// What an encoded put stores. The value lies in the request.
+/// The value and TTL of an encoded put. `value` points into the request.
 struct Stored {
   std::string_view value{};
   std::uint64_t ttl_ms = 0;
@@ -90,13 +90,13 @@ struct Stored {
 /// The request of WatchCluster: an empty ClusterView.
 [[nodiscard]] std::string encode_watch();
 
-// Decoding is strict: what does not parse, or lacks what the server always sends, is an error text and never a success.
-// A GetResponse without a version is a missing key only if it holds nothing else, its `meta` map aside.
+// Decoding is strict: a reply that does not parse, or lacks a field that the server always sends, yields an error text.
+// A GetResponse without a version means a missing key only if it has no field except `meta`.
 template <class T>
 using Decoded = tl::expected<T, std::string>;
 
 [[nodiscard]] Decoded<Version> decode_put(std::string_view reply);
-/// The value is left in the reply's buffer, which becomes the entry's.
+/// The entry reuses the reply's buffer for its value.
 [[nodiscard]] Decoded<std::optional<Entry>> decode_get(std::string reply);
 [[nodiscard]] Decoded<Version> decode_remove(std::string_view reply);
 
@@ -117,7 +117,7 @@ struct View {
 };
 
 [[nodiscard]] Decoded<View> decode_view(std::string_view message);
-/// The reply of the Admin service. It has at least one replica: the server always names the leader's.
+/// Decodes a reply of the Admin service. Requires at least one replica, because the server always lists the leader.
 [[nodiscard]] Decoded<Shard> decode_shard(std::string_view reply);
 
 }  // namespace norikv::wire

@@ -124,7 +124,7 @@ TEST_CASE("A reply that was cut off anywhere is an error") {
   for (std::size_t size = 0; size < put.size(); ++size) CHECK_FALSE(wire::decode_put(put.substr(0, size)));
   const std::string remove = from_hex("08 01  12 05 08 01 10 9601");
   for (std::size_t size = 0; size < remove.size(); ++size) CHECK_FALSE(wire::decode_remove(remove.substr(0, size)));
-  // Of a get nothing at all is left out of this: that is how the server says that a key is missing.
+  // Starts at 1, because an empty reply to a get means that the key is missing.
   const std::string get = from_hex("0a 03 76616c  12 05 08 01 10 9601");
   for (std::size_t size = 1; size < get.size(); ++size) CHECK_FALSE(wire::decode_get(get.substr(0, size)));
 }

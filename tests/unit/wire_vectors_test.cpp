@@ -152,7 +152,7 @@ TEST_CASE("A reply to creating an index may have a meta map") {
   CHECK_FALSE(wire::decode_index_created(from_hex("12 06 0a 01 61 12 01 62")).value().created);
 }
 
-TEST_CASE("A reply of another kind is an error, not a no") {
+TEST_CASE("A reply of another kind is an error, not a false flag") {
   const std::string other = from_hex("0a 02 10 07");
   CHECK(error_of(wire::decode_index_created(other)) == "CreateVectorIndexResponse has no valid boolean result");
   CHECK(error_of(wire::decode_index_dropped(other)) == "DropVectorIndexResponse has no valid boolean result");
@@ -214,8 +214,9 @@ TEST_CASE("A vector that was not found is a success without one") {
 }
 
 TEST_CASE("A reply to a get of a vector that contradicts itself is an error") {
-  CHECK(error_of(wire::decode_vector(from_hex("10 01"))) == "VectorGetResponse lacks the vector it found");
-  CHECK(error_of(wire::decode_vector(from_hex("0a 04 0000803f"))) == "VectorGetResponse has a vector it did not find");
+  CHECK(error_of(wire::decode_vector(from_hex("10 01"))) == "VectorGetResponse reports found, but has no vector");
+  CHECK(error_of(wire::decode_vector(from_hex("0a 04 0000803f"))) ==
+        "VectorGetResponse reports not found, but has a vector");
   CHECK(error_of(wire::decode_vector(from_hex("18 01"))) ==
         "VectorGetResponse holds neither a vector nor a missing one");
 }
@@ -258,7 +259,7 @@ TEST_CASE("Random bytes never crash a decoder of vectors and never read as a mis
     static_cast<void>(wire::decode_matches(bytes));
     static_cast<void>(wire::decode_shard(bytes));
     const auto found = wire::decode_vector(bytes);
-    // An empty packed field, and a flag that says no, are all that may stand there.
+    // A "not found" reply may contain only an empty packed field and a false flag.
     if (found && !*found) REQUIRE((bytes.front() == '\x0a' || bytes.front() == '\x10'));
   }
 }

@@ -12,7 +12,7 @@ namespace {
 
 namespace pb = norikv::v1;
 
-/// Three nodes; the leaders of the shards in turn.
+/// Three nodes, which lead the shards round-robin.
 pb::ClusterView view_of(std::uint32_t shards) {
   pb::ClusterView view;
   view.set_epoch(300);
@@ -71,7 +71,7 @@ TEST_CASE("A piece of a view is about as large as it was asked for") {
   CHECK(decoder.take()->shards.size() == 65536);
 }
 
-TEST_CASE("Of a shard it counts who is said to lead it, each one of several, or nobody") {
+TEST_CASE("A shard has an entry for each reported leader, or one entry without a leader") {
   pb::ClusterView message;
   const auto add = [&](std::uint32_t id) -> pb::ShardInfo& {
     pb::ShardInfo& shard = *message.add_shards();
