@@ -10,9 +10,9 @@
 #include "fuzz/quiet_protobuf.hpp"
 #include "transport/h2/session.hpp"
 
-// The receiving side of the h2 transport, fed with whatever comes: first a byte that says how the rest is cut, then
-// what a peer sends. Every exchange ends at most once, what it holds keeps its limits, and nothing is told after its
-// end. What came is decoded: views as the transport does, answers as the core does.
+// The receiving side of the h2 transport. Input: a byte for the chunk size, then the peer's bytes. Every exchange ends
+// at most once, stays within its size limits, and gets no events after its end. Views are decoded as in the transport,
+// replies as in the core.
 namespace {
 
 using namespace norikv;
@@ -22,7 +22,7 @@ using norikv::fuzz::require;
 
 constexpr std::size_t largest_message = 4096;
 
-// In slices, as on the loop; each shard that is told names a leader that is told too, or nobody.
+// Decodes in slices, as on the loop. Each shard's leader must be a valid index or `nobody`.
 void decode_view(std::string message) {
   constexpr std::size_t slice = 64;
   wire::ViewDecoder decoder(std::move(message));
@@ -66,13 +66,13 @@ class Receiver final : public SessionListener {
   void on_greeting() override {}
   void on_goaway() override {}
   void on_pong() override {}
-  void on_kept(Exchange& exchange) override {
+  void on_buffered(Exchange& exchange) override {
     require(!exchange.ended && exchange.kind == Exchange::Kind::watch);
-    while (auto message = exchange.next_kept_message()) {
+    while (auto message = exchange.next_buffered_message()) {
       require(message->size() <= largest_message);
       decode_view(std::move(*message));
     }
-    session_.give_back(exchange);
+    session_.release_window(exchange);
   }
   void on_end(Exchange& exchange, Outcome outcome) override {
     require(!exchange.ended);
@@ -96,7 +96,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string_view rest = norikv::fuzz::text_of(data, size);
   const std::size_t piece = static_cast<unsigned char>(rest.front()) + std::size_t{1};
   rest.remove_prefix(1);
-  // Alone, so that requests are open for what comes behind it: SETTINGS without any.
+  // The first chunk has the size of an empty SETTINGS frame, so that requests are open when the rest arrives.
   constexpr std::size_t greeting = 9;
   std::size_t count = greeting;
   Receiver client;

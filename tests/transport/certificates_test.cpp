@@ -19,7 +19,7 @@ std::string why(const Checked<T>& checked) {
 }
 bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
 
-/// Its first line of data with two bytes exchanged for one that is not base64.
+/// Replaces two characters in the first data line with invalid base64.
 std::string damaged(std::string pem) {
   const std::size_t data = pem.find('\n') + 10;
   return pem.replace(data, 2, "!!");
@@ -39,7 +39,7 @@ TEST_CASE("Authorities that are no certificates are refused") {
   CHECK(holds(why(check_authorities(certificates().ca.substr(0, 200))), "can't be read"));
 }
 
-TEST_CASE("A certificate tells when it ends") {
+TEST_CASE("A certificate's expiry date is reported") {
   const auto now = std::chrono::system_clock::now();
   const auto valid = check_certificate(certificates().client.certificate);
   REQUIRE(valid);
@@ -69,7 +69,7 @@ TEST_CASE("A key has to belong to its certificate") {
   CHECK(holds(why(check_pair(certificates().client.certificate, certificates().server.key)), "does not belong"));
 }
 
-TEST_CASE("What is wrong with a PEM text is told without the text") {
+TEST_CASE("An error about a PEM text does not quote the text") {
   const std::string key = damaged(certificates().client.key);
   const std::string data = certificates().client.key.substr(certificates().client.key.find('\n') + 1, 16);
   CHECK_FALSE(holds(why(check_key(key)), data.substr(0, 8)));

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 
 const std::string a_view = "\x08\x01";
 
-// Answers some calls, keeps others, refuses others; streams get one view after the other for every further call.
+// Answers, rejects or holds a call, depending on its body. Streams get 20 views and stay open.
 ScriptedServer::Script busy() {
   return [](ServerCall& call) {
     if (call.method().ends_with("WatchCluster")) {
@@ -104,8 +104,8 @@ TEST_CASE("a transport closes while it connects to a peer that stays silent") {
   }
 }
 
-// Without src/transport/grpc/retiring.cpp gRPC 1.51 keeps the connection, and the peer waits for its end in vain.
-TEST_CASE("a connection that is made after its transport has closed is given back") {
+// Without src/transport/grpc/retiring.cpp, gRPC 1.51 leaks the connection and the peer never sees it close.
+TEST_CASE("a connection that is established after its transport has closed is not leaked") {
   std::atomic<bool> asked{false};
   std::atomic<bool> gone{false};
   RawPeer late(Form::ipv4, [&](RawConnection& connection) {
@@ -125,7 +125,7 @@ TEST_CASE("a connection that is made after its transport has closed is given bac
   CHECK(late.finished() == 1);
 }
 
-TEST_CASE("threads and descriptors are back after fifty transports that came and went") {
+TEST_CASE("fifty short-lived transports leak no threads or descriptors") {
   const auto cycles = [](int count) {
     ScriptedServer server(busy());
     for (int i = 0; i < count; ++i) {
@@ -137,7 +137,7 @@ TEST_CASE("threads and descriptors are back after fifty transports that came and
   };
   TestClient idle(each_kind(), {});
   cycles(10);
-  // Real time: the library below ends its spare threads a little later, and nothing tells when.
+  // Real time: gRPC stops its spare threads a little later, without a notification.
   (void)idle.run_until([] { return false; }, 200ms);
   const std::ptrdiff_t threads_before = lasting_threads();
   const std::ptrdiff_t descriptors_before = descriptors();

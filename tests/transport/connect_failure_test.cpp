@@ -50,11 +50,14 @@ struct Case {
 
 const std::vector<Case>& cases() {
   static const std::vector<Case> table = {
-      // A server's certificate: authority and time give one text.
+      // The server's certificate: an unknown issuer and invalid dates produce the same text.
       {own_ca, verify, {"not signed by TlsOptions::ca", "expired", "not valid yet"}, {"of the system", "client"}},
-      {tls, verify, {"an authority of the system", "TlsOptions::ca names no other", "expired"}, {"client"}},
-      {own_ca, name, {"the name under which the node is dialled", "TlsOptions::server_name"}, {"expired", "signed"}},
-      {with_name, name, {"TlsOptions::server_name \"node.test\""}, {"dialled", "expired"}},
+      {tls, verify, {"an authority of the system", "TlsOptions::ca is not set", "expired"}, {"client"}},
+      {own_ca,
+       name,
+       {"does not match the node's host name or address", "TlsOptions::server_name"},
+       {"expired", "signed"}},
+      {with_name, name, {"TlsOptions::server_name \"node.test\""}, {"host name", "expired"}},
       // A server without TLS.
       {own_ca, version, {"speaks no TLS"}, {"certificate"}},
       {with_certificate, version, {"speaks no TLS"}, {"certificate"}},
@@ -68,17 +71,17 @@ const std::vector<Case>& cases() {
       {with_certificate, "recvmsg:Connection reset by peer", {"may not know the authority"}, {}},
       {own_ca, "Endpoint read failed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
       {own_ca, "Unwrap failed", {"may ask for a client certificate"}, {"expired"}},
-      // What was said while the two sides looked for something in common.
+      // Failed negotiation of cipher, version, protocol or name.
       {own_ca, refused, {"another client certificate", "no cipher"}, {"asks for a client", "no TLS"}},
       {own_ca, old_version, {"does not support TLS 1.2"}, {"certificate"}},
       {own_ca, no_http2, {"does not agree to speak HTTP/2 (ALPN)"}, {"certificate"}},
       {own_ca, no_alpn, {"does not agree to speak HTTP/2 (ALPN)"}, {"certificate"}},
-      {with_name, no_such_name, {"serves nothing under TlsOptions::server_name \"node.test\""}, {"certificate"}},
-      {own_ca, no_such_name, {"under which the node is dialled"}, {"certificate"}},
+      {with_name, no_such_name, {"does not recognize TlsOptions::server_name \"node.test\""}, {"certificate"}},
+      {own_ca, no_such_name, {"does not recognize the node's host name"}, {"certificate"}},
       // A client without TLS.
       {plaintext, "Socket closed", {"may want TLS", "ClientOptions::tls is not set"}, {"certificate"}},
       {plaintext, "recvmsg:Connection reset by peer", {"may want TLS"}, {"certificate"}},
-      // Anything else that the handshake met.
+      // Other handshake errors.
       {own_ca, other_handshake, {"the TLS handshake failed"}, {"expired", "certificate"}},
   };
   return table;
@@ -95,7 +98,7 @@ TEST_CASE("A connection that failed is explained by the causes that the configur
     for (const std::string& words : one.not_named)
       CHECK_FALSE(holds(explained.substr(0, explained.rfind(" (")), words));
     CHECK(explained.ends_with(" (" + one.why + ")"));
-    CHECK(cause.size() < 180);  // it has to survive where foreign texts are cut
+    CHECK(cause.size() < 180);  // it must survive the truncation of error details
   }
 }
 
@@ -112,7 +115,7 @@ TEST_CASE("A connection that failed for another reason keeps gRPC's text") {
 
 TEST_CASE("Options that gRPC does not take are explained") {
   CHECK(holds(explain_connect_failure("empty address list: ", tls), "finds no authorities in the system"));
-  CHECK(holds(explain_connect_failure("empty address list: ", own_ca), "does not take the TLS options"));
+  CHECK(holds(explain_connect_failure("empty address list: ", own_ca), "rejects the TLS options"));
   CHECK(explain_connect_failure("empty address list: ", plaintext) == "empty address list: ");
 }
 

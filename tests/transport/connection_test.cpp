@@ -67,7 +67,7 @@ TEST_CASE("a node that comes back on its port is reached again within its back-o
   CHECK(std::chrono::steady_clock::now() - back < 800ms + 10 * lateness.worst());
 }
 
-TEST_CASE("a node that is not there is told at once, not at the deadline") {
+TEST_CASE("a refused connection fails the call immediately, not at the deadline") {
   RawPeer refusing(Form::ipv4);
   TestClient client(each_kind(), {refusing.address()});
   const TimePoint start = std::chrono::steady_clock::now();
@@ -208,7 +208,7 @@ TEST_CASE("a proxy that is asked for makes a tunnel, and the node is talked to t
   CHECK(asked.find("Proxy-Authorization: Basic bWU6c2VjcmV0\r\n") != std::string::npos);
 }
 
-TEST_CASE("a proxy that refuses, or ends the connection, is no connection") {
+TEST_CASE("a call is unavailable if the proxy refuses or closes the connection") {
   const bool speaks = GENERATE(false, true);
   RawPeer proxy(Form::ipv4, [speaks](RawConnection& connection) {
     static_cast<void>(connection.read_head());

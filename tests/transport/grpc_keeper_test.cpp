@@ -7,7 +7,7 @@
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
 
-// The heartbeat against the idle stall of older gRPC. These take real time, because gRPC's threads live in it.
+// The heartbeat that prevents the idle stall of older gRPC. These tests use real time, as gRPC's threads do.
 namespace norikv::test::grpc_keeper_test {
 namespace {
 

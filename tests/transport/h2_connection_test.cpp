@@ -19,7 +19,7 @@
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
 
-// What the h2 transport does with peers that a gRPC server can't play.
+// The h2 transport against peer behaviour that a gRPC server can't simulate.
 namespace norikv::test::h2_connection_test {
 namespace {
 
@@ -44,7 +44,7 @@ constexpr int end_stream = 1;
 constexpr int ack = 1;
 constexpr int end_headers = 4;
 constexpr int padded = 8;
-// What the client gives a stream, in its SETTINGS, and a connection, in front of its first request.
+// The client's flow-control windows: per stream (in its SETTINGS) and per connection (before its first request).
 constexpr std::size_t stream_window = 4 * 1024 * 1024;
 constexpr std::size_t connection_window = 16 * 1024 * 1024;
 
@@ -79,7 +79,7 @@ TEST_CASE("h2: calls beyond the streams that the peer allows wait for their turn
   CHECK(peer.accepted() == 1);
 }
 
-TEST_CASE("h2: a peer may take streams away and give them back") {
+TEST_CASE("h2: a peer may lower and raise its stream limit") {
   SECTION("from the beginning") {
     RawPeer peer(Form::ipv4, [](RawConnection& connection) {
       connection.write_frame(settings, 0, 0, max_streams(0));
@@ -127,7 +127,7 @@ TEST_CASE("h2: a peer that allows no streams and sends GOAWAY at once is not dia
   CHECK(peer.accepted() <= 2);
 }
 
-TEST_CASE("h2: why a peer ends the connection is told") {
+TEST_CASE("h2: the error includes the reason in the peer's GOAWAY") {
   RawPeer peer(Form::ipv4, [](RawConnection& connection) {
     connection.write_frame(settings, 0, 0);
     if (!connection.read_until_frame(data)) return;
@@ -139,11 +139,11 @@ TEST_CASE("h2: why a peer ends the connection is told") {
   CHECK(reply.message.find("ENHANCE_YOUR_CALM, too_many_pings") != std::string::npos);
 }
 
-// Without a limit of our own this took most of a second of the loop's time, and a larger one took as long as it liked.
-TEST_CASE("h2: headers that are small on the wire and endless when read cost their call") {
+// Without the client's own limit, this block stalls the loop for most of a second, and larger ones for longer.
+TEST_CASE("h2: headers that decompress beyond the limit fail only their call") {
   RawPeer peer(Form::ipv4, [](RawConnection& connection) {
     connection.write_frame(settings, 0, 0);
-    // A long field that goes into the table of HPACK, and one byte for each time that it is there again.
+    // A long field that enters the HPACK table, then one byte for each repetition.
     const std::string text(3000, '%');
     const auto length = [](std::size_t size) {  // of a string literal, RFC 7541, section 5.1
       std::string bytes(1, '\x7f');
@@ -152,7 +152,7 @@ TEST_CASE("h2: headers that are small on the wire and endless when read cost the
     };
     std::string block = "\x88";  // :status 200
     block += std::string("\x40\x0c") + "grpc-message" + length(text.size()) + text;
-    block.append(100'000, '\xbe');  // more takes more frames than nghttp2 lets a block have
+    block.append(100'000, '\xbe');  // more would exceed nghttp2's limit of frames per block
     for (int answers = 0; answers < 2; ++answers) {
       if (!connection.read_until_frame(data)) return;
       connection.write_frame(headers, 0, connection.stream(), std::string_view(block).substr(0, 16'384));
@@ -201,7 +201,7 @@ TEST_CASE("h2: after GOAWAY new calls get a new connection, and those under way 
       return;
     }
     connection.write_frame(goaway, 0, 0, last_stream(stream));
-    // A sign that the client has seen it: its next request comes elsewhere, or it pings.
+    // The acknowledgement of this PING shows that the client has processed the GOAWAY.
     connection.write_frame(ping, 0, 0, "12345678");
     if (!connection.read_until_frame(ping)) return;
     answer_ok(connection, stream);
@@ -214,7 +214,7 @@ TEST_CASE("h2: after GOAWAY new calls get a new connection, and those under way 
   CHECK(client.run_until([&] { return peer.finished() >= 1; }));  // the old one is given back
 }
 
-TEST_CASE("h2: of the calls in flight, GOAWAY gives back those above its last stream, and the others are answered") {
+TEST_CASE("h2: GOAWAY fails the calls above its last stream as unprocessed, and the others are answered") {
   RawPeer peer(Form::ipv4, [](RawConnection& connection) {
     connection.write_frame(settings, 0, 0);
     for (int i = 0; i < 3; ++i) {
@@ -250,7 +250,7 @@ TEST_CASE("h2: calls that wait for a stream when GOAWAY comes are sent on the ne
   CHECK(peer.accepted() == 4);
 }
 
-TEST_CASE("h2: a peer that ends its side is a connection that was lost") {
+TEST_CASE("h2: a half-close by the peer counts as a lost connection") {
   RawPeer peer(Form::ipv4, [](RawConnection& connection) {
     (void)take_request(connection);
     connection.end_writing();
@@ -291,7 +291,7 @@ TEST_CASE("h2: an answer that is padded, in CONTINUATION frames and with an inte
       connection.write_frame(continuation, at + 1 == trailers.size() ? end_headers : 0, 1, trailers.substr(at, 1));
     connection.read_to_end();
   });
-  // As many CONTINUATION frames as nghttp2 takes depends on its version, so the answer may cost the connection.
+  // nghttp2's limit of CONTINUATION frames depends on its version, so this response may close the connection.
   TestClient client(h2, {peer.address()});
   const core::Reply reply = client.call(peer.address());
   if (reply.status == 0) CHECK(reply.body == "x");
@@ -301,13 +301,13 @@ TEST_CASE("h2: an answer that is padded, in CONTINUATION frames and with an inte
 TEST_CASE("h2: answers that break the rules cost the call or the connection, never more") {
   const auto [type, flags, stream, payload] = GENERATE(table<int, int, unsigned, std::string>(
       {{data, 0, 1, std::string(5, '\0')},                              // DATA in front of the headers
-       {headers, end_headers | end_stream, 1, "\xff\xff\xff\xff\xff"},  // no HPACK
+       {headers, end_headers | end_stream, 1, "\xff\xff\xff\xff\xff"},  // invalid HPACK
        {headers, end_headers, 2, answer_headers},                       // a stream of the server
        {headers, end_headers, 99, answer_headers},                      // one that was never opened
        {settings, 0, 1, ""},                                            // SETTINGS in a stream
-       {settings, 0, 0, "abc"},                                         // of no size
+       {settings, 0, 0, "abc"},                                         // SETTINGS of an invalid size
        {5, end_headers, 1, number(2) + answer_headers},                 // PUSH_PROMISE
-       {8, 0, 0, number(0)},                                            // WINDOW_UPDATE of nothing
+       {8, 0, 0, number(0)},                                            // WINDOW_UPDATE of zero
        {continuation, end_headers, 1, answer_headers}}));
   RawPeer peer(Form::ipv4, [&, type = type, flags = flags, stream = stream, payload = payload](auto& connection) {
     (void)take_request(connection);
@@ -350,7 +350,7 @@ unsigned number_at(const std::string& bytes, std::size_t at) {
   return value;
 }
 
-// One that sends as much as the windows allow, at once: a ClusterView of so many nodes, back to back.
+// Sends ClusterViews of 40,000 nodes back to back, as fast as flow control allows.
 class Flood {
  public:
   Flood(RawConnection& connection, std::size_t views) : connection_(connection), views_(views) {
@@ -396,7 +396,7 @@ class Flood {
   std::size_t connection_window_ = connection_window;
 };
 
-// With a window that opens when bytes come, tens of megabytes wait.
+// If the window were released on receipt, tens of megabytes would be buffered.
 TEST_CASE("h2: of views that come faster than they are decoded no more than a window waits") {
   constexpr std::size_t views = 150;  // 30 MB
   std::atomic<std::size_t> sent{0};
@@ -412,7 +412,7 @@ TEST_CASE("h2: of views that come faster than they are decoded no more than a wi
   };
   id = client.watch(peer.address());
   REQUIRE(client.run_until([&] { return told == views; }, 60s));
-  // And the one that is decoded.
+  // One window, plus the view that is being decoded.
   CHECK(most_waiting <= stream_window + Flood::view_size());
 }
 
@@ -422,7 +422,7 @@ TEST_CASE("h2: while views flood in, calls on the same connection are answered")
     if (!connection.read_until_frame(data)) return;
     connection.write_frame(headers, end_headers, 1, answer_headers);
     connection.write_frame(settings, ack, 0);
-    // A window of views that are empty: as many as there can be.
+    // Fills the window with as many empty views as fit.
     const std::string frame(16'384 / 5 * 5, '\0');
     for (std::size_t left = stream_window; left >= frame.size(); left -= frame.size())
       connection.write_frame(data, 0, 1, frame);
@@ -485,7 +485,7 @@ TEST_CASE("h2: the answer to a PING that came while the loop was blocked counts"
     }
   });
   TestClient client(h2, {peer.address()}, {.keepalive = 20ms, .keepalive_timeout = 150ms});
-  // What is called back first takes its time, and what comes next in the same iteration some more.
+  // The first callback blocks the loop beyond the PING's timeout; later ones block it briefly.
   bool first = true;
   client.on_anything = [&] { std::this_thread::sleep_for(std::exchange(first, false) ? 300ms : 3ms); };
   const core::CallId call = client.start(peer.address());
@@ -508,7 +508,7 @@ TEST_CASE("h2: in the pause after a failed attempt calls fail at once, with its 
   CHECK(peer.accepted() == 1);
 }
 
-// Without MSG_NOSIGNAL the process would be gone.
+// Without MSG_NOSIGNAL, SIGPIPE would kill the process.
 TEST_CASE("h2: a peer that resets the connection amid our writing raises no signal") {
   struct sigaction before {};
   struct sigaction standard {};
@@ -529,7 +529,7 @@ TEST_CASE("h2: a peer that resets the connection amid our writing raises no sign
   sigaction(SIGPIPE, &before, nullptr);
 }
 
-TEST_CASE("h2: a peer that stops reading costs no more the longer it does, and answers all that waits in the end") {
+TEST_CASE("h2: the cost of a timeout does not grow while a peer stops reading, and queued calls succeed later") {
   std::atomic<bool> reads{false};
   RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
     connection.write_frame(settings, 0, 0, std::string("\0\4", 2) + number(64 * 1024 * 1024));  // for each stream
@@ -543,7 +543,7 @@ TEST_CASE("h2: a peer that stops reading costs no more the longer it does, and a
     }
   });
   TestClient client(h2, {peer.address()});
-  // More than the sockets take, in one frame's time: everything behind it finds the socket full.
+  // More than the socket buffers hold, so that all later requests find the socket full.
   const core::CallId large = client.start(peer.address(), {.body = std::string(32 * 1024 * 1024, 'x'), .timeout = 60s});
   REQUIRE(client.run_until([&] { return peer.accepted() == 1; }));
   static_cast<void>(client.run_until([] { return false; }, 50ms));

@@ -34,8 +34,7 @@ constexpr int unavailable = 14;
 
 const TransportKind h2{"h2", &transport::make_h2_transport};
 
-/// An address that does not answer whoever dials it: it listens, and its queue of connections is full. That is Linux's
-/// way with a queue that is full, and silence enough for the transport.
+/// An address that ignores connection attempts: it listens with a full accept queue, so Linux drops the SYNs.
 class SilentPeer {
  public:
   SilentPeer(const char* host, int port) : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
@@ -58,7 +57,7 @@ class SilentPeer {
 
   [[nodiscard]] int port() const noexcept { return ntohs(address_.sin_port); }
 
-  /// Answers: takes those out of the queue that are ours, then serves the one that comes next, and waits for its end.
+  /// Drains the filler connections from the queue, then runs the script on the next connection.
   void serve(const RawPeer::Script& script) {
     const timeval time_limit{10, 0};
     setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &time_limit, sizeof time_limit);
@@ -73,7 +72,7 @@ class SilentPeer {
  private:
   sockaddr* get() noexcept { return reinterpret_cast<sockaddr*>(&address_); }
 
-  // False: there is none. Nobody on loopback waits a tenth of a second otherwise.
+  // Returns false if the queue is full: otherwise a loopback connect never takes 100 ms.
   bool fill_a_place() {
     const int filler = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     pollfd connected{filler, POLLOUT, 0};
@@ -94,7 +93,7 @@ int port_of(const RawPeer& peer) { return std::stoi(peer.address().substr(peer.a
 
 std::string named(int port) { return std::string(two_addresses) + ":" + std::to_string(port); }
 
-// One address after the other, the call's time is over before the first address is given up.
+// With sequential dialling, the call would time out before the first attempt does.
 TEST_CASE("h2: while one address of a name is silent the next one is dialled, and the node is reached there") {
   RawPeer peer(Form::ipv4, answer_all);
   const SilentPeer silent("127.0.0.2", port_of(peer));
@@ -102,7 +101,7 @@ TEST_CASE("h2: while one address of a name is silent the next one is dialled, an
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const std::ptrdiff_t before = descriptors();
   CHECK(client.call(node, {.timeout = 5s}).status == 0);
-  // The other attempt is given back: what is left is the connection, with both of its ends.
+  // The other attempt is closed, which leaves the two ends of the connection.
   CHECK(client.run_until([&] { return descriptors() == before + 2; }));
 }
 
@@ -131,8 +130,8 @@ TEST_CASE("h2: while one address of a proxy is silent the node is reached throug
   unsetenv("http_proxy");
 }
 
-// This takes a second: it is when Linux dials for the second time.
-TEST_CASE("h2: an address that is slow is not given up for one that somebody else is at") {
+// Takes a second, until Linux retransmits the SYN.
+TEST_CASE("h2: another program on one address does not displace a slow node on another") {
   RawPeer other(Form::ipv4, [](RawConnection&) {});  // hangs up
   SilentPeer slow("127.0.0.2", port_of(other));
   std::thread server([&] {
@@ -210,7 +209,7 @@ TEST_CASE("h2: while its name server is silent a node that restarts is reached a
   CHECK(std::chrono::steady_clock::now() - start < 2s);
 }
 
-TEST_CASE("h2: a call that is taken back does not have the next address dialled") {
+TEST_CASE("h2: the next address is not dialled for a cancelled call") {
   RawPeer peer(Form::ipv4, answer_all);
   const SilentPeer silent("127.0.0.2", port_of(peer));
   const std::string node = named(silent.port());
@@ -223,11 +222,11 @@ TEST_CASE("h2: a call that is taken back does not have the next address dialled"
   (void)client.run_until([] { return false; }, 400ms);
   CHECK(peer.accepted() == 0);
   CHECK(client.replied(call));
-  // And the next call goes on from there.
+  // The next call continues with the next address.
   CHECK(client.call(node).status == 0);
 }
 
-TEST_CASE("h2: a transport closes while two addresses are dialled, and gives both back") {
+TEST_CASE("h2: closing a transport while two addresses are dialled closes both sockets") {
   const SilentPeer second("127.0.0.1", 0);
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());
@@ -243,7 +242,7 @@ TEST_CASE("h2: a transport closes while two addresses are dialled, and gives bot
   CHECK(descriptors() == before);
 }
 
-TEST_CASE("h2: nodes that are let go while two addresses are dialled are given back") {
+TEST_CASE("h2: removing a node while two addresses are dialled closes both sockets") {
   const SilentPeer second("127.0.0.1", 0);
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());

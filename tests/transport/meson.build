@@ -11,7 +11,7 @@ test('transport', transport_tests, args: '~[slow]~[.]', timeout: 180)
 test('transport at length', transport_tests, args: '[slow]', timeout: 180, suite: 'long')
 
 if cli_enabled
-  # A minute and a half of real time, and root.
+  # Takes a minute and a half, and needs root.
   test('network faults', find_program('python3'), args: [files('network_faults.py'), norikv_command],
     suite: ['network', 'long'], timeout: 400, is_parallel: false)
 endif

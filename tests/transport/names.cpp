@@ -10,7 +10,7 @@
 
 using namespace norikv::test;
 
-// Stands in front of the system's.
+// Interposes the system's getaddrinfo.
 extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo* hints, addrinfo** found) {
   static const auto system = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"));
   const std::string_view asked = name == nullptr ? "" : name;

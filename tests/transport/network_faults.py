@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What a network does to an open client, against the command `norikv`: in a network and a mount namespace of its own, so as root.
+"""Tests the command `norikv` under network faults. Needs root, because it creates network and mount namespaces.
 
     tests/transport/network_faults.py build/src/cli/norikv [CASE]
 
@@ -31,8 +31,8 @@ SO_ATTACH_FILTER = 26
 
 
 class Relay:
-    """Passes TCP connections on to the server. Those that it has can be forgotten, neither closed nor read, and so many of
-    the next ones are accepted and led nowhere, as by a load balancer that does not know yet that a machine is gone."""
+    """Forwards TCP connections to the server. `forget` black-holes the open ones without closing them. The next
+    `leads_nowhere` connections are accepted but not forwarded, as by a load balancer with a dead backend."""
 
     def __init__(self, address, port):
         self.connections = 0
@@ -73,7 +73,7 @@ class Relay:
         self.forgotten.update(self.open)
 
     def vanish(self):
-        """As a machine that is lost: its sockets drop every packet, so that nothing is acknowledged or refused."""
+        """Simulates a dead machine: the sockets drop every packet, so that nothing is acknowledged or refused."""
         self.forget()
         drop_all = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))  # BPF: return 0
         for end in (self.listener, *(client for client, _ in self.open)):
@@ -86,7 +86,7 @@ class Relay:
                     end.shutdown(socket.SHUT_RDWR)
 
     def end(self):
-        """As a machine that goes, in order: the port refuses from now on."""
+        """Simulates an orderly shutdown: closes the connections, and refuses new ones."""
         with contextlib.suppress(OSError):
             self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
@@ -94,7 +94,7 @@ class Relay:
 
 
 class NameServer:
-    """Answers A with `addresses`. AAAA has no address, or no answer. Or nothing has an answer."""
+    """Answers A queries with `addresses` and AAAA queries with none. Can ignore AAAA queries, or all queries."""
 
     def __init__(self):
         self.addresses = ["127.0.0.1"]
@@ -297,14 +297,14 @@ class NetworkFaults(unittest.TestCase):
 
         send_to(*addresses)
         self.relay("10.7.0.1", 7000)
-        # Whether the node's system sends again before the client's does is chance.
+        # Several clients, because it is random whether the node's or the client's kernel retransmits first.
         clients = {
             f"{transport} {number}": self.client(transport, "10.7.0.1:7000", 12, "--timeout", "20s", network=network)
             for transport in TRANSPORTS
             for number in range(1, 7)
         }
         time.sleep(2)
-        send_to("02:00:00:00:00:01", "02:00:00:00:00:02")  # nobody's
+        send_to("02:00:00:00:00:01", "02:00:00:00:00:02")  # unused MAC addresses
         time.sleep(outage)
         send_to(*addresses)
         for gap in self.longest_gaps(f"outage of {outage} s", clients).values():

@@ -31,7 +31,7 @@ OpensslServer::OpensslServer(const Identity& identity, const std::vector<std::st
 }
 
 void OpensslServer::start(const std::vector<std::string>& options) {
-  // `timeout` ends it if we don't live to do so.
+  // `timeout` stops the server if this process dies first.
   std::vector<std::string> words{"timeout",     "60",    "openssl",  "s_server", "-accept",
                                  "127.0.0.1:0", "-cert", "cert.pem", "-key",     "key.pem"};
   words.insert(words.end(), options.begin(), options.end());
@@ -76,7 +76,7 @@ std::string OpensslServer::line_with(std::string_view words) const {
 }
 
 void OpensslServer::serve(const RawPeer::Script& script) {
-  // The last thing that it says about a handshake that succeeded: "Secure Renegotiation IS ...", or in newer versions
+  // The server's last output line after a successful handshake: "Secure Renegotiation IS ...", or in newer versions
   // "This TLS version forbids renegotiation."
   if (line_with("enegotiation").empty()) return;
   RawConnection connection(talk_);

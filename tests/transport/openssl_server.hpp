@@ -12,9 +12,9 @@
 
 namespace norikv::test {
 
-/// A TLS server that does what our own can't be made to do: `openssl s_server`, in a process of its own that is gone
-/// with this object, and after a minute in any case. Behind the TLS a script speaks, as with a `RawPeer`, on the first
-/// connection that gets there.
+/// Runs `openssl s_server`, for TLS behaviour that the test server can't produce. The process ends with this object, or
+/// after a minute. As with `RawPeer`, a script handles the plaintext of the first connection that completes its
+/// handshake.
 class OpensslServer {
  public:
   /// Whether there is a command `openssl`.
@@ -31,12 +31,12 @@ class OpensslServer {
  private:
   void start(const std::vector<std::string>& options);
   void serve(const RawPeer::Script& script);
-  /// What it says up to the end of the first line that has `words`; empty if it ends before.
+  /// Reads the server's output and returns the first line that contains `words`; empty at EOF.
   [[nodiscard]] std::string line_with(std::string_view words) const;
 
   Folder folder_;
   pid_t process_ = -1;
-  int talk_ = -1;  // what it reads and writes
+  int talk_ = -1;  // connected to the server's stdin and stdout
   std::string address_;
   std::thread thread_;
 };

@@ -17,9 +17,9 @@ namespace norikv::test {
 enum class Form { ipv4, ipv6, name, unix_path };
 
 [[nodiscard]] std::string_view to_string(Form form) noexcept;
-/// Those that this machine can do.
+/// The forms that this machine supports.
 [[nodiscard]] std::vector<Form> usable_forms();
-/// What a server listens at to be dialled by this form; "127.0.0.1:0" for a name.
+/// The listen address for this form; "127.0.0.1:0" for a name.
 [[nodiscard]] std::string listen_text(Form form);
 /// The address to dial for a server that got this port (unused with a path).
 [[nodiscard]] std::string dial_text(Form form, const std::string& listening, int port);
@@ -32,7 +32,7 @@ class RawConnection {
   void write(std::string_view bytes);
   /// One HTTP/2 frame, payload included.
   void write_frame(int type, int flags, unsigned stream, std::string_view payload = {});
-  /// Reads up to the end of an HTTP/1 head, and no further; what came before the end of the connection.
+  /// Reads exactly one HTTP/1 header block. At EOF, returns the bytes read so far.
   std::string read_head();
   /// Reads a client's preface and frames until one of this type came whole (0 DATA, 1 HEADERS, 4 SETTINGS). False at
   /// the end of the connection.
@@ -42,11 +42,11 @@ class RawConnection {
   /// Of the frame that was read last.
   [[nodiscard]] const std::string& payload() const noexcept { return payload_; }
   [[nodiscard]] unsigned stream() const noexcept { return stream_; }
-  /// Ends our side of the connection, and goes on reading.
+  /// Half-closes the connection; reading remains possible.
   void end_writing();
   /// Reads until the client closes.
   void read_to_end();
-  /// Whether the end that was read was a reset.
+  /// Whether a read has failed with ECONNRESET.
   [[nodiscard]] bool was_reset() const noexcept { return was_reset_; }
   /// Closes with RST instead of FIN.
   void reset();
@@ -61,12 +61,12 @@ class RawConnection {
   unsigned stream_ = 0;
 };
 
-/// A peer that speaks byte by byte what a test tells it: accepts connections on loopback and runs the script on each.
+/// A scripted byte-level peer: accepts connections on loopback and runs the script on each.
 class RawPeer {
  public:
   using Script = std::function<void(RawConnection&)>;
 
-  /// Without a script it listens to nobody: connections are refused, and the port stays its own.
+  /// Without a script it binds the port but does not listen, so connections are refused.
   explicit RawPeer(Form form, Script script = {});
   ~RawPeer();
 
@@ -91,14 +91,14 @@ class RawPeer {
   std::thread thread_;
 };
 
-/// HPACK without its tables: a block of headers.
+/// Encodes a header block as HPACK literals.
 [[nodiscard]] std::string header_block(const std::vector<std::pair<std::string, std::string>>& headers);
 /// The whole answer to a request: an empty message, and OK.
 void answer_ok(RawConnection& connection, unsigned stream);
 
-/// The server's side of a new HTTP/2 connection, then a request up to its end.
+/// Sends the server's SETTINGS, then reads a request up to its first DATA frame.
 bool take_request(RawConnection& connection);
-/// A server for one request: takes it, answers it, and waits for the end.
+/// Answers one request, then waits for the connection to close.
 void answer_all(RawConnection& connection);
 
 }  // namespace norikv::test

@@ -127,7 +127,7 @@ class ScriptedServer::Server final : public testing::RpcServer::Handler {
   mutable std::mutex mutex_;
   std::vector<std::unique_ptr<ServerCall>> calls_;
   std::set<std::string> peers_;
-  testing::RpcServer rpc_;  // the first to go
+  testing::RpcServer rpc_;  // destroyed first
 };
 
 ScriptedServer::ScriptedServer(Script script, const std::string& listen, const std::optional<ServerTls>& tls)

@@ -12,7 +12,7 @@
 
 namespace norikv::test {
 
-/// What a server says who it is, and whose clients it takes: PEM texts.
+/// The server's certificate and key, and the CA for client certificates, in PEM format.
 struct ServerTls {
   std::string certificate;
   std::string key;
@@ -35,7 +35,7 @@ class ServerCall {
   [[nodiscard]] virtual const std::string& method() const = 0;
   [[nodiscard]] virtual const std::string& request() const = 0;
   [[nodiscard]] virtual std::string metadata(const std::string& key) const = 0;
-  /// As the client told it.
+  /// The deadline that the client sent.
   [[nodiscard]] virtual TimePoint deadline() const = 0;
 
   /// Ends the call.
@@ -45,7 +45,7 @@ class ServerCall {
   virtual void send(std::string message) = 0;
   /// Messages that went to the client's side of the connection, as far as its flow control lets them.
   [[nodiscard]] virtual std::size_t sent() const = 0;
-  /// Whether the call has ended for the server, be it because the client went away.
+  /// Whether the call has ended on the server, including by cancellation or disconnect.
   [[nodiscard]] virtual bool over() const = 0;
 };
 

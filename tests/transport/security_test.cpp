@@ -10,8 +10,8 @@
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
 
-// TLS, the same for every transport: what works, and what is said about what does not. `explain_connect_failure` rests
-// on gRPC's texts here. If a new gRPC makes one of these fail, its table has to be thought through again.
+// TLS with every transport: working setups, and the errors of broken ones. `explain_connect_failure` relies on the gRPC
+// texts that are checked here. If a new gRPC version fails these tests, review its table.
 namespace norikv::test::security_test {
 namespace {
 
@@ -38,11 +38,11 @@ TlsMaterial naming(const std::string& server_name) { return {.ca = certificates(
 
 bool holds(const std::string& text, std::string_view words) { return text.find(words) != std::string::npos; }
 
-/// FIN or RST, as it comes.
+/// The close can arrive as FIN or as RST.
 const std::vector<std::string_view> silent_end{"Socket closed", "Connection reset by peer", "Broken pipe"};
 
-/// What both a call and a topology stream tell about a server they can't come to terms with: the text of gRPC or of
-/// OpenSSL, and the explanation. Neither was sent.
+/// Checks that a call and a topology stream fail to connect and are not sent. The error has the text of gRPC or
+/// OpenSSL, and the explanation.
 void check_refusal(const std::optional<ServerTls>& server_tls, const std::optional<TlsMaterial>& client_tls,
                    const std::vector<std::string_view>& own_texts, std::string_view explanation) {
   const TransportKind kind = each_kind();
@@ -96,7 +96,7 @@ TEST_CASE("tls: a server with another name is reached when that is the one to ex
   check_success(serving(certificates().server), naming("127.0.0.1"));
 }
 
-TEST_CASE("tls: the server's own certificate is authority enough") {
+TEST_CASE("tls: the server's own certificate can be the trusted authority") {
   check_success(serving(certificates().server), trusting(certificates().server.certificate));
 }
 
@@ -133,7 +133,7 @@ TEST_CASE("tls: a server certificate that is not valid yet") {
 
 TEST_CASE("tls: a server certificate for another name") {
   check_refusal(serving(certificates().named_server), trusting(certificates().ca),
-                {"is not in peer certificate", "mismatch"}, "the name under which the node is dialled");
+                {"is not in peer certificate", "mismatch"}, "does not match the node's host name or address");
 }
 
 TEST_CASE("tls: a server certificate that does not hold the name to expect") {
@@ -164,7 +164,7 @@ TEST_CASE("tls: a client whose certificate has expired") {
                 "TlsOptions::certificate, which has expired");
 }
 
-TEST_CASE("tls: a server that is not there is told as without TLS") {
+TEST_CASE("tls: a refused connection is reported as it is without TLS") {
   const RawPeer refusing(Form::ipv4);
   TestClient client(each_kind(), {refusing.address()}, {}, trusting(certificates().ca));
   const core::Reply reply = client.call(refusing.address());

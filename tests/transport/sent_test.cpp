@@ -8,9 +8,9 @@
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
 
-// What is known about a call that failed: was it sent? gRPC's answer hangs on `ClientContext::peer`, whose behaviour
-// nobody promises. If a new gRPC makes one of these fail, `UnaryCall::sent` has to be thought through again, before a
-// write is repeated that took effect. The h2 transport sees more, so that it may be more certain, never less.
+// Whether a failed call was sent. With gRPC this depends on undocumented behaviour of `ClientContext::peer`. If a new
+// gRPC version fails these tests, review `UnaryCall::sent`, or a write that took effect could be repeated. The h2
+// transport has more information, so it may be more certain, but never less.
 namespace norikv::test::sent_test {
 namespace {
 
@@ -28,7 +28,7 @@ const std::string refused_stream{"\0\0\0\x07", 4};
 
 bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
-// Checks one failure under every form of address, as the form decides what the peer is called.
+// Checks one failure with every form of address, because the form determines gRPC's peer string.
 void check_peer(const RawPeer::Script& script, int status, Sent over_grpc, Sent over_h2, CallSpec spec = {}) {
   const TransportKind kind = each_kind();
   const Sent sent = is_grpc(kind) ? over_grpc : over_h2;
@@ -99,7 +99,7 @@ TEST_CASE("sent: a name that does not resolve is not sent") {
   CHECK(reply.sent == Sent::not_sent);
 }
 
-// gRPC then calls the target the peer, as if there had been no connection.
+// gRPC then reports the target as the peer, as if there had been no connection.
 TEST_CASE("sent: a connection that is closed amid a large request is unknown") {
   check_peer(
       [](RawConnection& connection) {
@@ -215,7 +215,7 @@ TEST_CASE("sent: calls after the server went are not sent") {
     TestClient client(kind, {address});
     REQUIRE(client.call(address).status == 0);
     server.stop();
-    // The end of the connection travels on its own: a call in front of it may still meet it.
+    // The client notices the close asynchronously, so an early call may still use the old connection.
     REQUIRE(client.run_until([&] { return client.call(address).sent == Sent::not_sent; }));
     const core::Reply reply = client.call(address);
     CHECK(reply.status == unavailable);

@@ -11,8 +11,7 @@
 #include "transport/raw_peer.hpp"
 #include "transport/test_client.hpp"
 
-// Connections that are open and say nothing, the same for every transport. They take real time: it is the system that
-// tells how long a connection has been silent.
+// Open but silent connections, with every transport. The tests use real time, because the kernel measures the silence.
 namespace norikv::test::silence_test {
 namespace {
 

@@ -22,7 +22,7 @@ std::string varint(std::uint64_t value) {
   return bytes += static_cast<char>(value);
 }
 
-// A ClusterView of this epoch, with a node whose id is so long.
+// A ClusterView of this epoch, with one node whose id has `padding` bytes.
 std::string view_bytes(std::uint64_t epoch, std::size_t padding = 0) {
   const std::string id = '\x0a' + varint(padding) + std::string(padding, 'n');
   return '\x08' + varint(epoch) + '\x12' + varint(id.size()) + id;
@@ -56,7 +56,7 @@ TEST_CASE("a view that comes long after the one before is passed on when it come
   CHECK(client.run_until([&] { return client.views.at(id).size() == 2; }));
 }
 
-TEST_CASE("a stream that the server ends well ends with OK, behind its views") {
+TEST_CASE("a stream that the server ends normally ends with OK, after its views") {
   ScriptedServer server([](ServerCall& call) {
     call.send(view_bytes(1));
     call.send(view_bytes(2));

@@ -27,7 +27,7 @@ struct TransportKind {
 /// Has the test case run once for each of them.
 [[nodiscard]] TransportKind each_kind();
 
-/// What a call needs that is not always the same.
+/// The parameters of a test call.
 struct CallSpec {
   std::string body = "request";
   std::string suffix{};
@@ -53,11 +53,11 @@ class TestClient final : public core::TransportSink, public loop::TurnHandler {
 
   /// Turns the loop until the condition holds. False if it did not within the limit.
   [[nodiscard]] bool run_until(const std::function<bool()>& condition, Duration limit = std::chrono::seconds{10});
-  /// Turns the loop once, for a millisecond if nothing happens. The tick holds the loop, which otherwise would not turn
-  /// at all: a transport does not, and leaves that to its client.
+  /// Runs one loop iteration, which waits a millisecond at most. A timer keeps the loop alive, because a transport
+  /// leaves that to its client.
   void turn();
 
-  /// Runs the loop as its owner does, until nothing holds it. False if something did for the whole time.
+  /// Runs the loop until nothing keeps it alive. Returns false if that does not happen within `limit`.
   [[nodiscard]] bool runs_out(Duration limit = std::chrono::seconds{10});
 
   /// Waits for a reply.
@@ -68,7 +68,7 @@ class TestClient final : public core::TransportSink, public loop::TurnHandler {
   [[nodiscard]] bool replied(core::CallId id) const { return !replies.at(id).empty(); }
   [[nodiscard]] bool ended(core::WatchId id) const { return !ends.at(id).empty(); }
 
-  /// Calls `close` of the transport; then it, the loop and its handles go as they end.
+  /// Starts closing the transport. It and then the `EventLoop` are destroyed when they have closed.
   void begin_close();
   [[nodiscard]] bool closed() const noexcept { return closed_; }
   void close();
@@ -76,7 +76,7 @@ class TestClient final : public core::TransportSink, public loop::TurnHandler {
   std::map<core::CallId, std::vector<core::Reply>> replies;
   std::map<core::WatchId, std::vector<core::StreamEnd>> ends;
   std::map<core::WatchId, std::vector<wire::LeaderView>> views;
-  /// Called in `on_view` and `on_reply`.
+  /// Called in `on_view`, `on_reply` and `on_stream_end`.
   std::function<void()> on_anything;
 
  private:

@@ -9,8 +9,8 @@
 #include "transport/raw_peer.hpp"
 #include "transport/test_client.hpp"
 
-// TLS with a server that refuses in TLS itself, which a gRPC server seldom does: the alert is told, and what it means.
-// gRPC's transport says the same about what was sent; what it makes of its texts is in connect_failure_test.cpp.
+// Servers that reject the handshake with a TLS alert, which a gRPC server seldom does. The error names and explains the
+// alert. Both transports report `not_sent`; the explanations of gRPC's texts are tested in connect_failure_test.cpp.
 namespace norikv::test::tls_alert_test {
 namespace {
 
@@ -24,20 +24,20 @@ constexpr int unavailable = 14;
 bool is_h2(const TransportKind& kind) { return std::string_view{kind.name} == "h2"; }
 bool holds(const std::string& text, std::string_view words) { return text.find(words) != std::string::npos; }
 
-TlsMaterial nobody() { return {.ca = certificates().ca}; }
+TlsMaterial without_certificate() { return {.ca = certificates().ca}; }
 TlsMaterial known_as(const Identity& identity) {
   return {.ca = certificates().ca, .certificate = identity.certificate, .key = identity.key};
 }
 
-const Options speaking{"-alpn", "h2"};
-const Options asking{"-alpn", "h2", "-Verify", "1", "-verify_return_error", "-CAfile", "ca.pem"};
+const Options with_h2{"-alpn", "h2"};
+const Options with_client_auth{"-alpn", "h2", "-Verify", "1", "-verify_return_error", "-CAfile", "ca.pem"};
 
 Options both(Options options, const Options& more) {
   options.insert(options.end(), more.begin(), more.end());
   return options;
 }
 
-/// The call fails, was not sent, and is explained; h2 tells the alert and what it means.
+/// Checks that the call fails unsent, with an explanation. With h2 the error also names the alert.
 void check_refusal(const Options& options, const TlsMaterial& material, std::string_view alert,
                    std::string_view explanation) {
   const TransportKind kind = each_kind();
@@ -53,7 +53,7 @@ void check_refusal(const Options& options, const TlsMaterial& material, std::str
   CHECK(holds(reply.message, explanation));
 }
 
-/// The twin of a refusal: the same, but for what was refused.
+/// The positive control for `check_refusal`.
 void check_success(const Options& options, const TlsMaterial& material) {
   const TransportKind kind = each_kind();
   OpensslServer server(certificates().server, options, answer_all);
@@ -65,50 +65,50 @@ void check_success(const Options& options, const TlsMaterial& material) {
 
 TEST_CASE("tls: a server that wants a certificate says so in an alert of its own, with TLS 1.3") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  check_refusal(both(asking, {"-tls1_3"}), nobody(), "alert certificate required",
+  check_refusal(both(with_client_auth, {"-tls1_3"}), without_certificate(), "alert certificate required",
                 "asks for a client certificate, and TlsOptions::certificate has none");
 }
 
 TEST_CASE("tls: a server that wants a certificate refuses the handshake, with TLS 1.2") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  check_refusal(both(asking, {"-tls1_2"}), nobody(), "alert handshake failure",
+  check_refusal(both(with_client_auth, {"-tls1_2"}), without_certificate(), "alert handshake failure",
                 "asks for a client certificate, and TlsOptions::certificate has none");
 }
 
 TEST_CASE("tls: a server that wants a certificate takes a good one, with either version") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   const char* const version = GENERATE("-tls1_2", "-tls1_3");
-  check_success(both(asking, {version}), known_as(certificates().client));
+  check_success(both(with_client_auth, {version}), known_as(certificates().client));
 }
 
-TEST_CASE("tls: an alert about the client's certificate names its authority, or its end") {
+TEST_CASE("tls: an alert about the client's certificate is explained as an unknown authority or as expiry") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   const char* const version = GENERATE("-tls1_2", "-tls1_3");
-  check_refusal(both(asking, {version}), known_as(certificates().foreign_client), "alert unknown ca",
+  check_refusal(both(with_client_auth, {version}), known_as(certificates().foreign_client), "alert unknown ca",
                 "it is signed by an authority that the server does not know");
   TlsMaterial expired = known_as(certificates().expired_client);
   expired.certificate_ends = std::chrono::system_clock::now() - 24h;
-  check_refusal(both(asking, {version}), expired, "alert certificate expired", "which has expired");
+  check_refusal(both(with_client_auth, {version}), expired, "alert certificate expired", "which has expired");
 }
 
 TEST_CASE("tls: a server that only has old versions of TLS") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  check_refusal({"-tls1_1", "-cipher", "ALL:@SECLEVEL=0"}, nobody(), "alert protocol version",
+  check_refusal({"-tls1_1", "-cipher", "ALL:@SECLEVEL=0"}, without_certificate(), "alert protocol version",
                 "the server does not support TLS 1.2 or later");
 }
 
 TEST_CASE("tls: a server with one of the versions that are spoken is reached") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   const char* const version = GENERATE("-tls1_2", "-tls1_3");
-  check_success(both(speaking, {version}), nobody());
+  check_success(both(with_h2, {version}), without_certificate());
 }
 
 TEST_CASE("tls: a server without a cipher in common is not taken for one that wants a certificate") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  // The keys of the certificates are for curves, and this cipher wants RSA; the other one is in nobody's list.
+  // The first cipher needs RSA, but the certificates have EC keys. No client offers the second one.
   const Options options = GENERATE(Options{"-tls1_2", "-cipher", "AES128-SHA"},
                                    Options{"-tls1_3", "-ciphersuites", "TLS_AES_128_CCM_8_SHA256"});
-  check_refusal(both(speaking, options), nobody(), "alert handshake failure",
+  check_refusal(both(with_h2, options), without_certificate(), "alert handshake failure",
                 "may have no cipher, curve or signature in common");
 }
 
@@ -116,26 +116,26 @@ TEST_CASE("tls: a server with one cipher in common is reached") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   const Options options = GENERATE(Options{"-tls1_2", "-cipher", "ECDHE-ECDSA-AES128-GCM-SHA256"},
                                    Options{"-tls1_3", "-ciphersuites", "TLS_CHACHA20_POLY1305_SHA256"});
-  check_success(both(speaking, options), nobody());
+  check_success(both(with_h2, options), without_certificate());
 }
 
 TEST_CASE("tls: a server that speaks another protocol refuses HTTP/2 in an alert") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  check_refusal({"-alpn", "http/1.1"}, nobody(), "alert no application protocol",
+  check_refusal({"-alpn", "http/1.1"}, without_certificate(), "alert no application protocol",
                 "the server does not agree to speak HTTP/2 (ALPN)");
 }
 
-TEST_CASE("tls: a server that does not say what it speaks is not taken for one of HTTP/2") {
+TEST_CASE("tls: a server without ALPN is rejected") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  check_refusal({}, nobody(), "(ALPN)", "the server does not agree to speak HTTP/2 (ALPN)");
+  check_refusal({}, without_certificate(), "(ALPN)", "the server does not agree to speak HTTP/2 (ALPN)");
 }
 
-TEST_CASE("tls: a server that serves nothing under the name to expect") {
+TEST_CASE("tls: a server that does not recognize the server name") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
-  TlsMaterial material = nobody();
+  TlsMaterial material = without_certificate();
   material.server_name = "node.norikv.test";
   check_refusal({"-servername", "other.test", "-servername_fatal", "-cert2", "cert.pem", "-key2", "key.pem"}, material,
-                "unrecognized name", "the server serves nothing under TlsOptions::server_name \"node.norikv.test\"");
+                "unrecognized name", "the server does not recognize TlsOptions::server_name \"node.norikv.test\"");
 }
 
 }  // namespace

@@ -180,7 +180,7 @@ TEST_CASE("metadata that HTTP/2 can't carry is refused before anything is sent")
   CHECK(server.calls() == 0);
 }
 
-TEST_CASE("the server is told who calls") {
+TEST_CASE("requests carry the client's user agent") {
   ScriptedServer server([](ServerCall& call) { call.answer({.body = call.metadata("user-agent")}); });
   TestClient client(each_kind(), {server.address()});
   const Reply reply = client.call(server.address());
@@ -210,8 +210,8 @@ TEST_CASE("the server is told how long a call may take") {
   client.transport().cancel(id);
 }
 
-// In real time, because the server ends what it was told the deadline of.
-TEST_CASE("a crowd of calls whose time is up ends, and the server notices") {
+// Uses real time, because the server ends the calls at the deadline that it received.
+TEST_CASE("many calls time out together, and the server notices") {
   constexpr std::size_t crowd = 100;
   ScriptedServer server(silent());
   TestClient client(each_kind(), {server.address()});
@@ -233,7 +233,7 @@ TEST_CASE("a deadline in the past still ends in a reply, and nothing is sent") {
   CHECK(server.calls() == 1);
 }
 
-TEST_CASE("a deadline that never comes is one") {
+TEST_CASE("a call with an infinite deadline succeeds") {
   ScriptedServer server(always({}));
   TestClient client(each_kind(), {server.address()});
   core::Call call;

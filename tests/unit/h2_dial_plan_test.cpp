@@ -67,7 +67,7 @@ TEST_CASE("A plan that begins again dials the same addresses, and a new look-up 
   plan.assign(endpoints("6a 4b"));
   (void)plan.take(start);
   plan.restart(start + 1s);
-  CHECK(plan.next_at() == start + 1s + 250ms);  // what a look-up has to bring better ones
+  CHECK(plan.next_at() == start + 1s + 250ms);  // gives a new look-up time to finish
   CHECK(plan.take(start).size == 'a');
   CHECK(plan.take(start).size == 'b');
   plan.assign(endpoints("4c"));

@@ -52,7 +52,7 @@ TEST_CASE("Messages are put together wherever the bytes are cut") {
   }
 }
 
-TEST_CASE("A message that is not whole is known") {
+TEST_CASE("An incomplete message is detected") {
   MessageReader reader(1000);
   CHECK_FALSE(reader.amid_message());
   const std::string bytes = framed("abc");
@@ -102,7 +102,7 @@ std::string compressed(const std::string& bytes, int window_bits) {
   return out;
 }
 
-TEST_CASE("A compressed message is what it was, within the limit of a whole one") {
+TEST_CASE("A compressed message is restored, and the size limit applies to the result") {
   const std::string message(100'000, 'x');
   const std::string gzip = compressed(message, MAX_WBITS + 16);
   CHECK((inflated(gzip, Encoding::gzip, 100'000) == message));
@@ -178,7 +178,7 @@ TEST_CASE("Only gRPC's media types are gRPC's") {
   for (const char* bad : {"", "text/html", "application/grpc-web", "application/grpcx"}) CHECK_FALSE(is_grpc(bad));
 }
 
-// --- what an answer says ---
+// --- the outcome of a response ---
 
 Outcome concluded(const std::vector<std::pair<std::string, std::string>>& headers) {
   Exchange exchange(1000);
@@ -199,7 +199,7 @@ TEST_CASE("An answer without gRPC's status gets one from HTTP, or is UNKNOWN") {
   CHECK(concluded({}).status == Status::unknown);
 }
 
-TEST_CASE("Only wanted metadata is kept, and not without end") {
+TEST_CASE("Only wanted metadata is kept, limited in count and size") {
   Exchange exchange(1000);
   exchange.take_header("secret", "x");
   for (int i = 0; i < 100; ++i) exchange.take_header("leader-hint", std::string(5000, 'h'));
@@ -246,7 +246,7 @@ TEST_CASE("Output is written in order, in pieces of any size, and lets go of wha
   }
 }
 
-TEST_CASE("A queue gives back in order, and lets anyone leave") {
+TEST_CASE("A queue keeps its order, and any element can be removed") {
   std::vector<Exchange> all;
   for (std::size_t i = 0; i < 5; ++i) all.emplace_back(1);
   all[1].kind = Exchange::Kind::watch;

@@ -138,7 +138,7 @@ class Peer {
   std::map<std::int32_t, Answer> answers_;
 };
 
-// A session, what it told, and the peer.
+// A session, its recorded events, and the peer.
 class Wire final : public SessionListener {
  public:
   explicit Wire(std::vector<nghttp2_settings_entry> settings = {}) : peer(std::move(settings)) {}
@@ -155,7 +155,7 @@ class Wire final : public SessionListener {
     REQUIRE(session.open(exchange, "http", "node:1", TimePoint{}));
     return exchange;
   }
-  /// Both sides, until neither has anything to say.
+  /// Exchanges bytes until neither side has output.
   void settle(std::size_t piece = std::string::npos) {
     for (;;) {
       Output output;
@@ -175,8 +175,8 @@ class Wire final : public SessionListener {
     }
   }
   void take_messages(Exchange& exchange) {
-    while (auto message = exchange.next_kept_message()) messages.push_back(std::move(*message));
-    session.give_back(exchange);
+    while (auto message = exchange.next_buffered_message()) messages.push_back(std::move(*message));
+    session.release_window(exchange);
   }
   [[nodiscard]] const Outcome& end_of(const Exchange& exchange) {
     const auto found = ends.find(&exchange);
@@ -189,7 +189,7 @@ class Wire final : public SessionListener {
   std::vector<std::unique_ptr<Exchange>> exchanges;
   std::map<const Exchange*, Outcome> ends;
   std::vector<std::string> messages;
-  bool takes = true;  ///< Messages of streams, when they come.
+  bool takes = true;  ///< Whether stream messages are consumed on arrival.
   int greetings = 0;
   int goaways = 0;
   int pongs = 0;
@@ -198,7 +198,7 @@ class Wire final : public SessionListener {
   void on_greeting() override { ++greetings; }
   void on_goaway() override { ++goaways; }
   void on_pong() override { ++pongs; }
-  void on_kept(Exchange& exchange) override {
+  void on_buffered(Exchange& exchange) override {
     if (takes) take_messages(exchange);
   }
   void on_end(Exchange& exchange, Outcome outcome) override {
@@ -381,7 +381,7 @@ TEST_CASE("A second message in answer to a call is an error, and messages of a s
   CHECK(wire.messages == std::vector<std::string>{"a", "b"});
 }
 
-// With windows that open by themselves all of it is kept.
+// With automatic window updates, all messages would be buffered.
 TEST_CASE("A stream whose messages nobody takes is sent one window of them, and the rest when they are taken") {
   constexpr std::size_t window = 4 * 1024 * 1024;
   constexpr std::size_t sent = 1000;
@@ -405,7 +405,7 @@ TEST_CASE("A stream whose messages nobody takes is sent one window of them, and 
   CHECK(wire.end_of(stream).status == Status::ok);
 }
 
-TEST_CASE("What comes for requests that were reset leaves the others the connection's window") {
+TEST_CASE("Data for reset requests does not use up the connection's window") {
   constexpr std::size_t connection_window = 16 * 1024 * 1024;
   constexpr std::size_t answer = 90'000;
   Wire wire;
@@ -417,7 +417,7 @@ TEST_CASE("What comes for requests that were reset leaves the others the connect
     wire.settle();
     wire.takes = false;
     wire.peer.answer_message(stream, std::string(answer, 'x'));
-    // Some comes before, some behind.
+    // Half arrives before the reset, half after it.
     const std::string in = wire.peer.give();
     wire.give(in.substr(0, answer / 2));
     wire.session.reset(exchange);
@@ -431,7 +431,8 @@ TEST_CASE("What comes for requests that were reset leaves the others the connect
   CHECK(wire.end_of(last).status == Status::ok);
 }
 
-// nghttp2 counts them from 1.67 on, and ended the connection after some hundreds or thousands, as its version had it.
+// From 1.67 on nghttp2 counts them as glitches, and by default closes the connection after hundreds or thousands,
+// depending on its version.
 TEST_CASE("Answers that cross with resets never cost the connection") {
   Wire wire;
   wire.settle();

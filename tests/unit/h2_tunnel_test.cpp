@@ -4,7 +4,7 @@
 #include "support/catch.hpp"
 #include "transport/h2/tunnel.hpp"
 
-// Pure: which proxy is followed, and the talk with it.
+// Proxy selection and the CONNECT handshake. Pure.
 namespace norikv::transport::h2::h2_tunnel_test {
 namespace {
 
@@ -35,7 +35,7 @@ TEST_CASE("A proxy's URI may have a scheme, credentials, a path, and no port") {
   CHECK(address_of("http://[::1]") == "[::1]:443");
 }
 
-TEST_CASE("A proxy that does not speak HTTP is none") {
+TEST_CASE("A proxy with a scheme other than http is ignored") {
   CHECK(address_of("https://proxy:3128") == "none");
   CHECK(address_of("socks5://me:secret@proxy") == "none");
 }
@@ -106,7 +106,7 @@ TEST_CASE("A tunnel opens at the end of a success, wherever it is cut, and the r
   }
 }
 
-TEST_CASE("A proxy that refuses, speaks something else or has no end is told apart") {
+TEST_CASE("A proxy's refusal, wrong protocol and oversized answer have distinct errors") {
   Tunnel refusing, other, endless;
   CHECK(receive(refusing, "HTTP/1.1 403 For\x01idden\r\n\r\n") == Tunnel::Result::refused);
   CHECK(refusing.error() == "it answered \"HTTP/1.1 403 For idden\"");
@@ -118,7 +118,7 @@ TEST_CASE("A proxy that refuses, speaks something else or has no end is told apa
   }
   CHECK(receive(endless, std::string(16 * 1024 - 1, 'x')) == Tunnel::Result::more);
   CHECK(receive(endless, "xx") == Tunnel::Result::refused);
-  CHECK(endless.error() == "its answer to CONNECT has no end");
+  CHECK(endless.error() == "its answer to CONNECT exceeds 16 KiB");
 }
 
 }  // namespace

@@ -28,8 +28,8 @@ constexpr std::size_t largest_copied = 4096;
 
 grpc::Slice slice_of(const wire::Payload& payload) {
   if (payload->size() <= largest_copied) return grpc::Slice(payload->data(), payload->size());
-  // gRPC never writes to a slice. It may let go of it on a thread of its own, also after the call has ended, while
-  // the connection still writes it; that frees memory and touches nothing else.
+  // gRPC never writes to a slice. It may release it on one of its own threads, even after the call has ended if the
+  // connection is still sending it. That only frees memory.
   return grpc::Slice(
       const_cast<char*>(payload->data()), payload->size(),
       [](void* owner) { delete static_cast<wire::Payload*>(owner); }, new wire::Payload(payload));
@@ -40,7 +40,7 @@ grpc::ByteBuffer request_of(const wire::Payload& payload, const std::string& suf
   return grpc::ByteBuffer(slices.data(), suffix.empty() ? 1 : 2);
 }
 
-// None if there was no message, or one that gRPC could not decompress.
+// Returns nullopt if there was no message, or gRPC could not decompress it.
 std::optional<std::string> bytes_of(const grpc::ByteBuffer& buffer) {
   if (!buffer.Valid()) return std::nullopt;
   std::string bytes;
@@ -48,7 +48,7 @@ std::optional<std::string> bytes_of(const grpc::ByteBuffer& buffer) {
   const auto append = [&](const grpc::Slice& slice) {
     bytes.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
   };
-  if (grpc::Slice whole; buffer.TrySingleSlice(&whole).ok()) {  // as short ones are: without a list
+  if (grpc::Slice whole; buffer.TrySingleSlice(&whole).ok()) {  // usual for short replies; avoids the vector
     append(whole);
     return bytes;
   }
@@ -58,9 +58,9 @@ std::optional<std::string> bytes_of(const grpc::ByteBuffer& buffer) {
   return bytes;
 }
 
-// The server is told the deadline, but it is the transport that ends the call: gRPC would reset calls in a crowd.
-// By way of the time that is left: the two clocks need not have the same zero.
-void tell_deadline(grpc::ClientContext& context, TimePoint deadline) {
+// Sends the deadline to the server. Locally the transport enforces it, because gRPC would reset many calls at once.
+// Converts via the remaining time, because the two clocks may have different epochs.
+void send_deadline(grpc::ClientContext& context, TimePoint deadline) {
   const Duration left = deadline - std::chrono::steady_clock::now();
 #ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // the channel has them switched off
   context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(left.count(), GPR_TIMESPAN)));
@@ -92,7 +92,7 @@ UnaryCall::UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoo
       loop_(loop),
       owner_(owner),
       request_(request_of(call.payload, call.suffix)) {
-  tell_deadline(context_, call.deadline);
+  send_deadline(context_, call.deadline);
   for (const auto& [key, value] : call.metadata) context_.AddMetadata(key, value);
 }
 
@@ -142,11 +142,11 @@ core::Reply UnaryCall::take_reply() {
   return reply;
 }
 
-// gRPC does not tell whether a call left the process, but a call that never got a connection shows two things: its peer
-// still is the target, and its text is one of those gRPC gives in that case. Neither is enough alone. The peer is set
-// back to the target when a write is cut off, and a peer may have sent that text (only with the connection's peer).
-// Texts of a gRPC to come that differ make more calls `unknown`, never a sent one `not_sent`;
-// tests/transport/sent_test.cpp keeps the table.
+// gRPC does not report whether a call left the process. A call that never got a connection has two signs: its peer is
+// still the target, and its status text is one of gRPC's connection errors. Both are needed: gRPC also resets the peer
+// to the target when a write is interrupted, and a server can send such a text (but then the peer is set). If a future
+// gRPC changes its texts, more calls become `unknown`, but a sent call never becomes `not_sent`.
+// tests/transport/sent_test.cpp records the combinations.
 core::Sent UnaryCall::sent() const {
   const bool no_connection = status_.error_code() == grpc::StatusCode::UNAVAILABLE &&
                              found_no_connection(status_.error_message()) &&

@@ -13,8 +13,8 @@
 #include "loop/event_loop.hpp"
 #include "transport/grpc/connect_failure.hpp"
 
-// What is on the wire, one object each. They are made and destroyed on the loop's thread; a gRPC thread stores its
-// result in them and posts, nothing else. Internal to this folder: it names gRPC.
+// One object for each call or stream in flight. They are created and destroyed on the loop's thread; a gRPC thread only
+// stores the result in them and posts a task. Includes gRPC, so it is internal to this directory.
 namespace norikv::transport {
 
 class Link;
@@ -25,13 +25,13 @@ class ViewStream;
 /// The owner of calls and streams. [loop thread]
 class CallOwner {
  public:
-  /// gRPC is through with the call.
+  /// gRPC has finished with the call.
   virtual void on_done(UnaryCall& call) = 0;
-  /// A message waits in the stream.
+  /// The stream has received a message.
   virtual void on_message(ViewStream& stream) = 0;
-  /// gRPC is through with the stream.
+  /// gRPC has finished with the stream.
   virtual void on_done(ViewStream& stream) = 0;
-  /// gRPC is through with the health check.
+  /// gRPC has finished with the health check.
   virtual void on_done(HealthCheck& check) = 0;
 
  protected:
@@ -52,19 +52,19 @@ class UnaryCall {
   /// The completion may run before this returns.
   void start();
   void cancel() { context_.TryCancel(); }
-  /// Its deadline has come. It is still to be cancelled, or left to end by itself.
+  /// Records that the deadline has passed. The caller must still cancel or abandon the call.
   void time_out();
-  /// Whether it may be left to end by itself, which costs its memory until then.
+  /// Whether the request is small enough to be abandoned, which keeps its memory until the call ends.
   [[nodiscard]] bool small() const { return request_.Length() <= largest_abandoned; }
-  /// What it ends with for the core after `time_out`.
+  /// After `time_out`: the reply for the core.
   [[nodiscard]] core::Reply timed_out_reply() const;
   /// After `on_done`.
   [[nodiscard]] core::Reply take_reply();
   /// After `on_done`: whether gRPC found no address for the node's name.
   [[nodiscard]] bool found_no_name() const { return found_no_address(status_.error_message()); }
-  /// After `on_done`: whether it got no connection, for this or another reason.
+  /// After `on_done`: whether the call got no connection, for any reason.
   [[nodiscard]] bool found_no_node() const { return found_no_connection(status_.error_message()); }
-  /// After `on_done`: whether it did not end by our own will.
+  /// After `on_done`: whether the call ended other than by cancellation.
   [[nodiscard]] bool answered() const { return status_.error_code() != grpc::StatusCode::CANCELLED; }
 
  private:
@@ -81,15 +81,14 @@ class UnaryCall {
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
   grpc::Status status_;
-  const char* timed_out_ = nullptr;  // what it waited for until then
+  const char* timed_out_ = nullptr;  // the error message; null unless the call has timed out
 };
 
 /// One topology stream. Owned by the transport from before its start until `on_done`.
 ///
-/// One read is outstanding at a time, and the next one starts when the loop has consumed the message before: a slow
-/// loop slows the server down instead of piling up views. Because reads start outside of gRPC's reactions the stream
-/// carries a hold, which is released by the read that fails; so whatever happens the loop goes on reading until a read
-/// fails.
+/// One read is outstanding at a time, and the next one starts when the loop has consumed the previous message, so a
+/// slow loop applies backpressure instead of accumulating views. Because reads start outside gRPC's reactions, the
+/// stream has a hold, which the first failed read releases. The loop must therefore always read until a read fails.
 class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
   ViewStream(core::WatchId id, const core::Metadata& metadata, std::shared_ptr<Link> link, loop::EventLoop& loop,
@@ -100,14 +99,15 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
 
   void start();
   void cancel();
-  /// After `on_message`: the view, unless the stream was cancelled or the message was no view, which ends the stream.
+  /// After `on_message`: the view. Nullopt if the stream was cancelled or the message is invalid, which ends the
+  /// stream.
   [[nodiscard]] std::optional<wire::LeaderView> take_view();
-  /// After `on_message`: lets the next message come.
+  /// After `on_message`: starts the next read.
   void read_next();
   /// After `on_done`.
   [[nodiscard]] core::StreamEnd take_end();
   [[nodiscard]] bool found_no_name() const { return found_no_address(status_.error_message()); }
-  /// After `on_done`: whether it got no connection, for this or another reason.
+  /// After `on_done`: whether the stream got no connection, for any reason.
   [[nodiscard]] bool found_no_node() const { return found_no_connection(status_.error_message()); }
 
  private:
@@ -119,7 +119,7 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   loop::EventLoop& loop_;
   CallOwner& owner_;
   bool cancelled_ = false;
-  std::string broken_;  // why the last message was no view
+  std::string broken_;  // why the last message was invalid
   grpc::ClientContext context_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer message_;
@@ -127,11 +127,11 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   grpc::Status status_;
 };
 
-/// A request that every server answers at once, if only to say that it does not know it: of gRPC's health checks. It
-/// shows whether the peer is alive. Owned by the transport from before its start until `on_done`.
+/// A gRPC health check, used as a ping: every server answers it immediately, if only with UNIMPLEMENTED. Owned by the
+/// transport from before its start until `on_done`.
 class HealthCheck {
  public:
-  /// To the peer of `link`. `about` is another link to the same node, or the same one.
+  /// The check is sent on `link`. `about` is the suspect link: `link` itself, or the one that `link` may replace.
   HealthCheck(std::shared_ptr<Link> link, std::shared_ptr<Link> about, loop::EventLoop& loop, CallOwner& owner);
   HealthCheck(const HealthCheck&) = delete;
   HealthCheck& operator=(const HealthCheck&) = delete;

@@ -23,13 +23,13 @@ namespace {
 
 constexpr std::string_view unix_scheme = "unix:";
 
-// Bytes of a reply's metadata. Beyond it gRPC gives up the connection with all calls on it, so this is far from its
-// default of 8 KiB.
+// Limit for a reply's metadata, in bytes. If it is exceeded, gRPC closes the connection and fails all calls on it, so
+// it is far above the default of 8 KiB.
 constexpr int largest_metadata = 256 * 1024;
 
 constexpr Duration longest_lookup = std::chrono::seconds{8};
 
-// gRPC parses a target as a URI; these are the characters that may stand in its path as they are.
+// gRPC parses a target as a URI; these characters need no escaping in its path.
 bool plain_in_uri(char c) noexcept {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
          std::string_view("/:@-._~!$&'()*+,;=").find(c) != std::string_view::npos;
@@ -59,12 +59,12 @@ int milliseconds(Duration duration) noexcept {
   return static_cast<int>(std::clamp<std::chrono::milliseconds::rep>(count, 1, INT_MAX));
 }
 
-// Versions of gRPC differ in what they read out of the environment, so it is read here.
+// Reads the proxy from the environment, because gRPC versions differ in how they interpret the variables.
 void set_proxy(grpc::ChannelArguments& arguments, std::string_view address) {
   const auto node = util::parse_address(address);
   const tcp::ProxyChoice choice = node ? tcp::proxy_of_environment(*node) : tcp::ProxyChoice{};
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, choice && !*choice ? 0 : 1);
-  if (!choice || !*choice) return;  // one that can't be followed is gRPC's to tell
+  if (!choice || !*choice) return;  // an invalid proxy setting is left for gRPC to report
   const tcp::Proxy& proxy = **choice;
   arguments.SetString(GRPC_ARG_HTTP_PROXY, "http://" + proxy.credentials + (proxy.credentials.empty() ? "" : "@") +
                                                tcp::host_and_port(proxy.address));
@@ -73,14 +73,14 @@ void set_proxy(grpc::ChannelArguments& arguments, std::string_view address) {
 grpc::ChannelArguments channel_arguments(std::string_view address, const ConnectionOptions& options,
                                          const Security& security, Duration lookup_time) {
   grpc::ChannelArguments arguments;
-  // By default a name that has moved is looked up again after 30 s. It is asked for when connections fail, so the
-  // pauses between those bound it too.
+  // By default gRPC resolves a name at most every 30 s, which is slow if a node has moved. It resolves only after a
+  // connection has failed, so the reconnect backoff also limits the rate.
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 500);
-  // A name server may answer for IPv4 and be silent about IPv6: this ends the wait, and what has come is used.
+  // A name server may answer for IPv4 but not for IPv6. After this timeout gRPC uses the addresses that it has.
   arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, milliseconds(lookup_time));
   // Channels with equal targets share a connection otherwise, also across clients.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  // Retries are the core's: hidden ones below it would repeat writes.
+  // Only the core retries: hidden retries in gRPC would repeat writes.
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
   if (options.use_http_proxy) {
@@ -90,12 +90,12 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
   }
   arguments.SetInt(GRPC_ARG_CLIENT_IDLE_TIMEOUT_MS, INT_MAX);
   // The transport ends calls at their deadline. A timer of gRPC for each costs two allocations and 5 % of a call.
-#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // for newer versions see `tell_deadline`
+#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // for newer versions see `send_deadline`
   arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
 #endif
-  // What it counts for each call, `Client::stats()` tells per node.
+  // `Client::stats()` already reports per node what channelz would count for each call.
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
-  // What gRPC calls the minimum back-off is the time that a connection attempt is given.
+  // gRPC uses its "minimum backoff" as the timeout of a connection attempt.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, milliseconds(options.connect_timeout));
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, milliseconds(options.reconnect.base));
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, milliseconds(options.reconnect.cap));
@@ -105,11 +105,11 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
   if (options.keepalive > Duration::zero()) {
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, milliseconds(options.keepalive));
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, milliseconds(options.keepalive_timeout));
-    // Without these two gRPC stops after two pings on a stream that only listens.
+    // Without these two, gRPC stops after two pings on a stream that only receives.
     arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   }
-  // The name that is checked, and with it the authority that requests name.
+  // Overrides the name that the certificate is verified against, and the authority of requests.
   if (!security.server_name().empty()) {
     arguments.SetSslTargetNameOverride(security.server_name());
   } else if (address.starts_with(unix_scheme)) {
@@ -131,7 +131,8 @@ std::shared_ptr<grpc::ChannelCredentials> credentials_of(const core::TlsMaterial
 std::string grpc_target(std::string_view address) {
   if (address.starts_with(unix_scheme)) {
     const std::string_view path = address.substr(unix_scheme.size());
-    // Only an absolute path can be written in two ways; of a relative one nothing can be told afterwards.
+    // Only an absolute path has a form that differs from the peer string. With a relative path, the peer does not show
+    // whether a call had a connection.
     return (path.starts_with('/') ? "unix://" : "unix:") + percent_encoded(path);
   }
   if (address.starts_with('[')) return "ipv6:///" + percent_encoded(address);
@@ -161,7 +162,7 @@ Link::Link(std::string_view address, const ConnectionOptions& options, std::shar
     : lookup_time(time_for_lookup),
       address_(address),
       security_(std::move(security)),
-      // An attempt may last as long as the pause that would follow it, which has a fifth of jitter.
+      // An attempt may last as long as the backoff that would follow it, which has 20 % jitter.
       longest_attempt_(std::max(options.connect_timeout, options.reconnect.cap + options.reconnect.cap / 5)) {
   grpc::ChannelArguments arguments = channel_arguments(address, options, *security_, lookup_time);
   arguments.SetSocketMutator(ChannelSockets::watcher(sockets_));

@@ -23,14 +23,14 @@ class ChannelCredentials;
 
 namespace norikv::transport {
 
-/// A node's address in the words of gRPC: `ipv4:///1.2.3.4:7447`, `ipv6:///%5B::1%5D:7447`, `dns:///host:7447`,
+/// A node's address as a gRPC target: `ipv4:///1.2.3.4:7447`, `ipv6:///%5B::1%5D:7447`, `dns:///host:7447`,
 /// `unix:///path`.
 ///
-/// Written so that it never equals what gRPC calls the peer of a connection (`ipv4:1.2.3.4:7447`): a failed call whose
-/// peer still is the target never met a connection.
+/// The form differs from gRPC's peer string of a connection (`ipv4:1.2.3.4:7447`), which helps to recognize a failed
+/// call that never had a connection: its peer is still the target.
 [[nodiscard]] std::string grpc_target(std::string_view address);
 
-/// How connections are secured, shared by those that are secured alike. Immutable.
+/// Security settings, shared by all connections that use them. Immutable.
 class Security {
  public:
   /// Plain text.
@@ -40,7 +40,7 @@ class Security {
   [[nodiscard]] const std::shared_ptr<grpc::ChannelCredentials>& credentials() const noexcept { return credentials_; }
   /// Empty = the dialled host.
   [[nodiscard]] const std::string& server_name() const noexcept { return facts_.server_name; }
-  /// To explain a connection that failed at this moment.
+  /// The current facts for explaining a connection failure.
   [[nodiscard]] SecurityFacts facts() const;
 
  private:
@@ -49,13 +49,13 @@ class Security {
   std::optional<std::chrono::system_clock::time_point> certificate_ends_;
 };
 
-/// One channel, which has one connection, and what is known of that. Shared by the calls on it, so a node that is
-/// dropped lets its calls end. [loop thread]
+/// A channel, which has one connection, and the state of that connection. Its calls share ownership, so they can finish
+/// after the node has been removed. [loop thread]
 class Link {
  public:
   static constexpr Duration usual_lookup = std::chrono::seconds{2};
 
-  /// A name has to be looked up within `lookup_time`.
+  /// `lookup_time` is the timeout of name resolution.
   Link(std::string_view address, const ConnectionOptions& options, std::shared_ptr<const Security> security,
        Duration lookup_time = usual_lookup);
   ~Link();
@@ -75,8 +75,8 @@ class Link {
   TimePoint looked_up = made;  ///< When its name was last looked up by a new channel.
   tcp::SilenceDetector silence;
   tcp::ResetAllowance resets;
-  std::size_t waiting = 0;            ///< Calls on it whose answer is wanted.
-  std::shared_ptr<Link> replacement;  ///< To the same node. It works, while this one is silent.
+  std::size_t waiting = 0;            ///< Calls in flight, without abandoned ones.
+  std::shared_ptr<Link> replacement;  ///< A working link to the same node, while this one is silent.
 
  private:
   const std::string address_;
@@ -91,15 +91,14 @@ class NodeChannels {
  public:
   NodeChannels(std::string_view address, const ConnectionOptions& options, std::shared_ptr<const Security> security);
 
-  /// Puts a new one in the place of `link`, if that is still here: one that looks its name up anew, and has more time
-  /// for it.
+  /// Replaces `link`, if it is still in use, with a new link that resolves the name again, with a longer timeout.
   void renew(const Link& link, const ConnectionOptions& options);
-  /// Puts `other` in the place of `link`, if that is still here.
+  /// Replaces `link` with `other`, if `link` is still in use.
   void replace(const Link& link, std::shared_ptr<Link> other);
 
-  /// For calls: one after the other.
+  /// The link for the next call, round-robin.
   [[nodiscard]] const std::shared_ptr<Link>& next() noexcept;
-  /// For the topology stream: always the same.
+  /// The link for the topology stream.
   [[nodiscard]] const std::shared_ptr<Link>& first() const noexcept { return links_.front(); }
   [[nodiscard]] const std::vector<std::shared_ptr<Link>>& all() const noexcept { return links_; }
 

@@ -12,15 +12,15 @@ bool says(std::string_view text, std::initializer_list<std::string_view> any_of)
   return false;
 }
 
-// gRPC passes on no more than the alert, and this one has several causes.
+// gRPC reports only the TLS alert, and this alert has several possible causes.
 constexpr std::string_view refused_handshake =
     "the server refuses the TLS handshake: it may ask for another client certificate, or the two sides may have no "
     "cipher, curve or signature in common";
 
-// The texts are gRPC's and OpenSSL's; tests/transport/security_test.cpp sees them come.
+// Matches error texts of gRPC and OpenSSL; tests/transport/security_test.cpp provokes them.
 std::string cause(std::string_view text, const SecurityFacts& facts) {
   if (facts.tls) {
-    if (says(text, {"is not in peer certificate", "Hostname Verification"})) return not_the_name(facts);
+    if (says(text, {"is not in peer certificate", "Hostname Verification"})) return name_mismatch(facts);
     if (says(text, {"certificate verify failed", "CERTIFICATE_VERIFY_FAILED"})) return bad_server_certificate(facts);
     if (says(text, {"wrong version number", "WRONG_VERSION_NUMBER", "packet length too long", "http request"}))
       return std::string(speaks_no_tls);
@@ -32,9 +32,9 @@ std::string cause(std::string_view text, const SecurityFacts& facts) {
     if (says(text, {"no application protocol", "selected ALPN"})) return std::string(speaks_no_http2);
     if (says(text, {"unrecognized name"})) return unknown_name(facts);
     if (says(text, {"empty address list"}))
-      return facts.own_ca ? "gRPC does not take the TLS options"
-                          : "gRPC does not take the TLS options, or finds no authorities in the system (TlsOptions::ca "
-                            "names none)";
+      return facts.own_ca ? "gRPC rejects the TLS options"
+                          : "gRPC rejects the TLS options, or finds no authorities in the system (TlsOptions::ca "
+                            "is not set)";
     // With TLS 1.3 the alert about a client's certificate follows the handshake. Newer versions do not pass it on.
     if (says(text, {"Unwrap failed"})) return silent_end(facts);
     if (says(text, {"Ssl handshake failed", "handshake failed", "SSL_ERROR"})) return "the TLS handshake failed";
@@ -50,7 +50,7 @@ std::string_view last_error(std::string_view text) {
   const std::size_t at = text.find(intro);
   if (at == std::string_view::npos) return text;
   text.remove_prefix(at + intro.size());
-  // Behind the status and the address, which has colons of its own but none with a space.
+  // Skips the status and the address. The address contains colons, but none followed by a space.
   for (int parts = 0; parts < 2; ++parts) {
     const std::size_t end = text.find(": ");
     if (end != std::string_view::npos) text.remove_prefix(end + 2);

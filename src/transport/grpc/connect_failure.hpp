@@ -13,8 +13,8 @@ namespace norikv::transport {
 /// Whether there was no address to connect to.
 [[nodiscard]] bool found_no_address(std::string_view text) noexcept;
 
-/// gRPC's text about a call that found no connection, with an explanation in front where security is the likely cause.
-/// gRPC gives one text for several causes; then those that the configuration leaves open are listed.
+/// Returns gRPC's text for a connection failure, preceded by an explanation if TLS is the likely cause. Where gRPC has
+/// one text for several causes, lists those that are possible with the configuration.
 [[nodiscard]] std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts);
 
 }  // namespace norikv::transport

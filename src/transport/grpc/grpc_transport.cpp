@@ -16,19 +16,18 @@
 namespace norikv::transport {
 namespace {
 
-// Replies of so many bytes are enough for one turn: their copies are made on the loop, and each waits for its callback.
+// Limit of reply bytes per turn: replies are copied on the loop, and each copy is kept until its callback has run.
 constexpr std::size_t bytes_per_turn = 1024 * 1024;
 
-// gRPC carries a cancellation out where it is asked for, here on the loop: a crowd of calls to a node that hangs must
-// not keep the replies of all others waiting.
+// gRPC cancels on the calling thread, here the loop's. The limit keeps a burst of timeouts on a hung node from delaying
+// the replies of other nodes.
 constexpr int timed_out_per_turn = 32;
 
-// Calls that have timed out and are left to end by themselves.
+// Limit of abandoned calls: reported as timed out or cancelled, but not reset.
 constexpr std::size_t most_abandoned = 4096;
 
-/// Carries calls over gRPC's callback API, one or more channels per node. Owned by the client core; everything but the
-/// completions in `calls.cpp` is on the loop's thread, which thereby is the only one that destroys contexts and
-/// channels.
+/// Sends calls with gRPC's callback API, on one or more channels per node. Owned by the client core. Everything except
+/// the completions in `calls.cpp` runs on the loop's thread, so only that thread releases contexts and channels.
 class GrpcTransport final : public core::Transport, public CallOwner {
  public:
   GrpcTransport(loop::EventLoop& loop, core::TransportSink& sink, const ConnectionOptions& options)
@@ -38,7 +37,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   void start(core::Call call) override {
-    // gRPC would end the process for illegal metadata, and, as it rounds up to milliseconds, send what is out of time.
+    // gRPC would abort on illegal metadata, and would send an expired call because it rounds up to milliseconds.
     const TimePoint now = std::chrono::steady_clock::now();
     if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline)) return refuse(call.id, *refusal);
     NodeChannels* const node = find(call.address);
@@ -87,7 +86,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void secure(const core::TlsMaterial& material) override {
     if (closing_) return;
     security_ = std::make_shared<const Security>(material);
-    // The old channels live on in their calls.
+    // Calls in flight keep the old channels alive.
     for (auto& [address, channels] : nodes_) channels = NodeChannels(address, options_, security_);
     cancel_unretained();
   }
@@ -136,7 +135,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (call.found_no_name()) {
       renew(*link);
     } else if (call.found_no_node()) {
-      look_up_beside(link);
+      resolve_on_new_link(link);
     }
     if (abandoned_.contains(call.id())) {
       abandoned_.erase(call.id());
@@ -166,7 +165,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (stream.found_no_name()) {
       renew(*stream.link());
     } else if (stream.found_no_node()) {
-      look_up_beside(stream.link());
+      resolve_on_new_link(stream.link());
     }
     core::StreamEnd end = stream.take_end();
     streams_.erase(stream.id());
@@ -189,29 +188,28 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (about->silence.suspects()) {
       watch_silence(about, now);
     } else {
-      about->replacement.reset();  // it came too late
+      about->replacement.reset();  // no longer needed
     }
     finish_close();
   }
 
-  // gRPC asks for a name that it did not find less and less often, and can't be brought to ask earlier. A new channel
-  // asks at once.
+  // After a failed name resolution gRPC backs off, and that backoff can't be reset. A new channel resolves immediately.
   void renew(const Link& link) {
     constexpr Duration pause = std::chrono::seconds{1};
     NodeChannels* const node = find(link.address());
     if (node != nullptr && std::chrono::steady_clock::now() - link.made >= pause) node->renew(link, options_);
   }
 
-  // A channel that once had addresses hides failed look-ups, and goes on dialling the old addresses. Those may still be
-  // right, so it stays until the node answers on a new one.
-  void look_up_beside(const std::shared_ptr<Link>& link) {
-    // With the pauses between retries, a name that returns is reached within three seconds by default.
+  // A channel that has resolved its name once hides failed look-ups and keeps dialling the old addresses. Those may
+  // still be valid, so the channel is replaced only when the node answers on a new one.
+  void resolve_on_new_link(const std::shared_ptr<Link>& link) {
+    // With the default retry backoff, a node is reached within three seconds after its name resolves again.
     const Duration pause = std::max<Duration>(std::chrono::milliseconds{500}, options_.reconnect.cap / 4);
     const TimePoint now = std::chrono::steady_clock::now();
     if (now - link->looked_up < pause || !link->named() || link->connected() || !is_retained(*link)) return;
     if (std::ranges::any_of(health_checks_, [&](const auto& check) { return check->about() == link; })) return;
     link->looked_up = now;
-    ask(std::make_shared<Link>(link->address(), options_, link->security(), link->lookup_time), link);
+    send_health_check(std::make_shared<Link>(link->address(), options_, link->security(), link->lookup_time), link);
   }
 
   void replace(const Link& link, std::shared_ptr<Link> other) {
@@ -219,20 +217,21 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (NodeChannels* const node = find(link.address())) node->replace(link, std::move(other));
   }
 
-  // To end a call gRPC sends a reset, which is not always good: then the client is told `reply`.
+  // Cancels a call, which resets its stream. If the peer has had too many resets (see `tcp::ResetAllowance`), abandons
+  // the call instead and delivers `reply`.
   void end_early(Calls::iterator found, core::Reply reply) {
     UnaryCall& call = found->second;
     const std::optional<tcp::Traffic> traffic = call.link()->sockets().traffic();
     if (!traffic || call.link()->resets.take(traffic->received) || abandoned_.size() >= most_abandoned ||
         !call.small() || !is_retained(*call.link()))
       return call.cancel();
-    // `on_done` comes when the peer answers, or with the end of the connection.
+    // `on_done` follows when the peer answers or the connection closes.
     --call.link()->waiting;
-    tell_later(std::move(reply));
+    deliver_later(std::move(reply));
     abandoned_.insert(calls_.extract(found));
   }
 
-  // Otherwise its connection is not watched any more.
+  // Whether the link is still in use for its node. Only such links are monitored for silence.
   [[nodiscard]] bool is_retained(const Link& link) {
     const NodeChannels* const node = find(link.address());
     return node != nullptr && std::ranges::find(node->all(), &link, &std::shared_ptr<Link>::get) != node->all().end();
@@ -261,27 +260,27 @@ class GrpcTransport final : public core::Transport, public CallOwner {
         if (!link->silence.suspects()) link->replacement.reset();  // the connection ended by itself
         return;
       case Step::ask:
-        return ask(link, link);
+        return send_health_check(link, link);
       case Step::dial:
-        return dial_beside(link);
+        return dial_replacement(link);
       case Step::keep:
         return drop_replacement(link);
       case Step::replace:
-        link->sockets().reset();  // gRPC ends what is on it
+        link->sockets().reset();  // gRPC then fails the calls on it
         return replace(*link, std::move(link->replacement));
     }
   }
 
-  void dial_beside(const std::shared_ptr<Link>& link) {
+  void dial_replacement(const std::shared_ptr<Link>& link) {
     auto other = std::make_shared<Link>(link->address(), options_, link->security());
-    // gRPC would try again and again, and a peer that is frozen is not to find many connections when it goes on.
-    // One that is out of reach finds none, and its name may have other addresses, which gRPC tries one after the other.
+    // Limits gRPC's reconnects, so that connections do not pile up at a frozen peer. An unreachable peer needs no
+    // limit: it accepts none, and its name may have other addresses, which gRPC tries in turn.
     const std::optional<tcp::Traffic> traffic = link->sockets().traffic();
     if (!traffic || !traffic->unreachable) other->sockets().limit(options_.connect_timeout / 2);
-    ask(std::move(other), link);
+    send_health_check(std::move(other), link);
   }
 
-  void ask(std::shared_ptr<Link> link, const std::shared_ptr<Link>& about) {
+  void send_health_check(std::shared_ptr<Link> link, const std::shared_ptr<Link>& about) {
     if (closing_) return;
     health_checks_.push_back(std::make_unique<HealthCheck>(std::move(link), about, loop_, *this));
     health_checks_.back()->start();
@@ -306,29 +305,30 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     reply.status = refusal.status;
     reply.message = refusal.why;
     reply.sent = core::Sent::not_sent;
-    tell_later(std::move(reply));
+    deliver_later(std::move(reply));
   }
 
-  void tell_later(core::Reply reply) {
-    ++untold_;
+  void deliver_later(core::Reply reply) {
+    ++undelivered_;
     (void)loop_.post([this, reply = std::move(reply)]() mutable {
-      --untold_;
+      --undelivered_;
       sink_.on_reply(std::move(reply));
       finish_close();
     });
   }
 
   void refuse(core::WatchId id, core::Refusal refusal) {
-    ++untold_;
+    ++undelivered_;
     (void)loop_.post([this, id, refusal] {
-      --untold_;
+      --undelivered_;
       sink_.on_stream_end({id, refusal.status, refusal.why});
       finish_close();
     });
   }
 
   void finish_close() {
-    if (!done_ || !calls_.empty() || !streams_.empty() || !health_checks_.empty() || !abandoned_.empty() || untold_ > 0)
+    if (!done_ || !calls_.empty() || !streams_.empty() || !health_checks_.empty() || !abandoned_.empty() ||
+        undelivered_ > 0)
       return;
     nodes_.clear();
     (void)loop_.post(std::exchange(done_, nullptr));
@@ -341,12 +341,12 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   std::unordered_map<std::string, NodeChannels> nodes_;
   util::Recycler memory_;
   Calls calls_{&memory_};
-  Calls abandoned_{&memory_};  // reported as timed out, and not ended by their peer yet
+  Calls abandoned_{&memory_};  // reported as timed out or cancelled, but still in flight
   mutable util::Deadlines<core::CallId> deadlines_;
   std::unordered_map<core::WatchId, std::unique_ptr<ViewStream>> streams_;
   std::vector<std::unique_ptr<HealthCheck>> health_checks_;
-  std::size_t taken_bytes_ = 0;  // of replies, since a turn was cut short
-  std::size_t untold_ = 0;       // ends on their way to the sink
+  std::size_t taken_bytes_ = 0;  // reply bytes since a turn was last cut short
+  std::size_t undelivered_ = 0;  // replies and stream ends that are posted for the sink
   std::optional<TimePoint> next_beat_;
   bool closing_ = false;
   UniqueFunction<void()> done_;

@@ -24,13 +24,14 @@
 namespace norikv::transport {
 namespace {
 
-// What gRPC opens before its first connection, and that one.
+// The descriptors that gRPC opens at startup, plus one for the first connection.
 constexpr std::size_t needed_descriptors = 5;
 
-/// The threads of newer versions, whose first call ends also with too few: a pool, its watcher, and one for timers.
+/// The threads that newer gRPC versions need: a pool, its watchdog and a timer thread. They are checked in advance,
+/// because the first call completes even with too few.
 std::size_t needed_threads() { return needs_heartbeat() ? 0 : std::clamp(gpr_cpu_num_cores(), 4U, 16U) + 2; }
 
-/// Whether so many threads can run at once.
+/// Whether `count` more threads can run at the same time.
 bool try_threads(std::size_t count) {
   std::vector<std::jthread> threads;
   std::promise<void> alive;  // destroyed first, which ends their wait
@@ -68,7 +69,7 @@ class Keeper {
     return last + interval;
   }
 
-  /// Whether a call has ended: gRPC has threads.
+  /// Waits up to a second for the first call to complete, which shows that gRPC has threads.
   [[nodiscard]] bool works() const { return first_end_.wait_for(std::chrono::seconds{1}) == std::future_status::ready; }
 
   [[nodiscard]] std::uint64_t count() const noexcept { return count_.load(std::memory_order_relaxed); }
@@ -114,13 +115,13 @@ std::string start_grpc() {
       return "gRPC can't start: " + std::generic_category().message(error) + " (it needs five file descriptors)";
     if (!try_threads(needed_threads())) {
       return "gRPC can't start: it needs " + std::to_string(needed_threads()) +
-             " threads (see the limits of processes, and the container's); TransportKind::h2 needs none";
+             " threads (check ulimit -u and the container's process limit); TransportKind::h2 needs none";
     }
     started = true;
   }
   if (Keeper::instance().works()) return {};
-  return "gRPC has no threads: the system gave it none when it started (see the limits of processes, and the "
-         "container's); TransportKind::h2 needs none";
+  return "gRPC has no threads: it could not create any at startup (check ulimit -u and the "
+         "container's process limit); TransportKind::h2 needs none";
 }
 
 TimePoint heartbeat(TimePoint now, Duration interval) { return Keeper::instance().beat(now, interval); }

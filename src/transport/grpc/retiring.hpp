@@ -10,9 +10,9 @@ class Channel;
 
 namespace norikv::transport {
 
-/// Takes a channel that nobody uses any more. [any thread] A channel that may be in the middle of connecting is
-/// destroyed only when that is over, up to `longest_attempt` later and in the background: gRPC (1.51, for one) forgets
-/// a connection whose peer sends its SETTINGS after the channel is gone, and keeps its socket for ever.
+/// Destroys an unused channel. If it may be connecting, this happens in the background after the attempt has ended, up
+/// to `longest_attempt` later: gRPC (e.g. 1.51) leaks the socket if the peer's SETTINGS arrive after the channel was
+/// destroyed. [any thread]
 void retire(std::shared_ptr<grpc::Channel> channel, Duration longest_attempt);
 
 }  // namespace norikv::transport

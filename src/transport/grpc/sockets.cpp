@@ -23,7 +23,7 @@ struct grpc_socket_mutator {
 namespace norikv::transport {
 namespace {
 
-// A channel has one connection. More sockets are those of attempts, of which the newest count.
+// A channel has one connection. Further sockets belong to connection attempts; only the newest are tracked.
 constexpr std::size_t most_sockets = 16;
 
 struct Watcher : grpc_socket_mutator {
@@ -85,7 +85,7 @@ bool ChannelSockets::any() const {
 void ChannelSockets::reset() {
   const std::lock_guard lock(mutex_);
   for (const Socket& socket : sockets_) {
-    // gRPC may close its descriptor now, and somebody else get the number. A duplicate stays what it is.
+    // gRPC may close the descriptor at any time, and its number may be reused. A duplicate keeps its socket.
     const int duplicate = fcntl(socket.descriptor, F_DUPFD_CLOEXEC, 0);
     if (duplicate < 0) continue;
     if (tcp::identity_of(duplicate) == socket.identity) tcp::reset(duplicate);

@@ -12,26 +12,26 @@ typedef struct grpc_socket_mutator grpc_socket_mutator;
 
 namespace norikv::transport {
 
-/// The sockets that gRPC opened for a channel. gRPC shows them once, so that options can be set; here they are
-/// remembered, to learn whether the peer is silent, and to reset the connection, which gRPC can't. They stay gRPC's: a
-/// descriptor counts only as long as it is the same socket. [any thread]
+/// Tracks the sockets that gRPC opens for a channel, in order to detect a silent peer and to reset the connection,
+/// which gRPC can't do. gRPC exposes each socket once, for setting options, and keeps ownership, so a descriptor is
+/// used only while it still refers to the same socket. [any thread]
 class ChannelSockets {
  public:
-  /// For the arguments of one channel, which own it. `sockets` is told of each socket. Without another owner it is
-  /// gone, and the channel opens no more.
+  /// Creates a mutator that adds each new socket to `sockets`; the channel's arguments take ownership of it. It holds a
+  /// weak reference: once `sockets` is destroyed, the channel can open no more sockets.
   [[nodiscard]] static grpc_socket_mutator* watcher(const std::shared_ptr<ChannelSockets>& sockets);
 
-  /// Of the connection that is open; none if there is none.
+  /// The statistics of the open connection, or nullopt if there is none.
   [[nodiscard]] std::optional<tcp::Traffic> traffic() const;
-  /// Resets the connection that is open. gRPC notices as if the peer had done it.
+  /// Resets the open connection. To gRPC this looks like a reset by the peer.
   void reset();
 
-  /// Whether gRPC has ever opened one.
+  /// Whether gRPC has ever opened a socket.
   [[nodiscard]] bool any() const;
 
-  /// Has the channel open sockets only for so long after the first one.
+  /// Rejects sockets that are opened more than `time` after the first one.
   void limit(Duration time);
-  /// Whether the channel may connect it.
+  /// Records a new socket. Returns whether the channel may connect it.
   [[nodiscard]] bool add(int descriptor);
 
  private:

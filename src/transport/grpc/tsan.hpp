@@ -4,7 +4,7 @@
 
 namespace norikv::transport {
 
-// gRPC comes without instrumentation.
+// gRPC is not instrumented for ThreadSanitizer, so handovers to and from its threads are annotated.
 inline void into_grpc(void* object) noexcept { util::into_foreign(object); }
 inline void out_of_grpc(void* object) noexcept { util::out_of_foreign(object); }
 

@@ -12,11 +12,11 @@
 namespace norikv::transport::h2 {
 namespace {
 
-// So much is made before it is written, and so much is read or written for one connection in one iteration of the loop:
-// others want their turn too.
+// Limits for the output that is buffered before a write, and for the bytes that one connection reads or writes per loop
+// iteration, so that it does not starve other work.
 constexpr std::size_t output_at_once = 256 * 1024;
 constexpr std::size_t bytes_per_turn = 2 * 1024 * 1024;
-// Of requests whose values are written from where they are, two for each of HTTP/2's usual frames of 16 KiB.
+// Payloads that are written without a copy need two iovecs for each HTTP/2 frame of the usual 16 KiB.
 constexpr std::size_t parts_at_once = 2 * output_at_once / (16 * 1024) + 2;
 
 std::string authority_of(const util::Address& address, const Security& security) {
@@ -58,13 +58,13 @@ std::string Connection::start(const Endpoint& endpoint, TimePoint now) {
 // --- establishing a connection ---
 
 void Connection::on_connected() {
-  if (proxy_ == nullptr) return begin_talk();
+  if (proxy_ == nullptr) return begin_handshake();
   state_ = State::tunnelling;
   out_.append(Tunnel::request(*proxy_, address_));
   owner_.on_output(*this);
 }
 
-void Connection::begin_talk() {
+void Connection::begin_handshake() {
   state_ = State::greeting;
   if (security_->tls()) {
     state_ = State::securing;
@@ -79,7 +79,7 @@ void Connection::on_socket_error(int error) { lose(error_text(error)); }
 void Connection::on_broken() {
   broken_ = true;
   on_readable();
-  if (state_ != State::dead) lose_silently(error_text(ECONNRESET));
+  if (state_ != State::dead) lose_on_close(error_text(ECONNRESET));
 }
 
 void Connection::on_greeting() {
@@ -97,11 +97,11 @@ void Connection::on_readable() {
   while (state_ != State::dead && budget > 0) {
     const std::ptrdiff_t count = socket_.read(shared_.input.data(), shared_.input.size());
     if (count == -EAGAIN) break;
-    if (count == 0) return lose_silently("Socket closed");
-    if (count < 0) return lose_silently(error_text(static_cast<int>(-count)));
+    if (count == 0) return lose_on_close("Socket closed");
+    if (count < 0) return lose_on_close(error_text(static_cast<int>(-count)));
     heard = true;
     take(std::string_view(shared_.input).substr(0, static_cast<std::size_t>(count)));
-    // Less than there was room for: the socket is empty. What is left comes with the next iteration.
+    // A short read means that the socket is empty. Later data is read in the next iteration.
     if (!broken_ && static_cast<std::size_t>(count) < shared_.input.size()) break;
     budget -= std::min(budget, static_cast<std::size_t>(count));
   }
@@ -110,7 +110,7 @@ void Connection::on_readable() {
     heard_ = std::chrono::steady_clock::now();
     ping_ends_.reset();
   }
-  tell_room();
+  notify_room();
   if (silence_.suspects()) watch_silence(std::chrono::steady_clock::now());
   if (state_ != State::dead && session_.wants_write()) owner_.on_output(*this);
 }
@@ -120,7 +120,7 @@ void Connection::take(std::string_view bytes) {
     const Tunnel::Result result = tunnel_.receive(bytes);
     if (result == Tunnel::Result::refused) return lose("The proxy refuses: " + tunnel_.error());
     if (result == Tunnel::Result::more) return;
-    begin_talk();
+    begin_handshake();
     if (bytes.empty() || state_ == State::dead) return;
   }
   if (tls_ == nullptr) return take_plain(bytes);
@@ -132,14 +132,14 @@ void Connection::take(std::string_view bytes) {
   if (tls_->ready() && !was_ready) state_ = State::greeting;
   if (!plain.empty()) take_plain(plain);
   if (state_ == State::dead || step == TlsStream::Step::ok) return;
-  if (step == TlsStream::Step::closed) return lose_silently("Socket closed");
-  flush();  // the alert tells the peer why
+  if (step == TlsStream::Step::closed) return lose_on_close("Socket closed");
+  flush();  // sends the TLS alert
   if (state_ != State::dead) lose(tls_->error());
 }
 
 void Connection::take_plain(std::string_view bytes) {
   if (session_.receive(bytes)) return;
-  // Before its SETTINGS the peer may be anything.
+  // Until its SETTINGS have arrived, the peer may not be an HTTP/2 server at all.
   if (!greeted() && security_->tls()) return lose(session_.error());
   lose(greeted() ? session_.error() : silent_end(security_->facts()) + " (" + session_.error() + ")");
 }
@@ -152,9 +152,9 @@ bool Connection::pinged_too_often() const noexcept {
 
 void Connection::on_pong() { ping_ends_.reset(); }
 
-void Connection::on_kept(Exchange& exchange) {
+void Connection::on_buffered(Exchange& exchange) {
   silence_.on_answer(exchanges_.calls());
-  owner_.on_kept(exchange);
+  owner_.on_buffered(exchange);
 }
 
 void Connection::on_end(Exchange& exchange, Outcome outcome) {
@@ -185,8 +185,8 @@ void Connection::abandon(Exchange& exchange) {
   owner_.on_output(*this);
 }
 
-void Connection::give_back(Exchange& exchange) {
-  session_.give_back(exchange);
+void Connection::release_window(Exchange& exchange) {
+  session_.release_window(exchange);
   if (session_.wants_write()) owner_.on_output(*this);
 }
 
@@ -213,7 +213,7 @@ std::ptrdiff_t Connection::write_some() {
 
 void Connection::flush() {
   if (state_ == State::dead || state_ == State::connecting) return;
-  if (socket_.taken_away()) return lose("The loop's owner closed the connection's handle");
+  if (socket_.closed_by_host()) return lose("The loop's owner closed the connection's handle");
   std::size_t budget = bytes_per_turn;
   while (!blocked_) {
     if (out_.empty()) make_output();
@@ -224,17 +224,17 @@ void Connection::flush() {
       socket_.want_write(true);
       break;
     }
-    // What has arrived before counts: a server that is going away has answered some requests.
-    if (count < 0) return broken_ ? lose_silently(error_text(static_cast<int>(-count))) : on_broken();
+    // Reads the received data first: a server that is shutting down may have answered some requests.
+    if (count < 0) return broken_ ? lose_on_close(error_text(static_cast<int>(-count))) : on_broken();
     out_.take(static_cast<std::size_t>(count));
     budget -= std::min(budget, static_cast<std::size_t>(count));
   }
-  if (session_.over()) return lose_silently("HTTP/2 was ended by one of the two sides");
-  tell_room();  // streams that were reset are gone now
+  if (session_.over()) return lose_on_close("The HTTP/2 session was terminated");
+  notify_room();  // streams that were reset are gone now
 }
 
-void Connection::tell_room() {
-  // The peer may take room away, and give it back, at any time.
+void Connection::notify_room() {
+  // The peer can lower or raise its stream limit at any time.
   const bool room = has_room();
   if (!std::exchange(had_room_, room) && room) owner_.on_room(*this);
 }
@@ -246,12 +246,12 @@ void Connection::on_writable() {
   owner_.on_output(*this);
 }
 
-// --- the end ---
+// --- closing ---
 
-void Connection::lose_silently(std::string_view how) {
+void Connection::lose_on_close(std::string_view how) {
   if (greeted()) return lose(std::string(how));
   if (state_ == State::tunnelling) return lose("The proxy ended the connection (" + std::string(how) + ")");
-  // Nothing came back from a peer that took the connection: security is the likely cause.
+  // If the peer accepted the connection and closed it without SETTINGS, a TLS mismatch is the likely cause.
   lose(state_ == State::connecting ? std::string(how) : silent_end(security_->facts()) + " (" + std::string(how) + ")");
 }
 
@@ -278,7 +278,7 @@ void Connection::drop() {
   socket_.close();
 }
 
-// --- time ---
+// --- timers ---
 
 std::optional<TimePoint> Connection::next_deadline() const noexcept {
   if (state_ == State::dead) return std::nullopt;
@@ -296,7 +296,7 @@ void Connection::advance_to(TimePoint now) {
     return next && now >= *next;
   };
   if (!is_due()) return;
-  // A loop that was blocked finds its timers before its sockets: what has arrived counts.
+  // A loop that was blocked runs timers before it polls sockets, so read before declaring a timeout.
   if (state_ != State::connecting) on_readable();
   if (!is_due()) return;
   if (state_ != State::open) {
@@ -327,7 +327,7 @@ void Connection::watch_silence(TimePoint now) {
     case Step::dial:
       return owner_.on_silent(*this);
     case Step::keep:
-      return owner_.on_speaking(*this);
+      return owner_.on_responsive(*this);
     case Step::replace:
       return lose_and_reset("No more data arrived on it, while the server answers on a new connection");
   }

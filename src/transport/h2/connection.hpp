@@ -20,36 +20,36 @@ namespace norikv::transport::h2 {
 
 class Connection;
 
-/// What all connections of a transport share. Outlives them.
+/// State shared by all connections of a transport. Outlives them.
 struct Shared {
   loop::EventLoop& events;
   const ConnectionOptions& options;
   LostHandles lost{};
-  std::string input{};  ///< Where sockets are read into.
-  std::string plain{};  ///< What TLS made of it.
-  /// What TLS is to make something of: in one piece, so that it makes few records of it.
+  std::string input{};  ///< Buffer for socket reads.
+  std::string plain{};  ///< Decrypted input.
+  /// Output to encrypt. Contiguous, so that it needs few TLS records.
   Output to_secure{std::string::npos};
-  /// Closed connections, which are destroyed when nothing of them can be on the stack.
+  /// Closed connections. They are destroyed later, when none of their methods can be on the stack.
   std::vector<std::unique_ptr<Connection>> discarded{};
 };
 
-/// Is told what becomes of a connection. Called in callbacks of libuv, in `flush` and in `advance_to`.
+/// Receives the events of a connection. Called from libuv callbacks, `flush` and `advance_to`.
 class ConnectionOwner {
  public:
-  /// It carries requests from now on, or may carry more than before.
+  /// The connection can accept requests, for the first time or again.
   virtual void on_room(Connection& connection) = 0;
-  /// The peer wants no new requests on it; those it has go on.
+  /// The peer accepts no new requests on the connection; those in flight continue.
   virtual void on_draining(Connection& connection) = 0;
-  /// It is no more; its exchanges have ended before.
+  /// The connection has closed. Its exchanges have already ended.
   virtual void on_down(Connection& connection, const std::string& why) = 0;
-  /// Its peer is silent: another one is to be dialled beside it, and `on_replacement_ready` or `on_replacement_failed`
-  /// to be called.
+  /// The peer is silent. The owner must dial a replacement, then call `on_replacement_ready` or
+  /// `on_replacement_failed`.
   virtual void on_silent(Connection& connection) = 0;
-  /// Its peer answers again: the other one is not needed.
-  virtual void on_speaking(Connection& connection) = 0;
-  /// It has something to write: `flush` is to be called in this iteration of the loop.
+  /// The peer responds again, so the replacement is not needed.
+  virtual void on_responsive(Connection& connection) = 0;
+  /// The connection has output. The owner must call `flush` in this loop iteration.
   virtual void on_output(Connection& connection) = 0;
-  virtual void on_kept(Exchange& exchange) = 0;
+  virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has left the connection.
   virtual void on_end(Exchange& exchange, Outcome outcome) = 0;
 
@@ -57,54 +57,55 @@ class ConnectionOwner {
   ~ConnectionOwner() = default;
 };
 
-/// One connection, from the first attempt to its end: socket, tunnel, TLS, and the HTTP/2 session. Owned by a `Line`.
-/// It is destroyed in none of its own callbacks. [loop thread]
+/// One connection, from dialling to close: socket, proxy tunnel, TLS and HTTP/2 session. Owned by a `Line`. Must not be
+/// destroyed inside its own callbacks. [loop thread]
 class Connection final : private SocketOwner, private SessionListener {
  public:
   Connection(Shared& shared, ConnectionOwner& owner, const std::string& name, const util::Address& address,
              std::shared_ptr<const Security> security, const Proxy* proxy, const Duration& keepalive);
 
-  /// Once. The endpoint is the node's, or the proxy's. An error text, or empty: what becomes of it is told.
+  /// Starts connecting to the node or its proxy; call once. Returns an error text on immediate failure. Otherwise
+  /// returns an empty string, and reports the result to the owner.
   [[nodiscard]] std::string start(const Endpoint& endpoint, TimePoint now);
 
   [[nodiscard]] bool has_room() const noexcept {
     return state_ == State::open && session_.has_room() && opened_while_blocked_ < most_while_blocked;
   }
   [[nodiscard]] bool dead() const noexcept { return state_ == State::dead; }
-  /// Whether the peer's system has not accepted the connection yet.
+  /// Whether the TCP handshake is still in progress.
   [[nodiscard]] bool connecting() const noexcept { return state_ == State::connecting; }
-  /// Nothing is on it.
+  /// Whether no request or stream is in flight.
   [[nodiscard]] bool unused() const noexcept { return exchanges_.empty(); }
-  /// It was good for a request at least.
+  /// Whether at least one request was started on it.
   [[nodiscard]] bool carried() const noexcept { return carried_; }
 
-  /// Needs room. False: it has none any more.
+  /// Starts a request; requires `has_room`. Returns false if the connection can open no more streams.
   [[nodiscard]] bool open(Exchange& exchange, TimePoint now);
-  /// A request waits for room. A silent connection never gets any, so this counts as a request without an answer.
+  /// A request is queued for a free stream. A silent connection never frees one, so the request counts as unanswered.
   void on_queued(TimePoint now) noexcept { silence_.on_request(now); }
-  /// Takes an exchange off before its end.
+  /// Removes an exchange that has not ended.
   void abandon(Exchange& exchange);
-  /// Lets the peer send as much again as was taken out of a topology stream.
-  void give_back(Exchange& exchange);
+  /// Releases the flow-control window for the consumed bytes of a topology stream.
+  void release_window(Exchange& exchange);
 
   /// Whether the peer ended it because of our PINGs.
   [[nodiscard]] bool pinged_too_often() const noexcept;
-  /// What became of the connection that was dialled because this one is silent: the peer sent its SETTINGS on it ...
+  /// The replacement for this silent connection has received the peer's SETTINGS.
   void on_replacement_ready(TimePoint now) noexcept { silence_.on_replacement_ready(now); }
-  /// ... or there is none. `queued` calls wait for room on this one.
+  /// The replacement has failed. `queued` calls are waiting for a free stream on this connection.
   void on_replacement_failed(TimePoint now, std::size_t queued) noexcept {
     silence_.on_replacement_failed(now, exchanges_.calls() + queued);
   }
 
-  /// Writes everything that waits, in as few calls of the system as it takes.
+  /// Writes pending output with as few system calls as possible.
   void flush();
-  /// Drops it without telling the owner. There must be no exchange on it.
+  /// Closes the connection without notifying the owner. It must have no exchanges.
   void drop();
 
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept;
   void advance_to(TimePoint now);
 
-  /// For the owner's list of connections to flush.
+  /// Whether it is in the owner's list of connections to flush.
   bool listed = false;
 
  private:
@@ -120,22 +121,22 @@ class Connection final : private SocketOwner, private SessionListener {
   void on_greeting() override;
   void on_goaway() override;
   void on_pong() override;
-  void on_kept(Exchange& exchange) override;
+  void on_buffered(Exchange& exchange) override;
   void on_end(Exchange& exchange, Outcome outcome) override;
 
-  void begin_talk();
+  void begin_handshake();
   void take(std::string_view bytes);
   void take_plain(std::string_view bytes);
   void make_output();
   /// As `Socket::write`.
   [[nodiscard]] std::ptrdiff_t write_some();
   void lose(std::string why);
-  /// The same, if the peer may still be sent what is on its way to it.
+  /// Like `lose`, but with a TCP reset, so that unsent data can't reach the peer later.
   void lose_and_reset(std::string why);
   void watch_silence(TimePoint now);
   [[nodiscard]] TimePoint next_ping() const noexcept;
-  void tell_room();
-  void lose_silently(std::string_view how);
+  void notify_room();
+  void lose_on_close(std::string_view how);
   [[nodiscard]] bool greeted() const noexcept { return state_ == State::open; }
 
   Shared& shared_;
@@ -153,19 +154,19 @@ class Connection final : private SocketOwner, private SessionListener {
   Session session_;
   Output out_;  // to the socket
   Queue exchanges_;
-  bool blocked_ = false;  // the socket takes nothing now
-  // Requests since then. A peer that hangs leaves them inside nghttp2, where one that runs out of time is a reset to
-  // send, and not gone: beyond as many as a node is sent at once by default, they wait in the line.
+  bool blocked_ = false;  // waiting for the socket to become writable
+  // Limit of requests opened while blocked. If the peer hangs they stay queued in nghttp2, where a timeout does not
+  // free them but queues a reset. Beyond this limit (the default for requests in flight per node) they wait in `Line`.
   static constexpr std::size_t most_while_blocked = 1024;
   std::size_t opened_while_blocked_ = 0;
-  bool broken_ = false;  // there is nothing to wait for
+  bool broken_ = false;  // the socket has failed; only buffered input remains
   bool had_room_ = false;
   bool carried_ = false;
 
   TimePoint attempt_ends_{};
   tcp::SilenceDetector silence_;
-  TimePoint heard_{};                     // last time something came
-  std::optional<TimePoint> ping_ends_{};  // when a PING is without an answer for too long
+  TimePoint heard_{};                     // when data was last received
+  std::optional<TimePoint> ping_ends_{};  // deadline of the outstanding PING
 };
 
 }  // namespace norikv::transport::h2

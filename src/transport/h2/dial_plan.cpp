@@ -8,7 +8,7 @@ namespace norikv::transport::h2 {
 void DialPlan::assign(std::vector<Endpoint> found) {
   endpoints_ = std::move(found);
   next_ = 0;
-  // Each place gets the nearest one behind it of the other family than the place before, as long as there is one.
+  // Interleaves the address families, and keeps the order within each.
   for (std::size_t at = 1; at < endpoints_.size(); ++at) {
     const auto before = endpoints_[at - 1].storage.ss_family;
     const auto place = endpoints_.begin() + static_cast<std::ptrdiff_t>(at);

@@ -6,7 +6,7 @@ namespace norikv::transport::h2 {
 namespace {
 
 constexpr std::size_t longest_text = 1024;
-// Wanted metadata beyond this many entries is of no use to anyone.
+// Metadata entries beyond this number are ignored.
 constexpr std::size_t most_metadata = 16;
 
 constexpr const char* too_large_text = "The server's answer is larger than ConnectionOptions::max_reply_size";
@@ -25,7 +25,7 @@ void Exchange::take_header(std::string_view name, std::string_view value) {
   } else if (name == "grpc-encoding") {
     encoding = encoding_of(value);
   } else if (name == "grpc-message") {
-    // An encoded byte takes three.
+    // A percent-encoded byte takes three characters.
     message = cut(percent_decoded(value.substr(0, 3 * longest_text)));
   } else if (core::wanted_metadata(name) && reply_metadata.size() < most_metadata) {
     reply_metadata.emplace_back(name, cut(value));
@@ -35,7 +35,7 @@ void Exchange::take_header(std::string_view name, std::string_view value) {
 void Exchange::append_body(Output& to, std::size_t count) {
   std::size_t begin = 0;
   const auto next_of = [&](std::string_view part) {
-    if (body_sent < begin) return std::string_view();  // what comes before it was not the rest
+    if (body_sent < begin) return std::string_view();  // the previous part is not complete yet
     const std::string_view next = part.substr(std::min(body_sent - begin, part.size()), count);
     begin += part.size();
     body_sent += next.size();
@@ -68,12 +68,12 @@ std::optional<std::string> Exchange::next_message(std::string_view& bytes) {
   if (whole.error() == InflateError::too_large)
     failure = Outcome{Status::resource_exhausted, too_large_text};
   else
-    failure = Outcome{Status::internal, "The server's answer is compressed in a way that can't be read"};
+    failure = Outcome{Status::internal, "The server's answer can't be decompressed"};
   return std::nullopt;
 }
 
 void Exchange::keep(std::string_view bytes) {
-  // Not every time: what is moved is less than what was taken.
+  // Compacts only when more than half is consumed, which amortizes the cost of the move.
   if (unread_begin > unread.size() / 2) {
     unread.erase(0, unread_begin);
     unread_begin = 0;
@@ -81,7 +81,7 @@ void Exchange::keep(std::string_view bytes) {
   unread.append(bytes);
 }
 
-std::optional<std::string> Exchange::next_kept_message() {
+std::optional<std::string> Exchange::next_buffered_message() {
   std::string_view rest = std::string_view(unread).substr(unread_begin);
   std::optional<std::string> next = next_message(rest);
   if (!next) rest = {};
@@ -99,7 +99,7 @@ Outcome Exchange::conclude() {
     return {status_of_http(http_status), "The server answered with HTTP status " + std::to_string(http_status)};
   if (!grpc_status && !grpc_content) return {Status::unknown, "The server's answer is not a gRPC response"};
   if (!grpc_status) return {Status::unknown, "The server's answer ended without a status"};
-  // Of a stream there may be bytes that were not read yet.
+  // A topology stream may still have buffered bytes, so it is checked later.
   if (*grpc_status == Status::ok && kind == Kind::call && reader.amid_message())
     return {Status::internal, cut_short_text};
   return {*grpc_status, std::move(message)};

@@ -18,7 +18,7 @@ namespace norikv::transport::h2 {
 class Line;
 class Connection;
 
-inline constexpr const char* cut_short_text = "The server's answer ended amid a message";
+inline constexpr const char* cut_short_text = "The server's answer ended in the middle of a message";
 
 /// How a request or a stream ended.
 struct Outcome {
@@ -27,8 +27,8 @@ struct Outcome {
   core::Sent sent = core::Sent::unknown;
 };
 
-/// One request and what has come back for it: a call, or a topology stream. Owned by the transport; it is in one line,
-/// which it waits in or has left for a connection.
+/// A request and the response so far: a unary call or a topology stream. Owned by the transport. It belongs to one
+/// `Line`, where it is either queued or in flight on a connection.
 struct Exchange {
   enum class Kind : std::uint8_t { call, watch };
 
@@ -43,17 +43,17 @@ struct Exchange {
   core::Metadata metadata{};
   TimePoint deadline = TimePoint::max();
 
-  // Where it is: waiting, or on a connection, or (with neither) ended.
+  // Queued: only `line` is set. In flight: both are set. Ended: both are null.
   Line* line = nullptr;
   Connection* connection = nullptr;
-  Exchange* before = nullptr;  // of those that wait
+  Exchange* before = nullptr;  // links of `Queue`
   Exchange* behind = nullptr;
   std::int32_t stream = 0;
-  bool on_wire = false;  ///< Its headers are among the bytes that are sent.
-  bool ended = false;    ///< Only a stream is kept after its end, until that was told.
-  bool muted = false;    ///< Nothing that still comes is passed on.
+  bool on_wire = false;  ///< Its headers have been written to the output.
+  bool ended = false;    ///< Streams only: they are kept until their end is delivered.
+  bool muted = false;    ///< Further views are discarded.
 
-  // What is sent in front of the payload, and how much of all three has gone.
+  // The gRPC message prefix, and how many bytes of prefix, payload and suffix have been sent.
   std::array<char, prefix_size> prefix{};
   std::size_t body_sent = 0;
 
@@ -65,38 +65,40 @@ struct Exchange {
   std::string message{};
   core::Metadata reply_metadata{};
   std::optional<std::string> body{};
-  std::optional<Outcome> failure{};  ///< A message of it can't be read, whatever the peer still says.
+  std::optional<Outcome> failure{};  ///< Set if the response is invalid; overrides the peer's status.
   MessageReader reader;
 
-  // Of a topology stream. Messages are taken out of its bytes one by one, each when the one before is decoded; what
-  // waits meanwhile is bounded by the stream's window, which is given back for what was taken.
+  // Topology streams only. Received bytes are buffered, and a message is extracted when the previous one has been
+  // decoded. The stream's flow-control window bounds the buffer, because it is released only for consumed bytes.
   std::string unread{};
   std::size_t unread_begin = 0;
-  std::size_t taken = 0;                       ///< Bytes whose window is not given back yet.
-  bool has_unread = false;                     ///< There may be a view that was not told.
-  std::unique_ptr<wire::ViewDecoder> decoder;  ///< Of the view that was taken last, until it is told.
-  std::size_t undecoded = 0;                   ///< About so much of that view.
+  std::size_t taken = 0;                       ///< Consumed bytes whose window is not released yet.
+  bool has_unread = false;                     ///< There may be an undelivered view.
+  std::unique_ptr<wire::ViewDecoder> decoder;  ///< Decodes the current view; null once that is delivered.
+  std::size_t undecoded = 0;                   ///< Approximate bytes left to decode in that view.
 
   [[nodiscard]] std::size_t body_size() const noexcept { return prefix_size + payload->size() + suffix.size(); }
 
-  /// A header of the answer, in front or behind.
+  /// Processes a response header or trailer.
   void take_header(std::string_view name, std::string_view value);
   /// Appends the next bytes of the request; at most `body_left`.
   void append_body(Output& to, std::size_t count);
   [[nodiscard]] std::size_t body_left() const noexcept { return body_size() - body_sent; }
-  /// Whether what comes are messages of gRPC: an HTML page of some proxy is not put together, its status tells.
+  /// Whether the body consists of gRPC messages. Other bodies, e.g. a proxy's HTML page, are ignored; the status is
+  /// used.
   [[nodiscard]] bool has_messages() const noexcept { return http_status == 200 && grpc_content; }
-  /// Reads on, up to the end of the next message. None: it is not whole yet, or there is a `failure`.
+  /// Consumes `bytes` up to the end of the next message. Returns nullopt if it is incomplete, or after setting
+  /// `failure`.
   [[nodiscard]] std::optional<std::string> next_message(std::string_view& bytes);
   /// Appends to `unread`.
   void keep(std::string_view bytes);
-  /// The next message out of `unread`. None: as for `next_message`, and nothing is left of it.
-  [[nodiscard]] std::optional<std::string> next_kept_message();
-  /// What the whole answer says.
+  /// Like `next_message`, but reads from `unread`, which is empty after a result of nullopt.
+  [[nodiscard]] std::optional<std::string> next_buffered_message();
+  /// The outcome of the complete response.
   [[nodiscard]] Outcome conclude();
 };
 
-/// Those that wait, oldest first. Constant time everywhere.
+/// An intrusive FIFO list of exchanges. All operations take constant time.
 class Queue {
  public:
   [[nodiscard]] bool empty() const noexcept { return first_ == nullptr; }
@@ -104,7 +106,7 @@ class Queue {
   void push_back(Exchange& exchange) noexcept;
   void remove(Exchange& exchange) noexcept;
   Exchange& pop_front() noexcept;
-  /// Unary calls among them.
+  /// The number of unary calls in the list.
   [[nodiscard]] std::size_t calls() const noexcept { return calls_; }
 
  private:

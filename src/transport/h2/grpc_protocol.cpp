@@ -38,7 +38,7 @@ MessageReader::Result MessageReader::begin_body() {
   body_size_ = 0;
   for (std::size_t i = 1; i < prefix_size; ++i) body_size_ = body_size_ << 8 | static_cast<unsigned char>(prefix_[i]);
   if (body_size_ > limit_) return Result::too_large;
-  body_.reserve(body_size_);  // at most the limit; what never comes is never touched
+  body_.reserve(body_size_);  // bounded by the limit; pages are touched only when data arrives
   return Result::more;
 }
 

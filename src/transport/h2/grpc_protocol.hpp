@@ -16,24 +16,24 @@ namespace norikv::transport::h2 {
 
 using Status = core::grpc_status::Code;
 
-/// A flag and the length stand in front of every message.
+/// Every message is preceded by a compression flag and its length.
 inline constexpr std::size_t prefix_size = 5;
 [[nodiscard]] std::array<char, prefix_size> message_prefix(std::size_t message_size) noexcept;
 
-/// Puts messages together from a stream of bytes that is cut anywhere.
+/// Reassembles messages from a byte stream that may be split at any point.
 class MessageReader {
  public:
   enum class Result : std::uint8_t { more, message, too_large, malformed };
 
   explicit MessageReader(std::size_t limit) noexcept : limit_(limit) {}
 
-  /// Takes bytes from the front of `input` until a message is whole (`take` it, then go on) or none are left (`more`).
-  /// Any other result is the end of the stream.
+  /// Consumes `input` until a message is complete (`message`: call `take`, then continue) or the input is exhausted
+  /// (`more`). Any other result is fatal for the stream.
   [[nodiscard]] Result read(std::string_view& input);
   [[nodiscard]] std::string take();
-  /// Whether the message that `take` gives is compressed.
+  /// Whether the message that `take` returns is compressed.
   [[nodiscard]] bool compressed() const noexcept { return compressed_; }
-  /// Whether a message has begun that is not whole.
+  /// Whether a message has been read partially.
   [[nodiscard]] bool amid_message() const noexcept { return prefix_filled_ > 0; }
   [[nodiscard]] std::size_t limit() const noexcept { return limit_; }
   void clear() noexcept;
@@ -49,8 +49,8 @@ class MessageReader {
   std::string body_;
 };
 
-/// A time as the header `grpc-timeout` has it: at most eight digits and a unit. Rounded up to three significant digits,
-/// so that the same few texts are sent again and again, which HTTP/2 compresses to one byte.
+/// The value of a `grpc-timeout` header: at most eight digits and a unit. Rounded up to three significant digits, so
+/// that values repeat and HPACK compresses the header to one byte.
 class TimeoutText {
  public:
   explicit TimeoutText(Duration left) noexcept;
@@ -61,18 +61,18 @@ class TimeoutText {
   std::size_t size_ = 0;
 };
 
-/// Whether the values under a key may be any bytes, which are sent as base64.
+/// Whether a metadata key has binary values, which are sent as base64.
 [[nodiscard]] inline bool is_binary(std::string_view key) noexcept { return key.ends_with("-bin"); }
-/// Without padding, as gRPC wants it.
+/// Encodes without padding, as gRPC specifies.
 [[nodiscard]] std::string base64(std::string_view bytes);
 
-/// The text of a header `grpc-message`. What is no good encoding stays as it is.
+/// Decodes a `grpc-message` header. Invalid escapes are left unchanged.
 [[nodiscard]] std::string percent_decoded(std::string_view text);
 
-/// The value of a header `grpc-status`; what is no number is UNKNOWN.
+/// Parses a `grpc-status` header. Returns UNKNOWN if it is not a number.
 [[nodiscard]] int parse_status(std::string_view text) noexcept;
 
-/// The status of an answer that came without one, from its HTTP status.
+/// Maps the HTTP status of a response without `grpc-status` to a gRPC status.
 [[nodiscard]] int status_of_http(int http_status) noexcept;
 
 /// The status of a stream that was reset with this HTTP/2 error code.

@@ -18,7 +18,7 @@ using namespace h2;
 
 constexpr std::size_t longest_text = 1024;
 constexpr std::size_t input_size = 256 * 1024;
-// Exchanges and events that are kept for the next ones.
+// Limit of exchanges and event slots that are kept for reuse.
 constexpr std::size_t most_spare = 4096;
 
 core::Metadata on_the_wire(core::Metadata metadata) {
@@ -28,24 +28,23 @@ core::Metadata on_the_wire(core::Metadata metadata) {
   return metadata;
 }
 
-// Of the views of one stream, each time that events are told: a fraction of a millisecond, up to three times in an
-// iteration of the loop.
+// Bytes of views that are decoded per stream in one round of delivery. That takes a fraction of a millisecond, and
+// `on_pump` runs up to three rounds.
 constexpr std::size_t decoded_at_once = 128 * 1024;
-// What a view costs beside its bytes.
+// The fixed cost that each view is charged in addition to its size.
 constexpr std::size_t least_view = 64;
 
-/// A stream keeps bytes that were not told. There is at most one for each stream.
-struct KeptViews {
+/// Event: a topology stream has buffered bytes to decode. At most one is queued per stream.
+struct BufferedViews {
   core::WatchId id{};
 };
 using Calls = std::unordered_map<core::CallId, Exchange>;
-using Event = std::variant<core::Reply, KeptViews, core::StreamEnd>;
+using Event = std::variant<core::Reply, BufferedViews, core::StreamEnd>;
 
-/// Carries calls over connections of its own, all of them on the loop's thread. Owned by the client core.
+/// Sends calls over its own HTTP/2 connections, all on the loop's thread. Owned by the client core.
 ///
-/// Nothing is told or written where it comes up: in each iteration of the loop the sockets are read, then `on_pump`
-/// tells the sink everything that came in, has the client's turn, and writes what all of it brought about, once per
-/// connection.
+/// Events and writes are batched. In each loop iteration the sockets are read first. Then `on_pump` delivers the
+/// results to the sink, runs the client's turn, and writes the resulting output, once per connection.
 class H2Transport final : public core::Transport, private LineOwner, private Pump::Handler {
  public:
   H2Transport(loop::EventLoop& loop, core::TransportSink& sink, const ConnectionOptions& options)
@@ -133,8 +132,8 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   }
 
   [[nodiscard]] std::optional<TimePoint> next_deadline() const override {
-    told_ = earliest();
-    return told_;
+    reported_deadline_ = earliest();
+    return reported_deadline_;
   }
 
   void advance_to(TimePoint now) override {
@@ -154,15 +153,15 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   // --- LineOwner ---
 
-  void on_kept(Exchange& exchange) override {
-    if (!std::exchange(exchange.has_unread, true)) tell_later(KeptViews{core::WatchId{exchange.id}});
+  void on_buffered(Exchange& exchange) override {
+    if (!std::exchange(exchange.has_unread, true)) deliver_later(BufferedViews{core::WatchId{exchange.id}});
   }
 
   void on_end(Exchange& exchange, Outcome outcome) override {
     if (outcome.message.size() > longest_text) outcome.message.resize(longest_text);
     if (exchange.kind == Exchange::Kind::watch) {
       exchange.ended = true;
-      return tell_later(core::StreamEnd{core::WatchId{exchange.id}, outcome.status, std::move(outcome.message)});
+      return deliver_later(core::StreamEnd{core::WatchId{exchange.id}, outcome.status, std::move(outcome.message)});
     }
     core::Reply reply;
     reply.id = core::CallId{exchange.id};
@@ -175,7 +174,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
       reply.metadata = std::move(exchange.reply_metadata);
     }
     drop_call(reply.id);
-    tell_later(std::move(reply));
+    deliver_later(std::move(reply));
   }
 
   void on_output(Connection& connection) override {
@@ -187,11 +186,11 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   // --- the pump ---
 
   void on_pump() override {
-    // What the turn brings about may end at once, and more than twice is left to the next iteration.
+    // Requests that the turn starts can fail immediately, so repeat twice at most; the next iteration does the rest.
     for (int round = 0; round < 3; ++round) {
-      const bool told = tell();
+      const bool delivered = deliver();
       const std::optional<TimePoint> due = earliest();
-      if (told || (due && (!told_ || *due < *told_))) loop_.turn_now();
+      if (delivered || (due && (!reported_deadline_ || *due < *reported_deadline_))) loop_.turn_now();
       flush_all();
       if (events_.empty() && to_flush_.empty()) break;
     }
@@ -203,20 +202,20 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     finish_close();
   }
 
-  // Whether there was something to tell.
-  bool tell() {
+  // Delivers the queued events. Returns whether there were any.
+  bool deliver() {
     if (events_.empty()) return false;
-    telling_.swap(events_);
-    for (Event& event : telling_) std::visit([this](auto& it) { tell(it); }, event);
-    telling_.clear();
-    if (telling_.capacity() > most_spare) telling_.shrink_to_fit();
+    delivering_.swap(events_);
+    for (Event& event : delivering_) std::visit([this](auto& it) { deliver(it); }, event);
+    delivering_.clear();
+    if (delivering_.capacity() > most_spare) delivering_.shrink_to_fit();
     return true;
   }
 
-  void tell(core::Reply& reply) { sink_.on_reply(std::move(reply)); }
+  void deliver(core::Reply& reply) { sink_.on_reply(std::move(reply)); }
 
-  void tell(KeptViews& kept) {
-    const auto found = watches_.find(kept.id);
+  void deliver(BufferedViews& buffered) {
+    const auto found = watches_.find(buffered.id);
     if (found == watches_.end()) return;
     Exchange& exchange = found->second;
     for (std::size_t budget = decoded_at_once; budget > 0 && !exchange.muted;) {
@@ -225,44 +224,44 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
       const bool whole = exchange.decoder->advance(part);
       exchange.undecoded -= part;
       budget -= std::min(budget, part + least_view);
-      if (whole) tell_view(exchange);
+      if (whole) deliver_view(exchange);
     }
-    if (!exchange.muted) tell_later(kept);
+    if (!exchange.muted) deliver_later(buffered);
   }
 
-  // False: there is none.
+  // Starts decoding the next buffered view. Returns false if there is no complete one.
   bool take_view(Exchange& exchange) {
-    std::optional<std::string> message = exchange.next_kept_message();
-    if (exchange.connection != nullptr) exchange.connection->give_back(exchange);
+    std::optional<std::string> message = exchange.next_buffered_message();
+    if (exchange.connection != nullptr) exchange.connection->release_window(exchange);
     if (message) {
       exchange.undecoded = message->size();
       exchange.decoder = std::make_unique<wire::ViewDecoder>(std::move(*message));
       return true;
     }
     exchange.has_unread = false;
-    if (exchange.failure) break_off(exchange);
+    if (exchange.failure) fail_stream(exchange);
     return false;
   }
 
-  void tell_view(Exchange& exchange) {
+  void deliver_view(Exchange& exchange) {
     wire::Decoded<wire::LeaderView> view = std::exchange(exchange.decoder, nullptr)->take();
     if (view) return sink_.on_view(core::WatchId{exchange.id}, std::move(*view));
     exchange.failure = {Status::internal, "The topology stream sent an invalid ClusterView: " + view.error()};
-    break_off(exchange);
+    fail_stream(exchange);
   }
 
-  // It has a failure, which is its end, also if the peer had ended it before.
-  void break_off(Exchange& exchange) {
+  // Ends a stream with its `failure`, even if the peer has already ended it with another status.
+  void fail_stream(Exchange& exchange) {
     exchange.muted = true;
     if (!exchange.ended) give_up(exchange, exchange.failure->status, exchange.failure->message);
   }
 
-  void tell(core::StreamEnd& end) {
+  void deliver(core::StreamEnd& end) {
     const auto found = watches_.find(end.id);
     if (found != watches_.end()) {
       const Exchange& exchange = found->second;
-      // Behind its views, unless the stream was cancelled.
-      if (exchange.has_unread && !exchange.muted) return tell_later(std::move(end));
+      // The end is delivered after the stream's views, unless the stream was cancelled.
+      if (exchange.has_unread && !exchange.muted) return deliver_later(std::move(end));
       if (exchange.failure) {
         end = {end.id, exchange.failure->status, exchange.failure->message.substr(0, longest_text)};
       } else if (end.status == Status::ok && exchange.reader.amid_message()) {
@@ -288,12 +287,12 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     shared_.discarded.clear();
   }
 
-  void tell_later(Event event) {
+  void deliver_later(Event event) {
     events_.push_back(std::move(event));
     pump_.request();
   }
 
-  // --- calls and their end ---
+  // --- lifetime of calls ---
 
   template <class Map, class Spare, class Id>
   Exchange& insert(Map& map, Spare& spare, Id id) {
@@ -313,10 +312,10 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   void time_out(Exchange& exchange) {
     const bool sent = exchange.connection != nullptr || exchange.line == nullptr;
-    give_up(exchange, Status::deadline_exceeded, sent ? "No answer in time" : exchange.line->what_it_waits_for());
+    give_up(exchange, Status::deadline_exceeded, sent ? "No answer in time" : exchange.line->timeout_message());
   }
 
-  // Ends it from our side.
+  // Ends an exchange from the client's side.
   void give_up(Exchange& exchange, int status, std::string message) {
     const core::Sent sent = exchange.on_wire ? core::Sent::unknown : core::Sent::not_sent;
     if (exchange.line != nullptr) exchange.line->take_back(exchange);
@@ -329,10 +328,12 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     reply.status = refusal.status;
     reply.message = refusal.why;
     reply.sent = core::Sent::not_sent;
-    tell_later(std::move(reply));
+    deliver_later(std::move(reply));
   }
 
-  void refuse(core::WatchId id, core::Refusal refusal) { tell_later(core::StreamEnd{id, refusal.status, refusal.why}); }
+  void refuse(core::WatchId id, core::Refusal refusal) {
+    deliver_later(core::StreamEnd{id, refusal.status, refusal.why});
+  }
 
   [[nodiscard]] std::optional<TimePoint> earliest() const {
     std::optional<TimePoint> next = deadlines_.next(calls_);
@@ -382,14 +383,14 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   std::vector<Calls::node_type> spare_calls_;
   std::unordered_map<core::WatchId, Exchange> watches_;
   mutable util::Deadlines<core::CallId> deadlines_;
-  mutable std::optional<TimePoint> told_;  // what `next_deadline` said last
+  mutable std::optional<TimePoint> reported_deadline_;  // the last result of `next_deadline`
 
   std::unordered_map<std::string, Node> nodes_;
   std::vector<std::unique_ptr<Line>> lines_;
   std::vector<Connection*> to_flush_;
   std::vector<Connection*> flushing_;
-  std::vector<Event> events_;   // for the sink
-  std::vector<Event> telling_;  // being told
+  std::vector<Event> events_;      // for the sink
+  std::vector<Event> delivering_;  // the current batch
   bool closing_ = false;
   UniqueFunction<void()> done_;
 };

@@ -12,10 +12,10 @@
 
 namespace norikv::transport {
 
-/// The transport that speaks HTTP/2 on the loop itself, with connections to `addresses` (nodes as they are configured)
-/// that are made when they are first used, secured with `tls` unless it is none. [loop thread, or before the loop runs]
+/// Creates the transport that runs HTTP/2 on the loop itself. It connects to `addresses` (the nodes as configured) on
+/// first use, with TLS if `tls` is set. [loop thread, or before the loop runs]
 ///
-/// `loop` and `sink` outlive the `done` of `close`; the transport itself must not be destroyed before it.
+/// `loop`, `sink` and the transport itself must stay alive until the `done` callback of `close` has run.
 [[nodiscard]] std::unique_ptr<core::Transport> make_h2_transport(loop::EventLoop& loop, core::TransportSink& sink,
                                                                  const ConnectionOptions& options,
                                                                  const std::vector<std::string>& addresses,

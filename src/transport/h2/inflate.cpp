@@ -8,7 +8,7 @@
 namespace norikv::transport::h2 {
 namespace {
 
-constexpr int gzip_only = 16;  // to be added to the size of the window
+constexpr int gzip_only = 16;  // added to zlib's windowBits
 
 struct Stream {
   explicit Stream(Encoding encoding) {
@@ -50,7 +50,7 @@ tl::expected<std::string, InflateError> inflated(std::string_view bytes, Encodin
     if (message.size() + count > limit) return tl::make_unexpected(InflateError::too_large);
     message.append(piece.data(), count);
     if (result == Z_STREAM_END) return message;
-    // No progress: what was sent ends too early.
+    // No progress means that the input is truncated.
     if (result != Z_OK || (count == 0 && stream.z.avail_in == 0)) return tl::make_unexpected(InflateError::broken);
   }
 }

@@ -14,13 +14,13 @@ enum class Encoding : std::uint8_t { identity, gzip, deflate, other };
 [[nodiscard]] Encoding encoding_of(std::string_view name) noexcept;
 
 enum class InflateError : std::uint8_t {
-  not_encoded,  ///< The message says that it is compressed, and the server did not say how.
-  unknown,      ///< Compressed in a way that this client does not know.
+  not_encoded,  ///< The message is flagged as compressed, but the server specified no encoding.
+  unknown,      ///< The encoding is not supported.
   broken,
   too_large,
 };
 
-/// A message as it was before it was compressed, if that has at most `limit` bytes.
+/// Decompresses a message. Fails if the result exceeds `limit` bytes.
 [[nodiscard]] tl::expected<std::string, InflateError> inflated(std::string_view bytes, Encoding encoding,
                                                                std::size_t limit);
 

@@ -12,12 +12,12 @@ namespace {
 
 TimePoint now() { return std::chrono::steady_clock::now(); }
 
-// As gRPC's: each pause is so much longer than the one before, and a fifth longer or shorter by chance.
+// Reconnect backoff, with the same multiplier and jitter as gRPC's.
 constexpr double growth = 1.6;
 constexpr double jitter = 0.2;
 
 util::Address parsed(const std::string& name) {
-  // The client checks its addresses; one that does not parse is a name that is not found.
+  // The client validates addresses earlier. An invalid one is treated as a name, which then fails to resolve.
   return util::parse_address(name).value_or(util::Address{util::Address::Kind::name, name, 0});
 }
 
@@ -80,12 +80,12 @@ void Line::begin() {
     plan_.assign(endpoints_of(first_hop()));
     return dial_next();
   }
-  if (lookup_ != nullptr) return;  // it had no answer yet when the last attempt failed
+  if (lookup_ != nullptr) return;  // the look-up of the previous attempt is still pending
   LookupOwner& self = *this;
   lookup_ = std::make_unique<Lookup>(shared_.events, first_hop(), self, at);
 }
 
-std::string Line::what_it_waits_for() const {
+std::string Line::timeout_message() const {
   if (current_ != nullptr) return "Not sent in time: the server takes no more requests on its connection";
   if (lookup_ != nullptr && trying_.empty())
     return "Not sent in time: " + first_hop().host + " is still being looked up";
@@ -95,8 +95,8 @@ std::string Line::what_it_waits_for() const {
 void Line::on_lookup(std::vector<Endpoint> found, std::string error) {
   const std::unique_ptr<Lookup> over = std::move(lookup_);
   if (!found.empty()) plan_.assign(std::move(found));
-  if (!dialling_ || !trying_.empty()) return;  // they are dialled when their turn comes
-  // Without an answer the addresses of the last one may still be right.
+  if (!dialling_ || !trying_.empty()) return;  // the new addresses are dialled later
+  // If the look-up failed, the addresses of the previous one may still be valid.
   if (!plan_.has_next()) return give_up("The name could not be looked up: " + error);
   dial_next();
 }
@@ -110,14 +110,14 @@ void Line::dial_next() {
   const std::string error = attempt->start(plan_.take(at), at);
   if (error.empty()) {
     trying_.push_back(std::move(attempt));
-    return owner_.on_output(*trying_.back());  // nothing yet, but the loop learns of its deadlines
+    return owner_.on_output(*trying_.back());  // no output yet, but this schedules its deadlines
   }
   discard(std::move(attempt));
   attempt_failed(error);
 }
 
 void Line::attempt_failed(const std::string& why) {
-  // The last one need not be the one that explains it: another address may have had the wrong certificate.
+  // Collects all errors, because an earlier address may have the relevant one, such as a wrong certificate.
   if (failures_.find(why) == std::string::npos) failures_ += (failures_.empty() ? "" : "; ") + why;
   if (plan_.has_next() && wanted()) return dial_next();
   if (trying_.empty()) give_up(failures_ + (lookup_ != nullptr ? "; its name is still being looked up" : ""));
@@ -125,7 +125,7 @@ void Line::attempt_failed(const std::string& why) {
 
 std::optional<TimePoint> Line::next_dial() const noexcept {
   const auto connecting = [](const std::unique_ptr<Connection>& attempt) { return attempt->connecting(); };
-  // An attempt that was accepted is not silent.
+  // No further address is dialled while an attempt has a TCP connection.
   if (!dialling_ || !wanted() || !std::ranges::all_of(trying_, connecting)) return std::nullopt;
   return plan_.next_at();
 }
@@ -158,7 +158,7 @@ void Line::give_up(const std::string& why) {
   while (!waiting_.empty()) fail(waiting_.pop_front());
 }
 
-// --- what becomes of connections ---
+// --- connection events ---
 
 void Line::on_room(Connection& connection) {
   const auto attempt = std::ranges::find(trying_, &connection, &std::unique_ptr<Connection>::get);
@@ -179,16 +179,15 @@ void Line::on_room(Connection& connection) {
 }
 
 void Line::on_draining(Connection& connection) {
-  if (connection.pinged_too_often()) keepalive_ *= 2;  // as gRPC does (its document on keepalive)
+  if (connection.pinged_too_often()) keepalive_ *= 2;  // as in gRPC's keepalive specification
   if (&connection != current_.get()) return;
   draining_.push_back(std::move(current_));
-  // A server that sends GOAWAY before any request is no better than one that refuses: the next attempt waits for its
-  // turn.
+  // A GOAWAY before any request counts as a failed attempt, so the backoff applies.
   if (trying_.empty() && !waiting_.empty() && !connection.carried()) return attempt_failed("the server is going away");
-  go_on();
+  replace_current();
 }
 
-void Line::go_on() {
+void Line::replace_current() {
   const auto greeted = std::ranges::find_if(trying_, [](const auto& attempt) { return attempt->has_room(); });
   if (greeted != trying_.end()) return on_room(**greeted);
   if (!dialling_ && !waiting_.empty()) begin();
@@ -199,7 +198,7 @@ void Line::on_silent(Connection& connection) {
   begin();
 }
 
-void Line::on_speaking(Connection& connection) {
+void Line::on_responsive(Connection& connection) {
   if (&connection != current_.get()) return;
   for (auto& attempt : trying_) discard(std::move(attempt));
   trying_.clear();
@@ -210,7 +209,7 @@ void Line::on_down(Connection& connection, const std::string& why) {
   if (&connection == current_.get()) {
     shared_.discarded.push_back(std::move(current_));
     if (trying_.empty() && !connection.carried()) return attempt_failed(why);
-    return go_on();
+    return replace_current();
   }
   for (Connections* const list : {&trying_, &draining_}) {
     const auto found = std::ranges::find(*list, &connection, &std::unique_ptr<Connection>::get);
@@ -244,7 +243,7 @@ void Line::drop() {
   dialling_ = false;
 }
 
-// --- time ---
+// --- timers ---
 
 std::optional<TimePoint> Line::next_deadline() const noexcept {
   std::optional<TimePoint> next = next_dial();
@@ -261,7 +260,8 @@ std::optional<TimePoint> Line::next_deadline() const noexcept {
 void Line::advance_to(TimePoint now) {
   if (lookup_ != nullptr) lookup_->advance_to(now);
   if (current_ != nullptr) current_->advance_to(now);
-  // One that ends leaves its list, and the next attempt is put behind it. One that greets ends all others.
+  // The lists change during these loops: a failed connection is removed, the next attempt is appended, and a successful
+  // attempt removes all others.
   for (std::size_t i = trying_.size(); i-- > 0;) {
     if (i < trying_.size()) trying_[i]->advance_to(now);
   }

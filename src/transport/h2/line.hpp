@@ -12,44 +12,44 @@
 
 namespace norikv::transport::h2 {
 
-/// Who owns lines. Called in callbacks of libuv, and inside the methods of a line.
+/// Receives the events of a line. Called from libuv callbacks and from the line's methods.
 class LineOwner {
  public:
-  virtual void on_kept(Exchange& exchange) = 0;
+  virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has left the line.
   virtual void on_end(Exchange& exchange, Outcome outcome) = 0;
-  /// `flush` of this connection is to be called in this iteration of the loop.
+  /// The owner must call `flush` on this connection in this loop iteration.
   virtual void on_output(Connection& connection) = 0;
 
  protected:
   ~LineOwner() = default;
 };
 
-/// A channel to one node: at most one connection that takes requests, made when a request first needs it, and those
-/// that are left to end. Requests wait here for a connection or for room on it. Owned by the transport. [loop thread]
+/// A channel to one node: at most one connection for new requests, opened on demand, plus draining connections.
+/// Requests queue here until there is a connection with a free stream. Owned by the transport. [loop thread]
 ///
-/// The node's addresses are dialled as `DialPlan` says. The first one whose peer sends its SETTINGS is the connection,
-/// and the other attempts are dropped: an address at which something else than a node listens does not hinder one that
-/// is slow. While a look-up has no answer, the addresses of the last one are dialled. When all have failed there is a
-/// pause in which requests fail at once. A connection that worked and is lost is made anew by the next request. Beside
-/// one that is silent another is dialled, as `tcp::SilenceDetector` says, and takes its place if it gives up.
+/// `DialPlan` schedules the node's addresses. The first attempt that receives the peer's SETTINGS wins and the others
+/// are closed, so another program that listens on one address does not displace a slow node on another. While a look-up
+/// is pending, the addresses of the previous one are dialled. When all attempts have failed, requests fail immediately
+/// for a backoff period. If a working connection is lost, the next request reconnects. `tcp::SilenceDetector` decides
+/// when to dial a replacement for a silent connection, and when to switch to it.
 class Line final : private ConnectionOwner, private LookupOwner {
  public:
   Line(Shared& shared, LineOwner& owner, std::string name, std::shared_ptr<const Security> security);
 
   void submit(Exchange& exchange, TimePoint now);
-  /// Takes an exchange back before its end.
+  /// Removes an exchange that has not ended.
   void take_back(Exchange& exchange);
 
-  /// No new requests come; those it has go on.
+  /// Marks the line for removal once its requests have finished. It gets no new ones.
   void retire() noexcept { retired_ = true; }
-  /// Lets go of what is not needed any more. True: the line itself.
+  /// Closes connections that are no longer needed. Returns true if the line itself can be destroyed.
   [[nodiscard]] bool tidy();
-  /// Drops everything. It has no exchange.
+  /// Closes all connections and abandons the look-up. The line must have no exchanges.
   void drop();
 
-  /// Why requests without a connection still have none, for those that run out of time.
-  [[nodiscard]] std::string what_it_waits_for() const;
+  /// The error message for a request that times out while it is queued.
+  [[nodiscard]] std::string timeout_message() const;
 
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept;
   void advance_to(TimePoint now);
@@ -62,9 +62,9 @@ class Line final : private ConnectionOwner, private LookupOwner {
   void on_draining(Connection& connection) override;
   void on_down(Connection& connection, const std::string& why) override;
   void on_silent(Connection& connection) override;
-  void on_speaking(Connection& connection) override;
+  void on_responsive(Connection& connection) override;
   void on_output(Connection& connection) override { owner_.on_output(connection); }
-  void on_kept(Exchange& exchange) override { owner_.on_kept(exchange); }
+  void on_buffered(Exchange& exchange) override { owner_.on_buffered(exchange); }
   void on_end(Exchange& exchange, Outcome outcome) override;
   // LookupOwner
   void on_lookup(std::vector<Endpoint> found, std::string error) override;
@@ -78,9 +78,9 @@ class Line final : private ConnectionOwner, private LookupOwner {
   [[nodiscard]] bool idle() const noexcept { return !dialling_ && current_ == nullptr; }
   /// Whether another connection is needed.
   [[nodiscard]] bool wanted() const noexcept { return !waiting_.empty() || current_ != nullptr; }
-  /// There is no `current_` any more.
-  void go_on();
-  /// When the next address is to be dialled beside those that are.
+  /// After the loss of `current_`: switches to a ready replacement, or reconnects if requests are queued.
+  void replace_current();
+  /// When to dial the next address in parallel with the current attempts.
   [[nodiscard]] std::optional<TimePoint> next_dial() const noexcept;
   void choose(Connections::iterator greeted);
   void discard(std::unique_ptr<Connection> connection);
@@ -99,13 +99,13 @@ class Line final : private ConnectionOwner, private LookupOwner {
   DialPlan plan_;          // has the addresses of the last look-up
   std::unique_ptr<Lookup> lookup_;
   Connections trying_;    // attempts; with a `current_` only while that is silent
-  std::string failures_;  // of the attempts that are over
+  std::string failures_;  // the errors of failed attempts
   std::unique_ptr<Connection> current_;
   Connections draining_;
   Queue waiting_;
 
-  Duration keepalive_;  // longer than the option if the node found that too short
-  Duration pause_{0};   // the last one
+  Duration keepalive_;  // doubled whenever the node reports too many pings
+  Duration pause_{0};   // the last backoff
   TimePoint next_attempt_{};
   std::string last_error_;
   util::Random random_;

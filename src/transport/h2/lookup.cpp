@@ -16,11 +16,11 @@
 namespace norikv::transport::h2 {
 namespace {
 
-// After this time without an answer for all addresses, each family is asked for alone. Far more than a name server
-// needs that works.
+// If the combined query takes longer than this, each address family is also queried separately. A healthy name server
+// needs far less.
 constexpr Duration combined_limit = std::chrono::milliseconds{300};
 
-// Of this process, so that clients that come and go do not pile up threads while a name server is silent.
+// Process-wide, so that short-lived clients do not accumulate threads while a name server is unresponsive.
 constexpr int most_threads = 64;
 std::atomic<int> threads{0};
 
@@ -38,13 +38,13 @@ std::vector<Endpoint> endpoints_in(const addrinfo* found) {
 
 }  // namespace
 
-/// Where threads leave their answers. It outlives the look-up.
+/// Passes results from the resolver threads to the look-up, which it can outlive.
 struct Lookup::Mailbox {
   explicit Mailbox(loop::EventLoop& events, Lookup& asker) : loop(&events), lookup(&asker) {}
 
   std::mutex mutex;
-  loop::EventLoop* loop;  // null once the look-up is gone; with `mutex`
-  Lookup* lookup;         // the same, on the loop's thread
+  loop::EventLoop* loop;  // null once the look-up is destroyed; guarded by `mutex`
+  Lookup* lookup;         // null once the look-up is destroyed; loop thread only
 };
 
 namespace {
@@ -72,7 +72,7 @@ struct Query {
   }
 };
 
-/// An error number, or 0.
+/// Returns an error number, or 0.
 int start_thread(std::unique_ptr<Query> query) {
   if (++threads > most_threads) {
     --threads;
@@ -80,7 +80,7 @@ int start_thread(std::unique_ptr<Query> query) {
   }
   sigset_t all, before;
   sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);  // inherited: signals are the host's
+  pthread_sigmask(SIG_SETMASK, &all, &before);  // the thread inherits the mask, so it takes no signals
   pthread_t thread{};
   const int error = pthread_create(
       &thread, nullptr,
@@ -95,7 +95,7 @@ int start_thread(std::unique_ptr<Query> query) {
     --threads;
     return error;
   }
-  static_cast<void>(query.release());  // the thread's now
+  static_cast<void>(query.release());  // the thread owns it now
   pthread_detach(thread);
   return 0;
 }
@@ -134,7 +134,7 @@ void Lookup::ask(int family) {
   };
   ++pending_;
   const int error = start_thread(std::unique_ptr<Query>(new Query{host_, port_, family, answer}));
-  if (error != 0) answer({}, "no thread for it (" + std::generic_category().message(error) + ")");
+  if (error != 0) answer({}, "can't start a resolver thread (" + std::generic_category().message(error) + ")");
 }
 
 void Lookup::on_answer(std::vector<Endpoint> found, std::string error) {

@@ -16,19 +16,19 @@ namespace norikv::transport::h2 {
 /// The owner of a look-up.
 class LookupOwner {
  public:
-  /// Empty `found`: there is an error. The look-up may be destroyed in here.
+  /// `found` is empty on error. The owner may destroy the look-up in this call.
   virtual void on_lookup(std::vector<Endpoint> found, std::string error) = 0;
 
  protected:
   ~LookupOwner() = default;
 };
 
-/// One look-up of a name with the system's resolver, which takes ten seconds if a name server is silent and can't be
-/// called off. So each query has a thread of its own, which is left behind when the look-up is destroyed, and never
-/// holds the loop. Owned by a `Line`. [loop thread]
+/// Resolves a name with the system's resolver, which blocks for ten seconds if a name server is unresponsive and can't
+/// be cancelled. Each query therefore runs on a detached thread, which can outlive the look-up and never keeps the loop
+/// alive. Owned by a `Line`. [loop thread]
 ///
-/// The first query is for all addresses. A name server that answers for one family and is silent about the other keeps
-/// it waiting; then each family is asked for alone, and the first addresses that come are taken.
+/// The first query is for both address families, and stalls if the name server answers for only one. In that case each
+/// family is also queried separately, and the first non-empty result is used.
 class Lookup {
  public:
   Lookup(loop::EventLoop& loop, const util::Address& address, LookupOwner& owner, TimePoint now);

@@ -9,7 +9,7 @@
 namespace norikv::transport::h2 {
 namespace {
 
-/// In front of every block: how many bytes its owner may use.
+/// Precedes every block and records its usable size.
 struct alignas(std::max_align_t) Header {
   std::size_t size = 0;
 };

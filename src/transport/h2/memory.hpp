@@ -6,8 +6,8 @@
 
 namespace norikv::transport::h2 {
 
-/// The memory of one HTTP/2 session: nghttp2 takes and gives back the same few small blocks for every stream, so they
-/// are kept for the next one. Owned by a `Session`, which it outlives. Not for several threads.
+/// The allocator of one HTTP/2 session. nghttp2 allocates and frees the same few small blocks for every stream, so they
+/// are kept for reuse. Owned by a `Session`; outlives its nghttp2 session. Not thread-safe.
 class Memory {
  public:
   Memory() = default;

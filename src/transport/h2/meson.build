@@ -1,4 +1,4 @@
-# nghttp2 has it from 1.67 on.
+# Available since nghttp2 1.67.
 glitch_limit_args = cpp.has_header_symbol('nghttp2/nghttp2.h', 'nghttp2_option_set_glitch_rate_limit',
   dependencies: nghttp2_dep) ? ['-DNORIKV_NGHTTP2_GLITCH_LIMIT'] : []
 

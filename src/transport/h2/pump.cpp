@@ -48,7 +48,7 @@ void Pump::stop() {
 void Pump::run() {
   stop();
   requested_ = false;
-  if (!process_.forked()) handler_.on_pump();  // a child's copy of the loop has nothing to write
+  if (!process_.forked()) handler_.on_pump();  // a forked child must not write
 }
 
 void Pump::close(UniqueFunction<void()> done) {

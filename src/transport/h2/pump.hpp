@@ -10,11 +10,10 @@
 
 namespace norikv::transport::h2 {
 
-/// Calls a handler once before and once after the loop waits for its descriptors, in those iterations for which it was
-/// asked: whatever an iteration brings is gathered, and then told and written at once. Owned by the transport. [loop
-/// thread]
+/// On request, calls a handler just before or just after the loop polls its descriptors, whichever comes first. This
+/// batches the events and writes of an iteration. Owned by the transport. [loop thread]
 ///
-/// Its handles never hold the loop. A host that walks its loop may close them; `request` then makes new ones.
+/// Its handles never keep the loop alive. If the host program closes them (`uv_walk`), `request` creates new ones.
 class Pump {
  public:
   class Handler {
@@ -30,9 +29,9 @@ class Pump {
   Pump(const Pump&) = delete;
   Pump& operator=(const Pump&) = delete;
 
-  /// Asks for the handler to be called.
+  /// Schedules one call of the handler.
   void request();
-  /// No more calls; `done` runs when the handles are gone.
+  /// Stops calling the handler. `done` runs when the handles are closed.
   void close(UniqueFunction<void()> done);
 
  private:
@@ -45,7 +44,7 @@ class Pump {
   Handler& handler_;
   const util::ProcessMark process_;
   Handles* handles_ = nullptr;  // the last of `all_`
-  std::vector<Handles*> all_;   // those that a host closed are kept: libuv does not say when it is done
+  std::vector<Handles*> all_;   // keeps handles that the host closed: we get no close callback for them
   bool requested_ = false;
   int closes_pending_ = 0;
   UniqueFunction<void()> done_;

@@ -16,14 +16,14 @@
 namespace norikv::transport::h2 {
 namespace {
 
-// A stream's window holds some of the usual largest values, the connection's those of several streams. What comes is
-// taken out at once, so the windows bound what is under way, not what is kept. But topology streams keep what the loop
-// had no time to decode: for them it bounds that too.
+// A stream's window fits several values of the usual maximum size, and the connection's window several streams.
+// Received data is consumed immediately, so the windows bound only the data in transit. For topology streams, the
+// stream's window also bounds the buffered bytes that are not decoded yet.
 constexpr std::uint32_t stream_window = 4 * 1024 * 1024;
 constexpr std::int32_t connection_window = 16 * 1024 * 1024;
 constexpr std::uint32_t largest_frame = 256 * 1024;
-// As for gRPC's channels, counted as HTTP/2 does (RFC 9113, section 6.5.2). A few bytes on the wire can stand for a
-// long field again and again, so it is counted here; beyond it the stream is given up.
+// The same limit as in the gRPC transport, counted as in RFC 9113, section 6.5.2. It is enforced here, because with
+// HPACK a few bytes can repeat a long field many times. Exceeding it fails the stream.
 constexpr std::uint32_t largest_headers = 256 * 1024;
 constexpr std::size_t bytes_beside_header = 32;
 constexpr std::size_t longest_goaway_reason = 100;
@@ -60,7 +60,7 @@ Exchange* exchange_of(nghttp2_session* session, std::int32_t stream) noexcept {
 
 }  // namespace
 
-/// What nghttp2 calls. `self` is the `Session`.
+/// The callbacks for nghttp2. `self` is the `Session`.
 struct Session::Callbacks {
   static Session& of(void* self) noexcept { return *static_cast<Session*>(self); }
 
@@ -88,13 +88,13 @@ struct Session::Callbacks {
                      std::size_t size, void* self) {
     Exchange* const exchange = exchange_of(session, stream);
     const bool kept = exchange != nullptr && exchange->kind == Exchange::Kind::watch && exchange->has_messages();
-    // The connection's window is given back in any case: a stream that waits must not stop the calls beside it.
+    // Always releases the connection's window, so that a backlogged stream does not block other calls.
     const int error =
         kept ? nghttp2_session_consume_connection(session, size) : nghttp2_session_consume(session, stream, size);
     if (error != 0) return NGHTTP2_ERR_CALLBACK_FAILURE;
     if (kept) {
       exchange->keep(text_of(data, size));
-      of(self).listener_.on_kept(*exchange);
+      of(self).listener_.on_buffered(*exchange);
     } else if (exchange != nullptr) {
       of(self).take_data(*exchange, text_of(data, size));
     }
@@ -129,7 +129,7 @@ struct Session::Callbacks {
     return 0;
   }
 
-  // The answer is whole. A server may give it before it has read the request.
+  // The response is complete. A server may respond before it has read the whole request.
   static void on_peer_end(nghttp2_session* session, std::int32_t stream, Session& self) {
     Exchange* const exchange = exchange_of(session, stream);
     if (exchange == nullptr) return;
@@ -147,7 +147,7 @@ struct Session::Callbacks {
     if (exchange->failure) {
       self.end(*exchange, *std::exchange(exchange->failure, std::nullopt));
     } else if (error_code == NGHTTP2_REFUSED_STREAM) {
-      // Also what nghttp2 makes of streams above the last one that a GOAWAY names.
+      // nghttp2 also uses this code for streams above the last stream id of a GOAWAY.
       self.end(*exchange,
                {Status::unavailable, "The server did not process the request: it is going away or refuses streams",
                 core::Sent::refused_unprocessed});
@@ -164,7 +164,7 @@ struct Session::Callbacks {
     return 0;
   }
 
-  // A body goes past nghttp2: it is told how much, and asks for it at once.
+  // Bodies bypass nghttp2's buffer: this returns only the frame's size, and nghttp2 then calls `append_body`.
   static ssize_t measure_body(nghttp2_session* session, std::int32_t stream, std::uint8_t*, std::size_t room,
                               std::uint32_t* flags, nghttp2_data_source*, void* self) {
     const Exchange* const exchange = exchange_of(session, stream);
@@ -185,7 +185,7 @@ struct Session::Callbacks {
     Exchange* const exchange = exchange_of(session, frame->hd.stream_id);
     if (exchange == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     Output& out = *of(self).out_;
-    if (out.size() >= of(self).enough_) return NGHTTP2_ERR_WOULDBLOCK;  // it comes again with the next `produce`
+    if (out.size() >= of(self).enough_) return NGHTTP2_ERR_WOULDBLOCK;  // retried by the next `produce`
     out.append(text_of(header, header_size));
     exchange->append_body(out, size);
     of(self).last_sender_ = frame->hd.stream_id;
@@ -215,7 +215,7 @@ Session::Session(SessionListener& listener) : listener_(listener) {
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_option_set_no_auto_window_update(option, 1);
 #ifdef NORIKV_NGHTTP2_GLITCH_LIMIT
-  // Answers to requests that were given up count as glitches, and a peer that was frozen sends them all at once.
+  // Responses to abandoned requests count as glitches, and a peer that was frozen sends them all at once.
   nghttp2_option_set_glitch_rate_limit(option, 1'000'000, 100'000);
 #endif
   nghttp2_mem memory = functions_of(memory_);  // copied by nghttp2
@@ -253,7 +253,7 @@ bool Session::produce(Output& out, std::size_t enough) {
       return false;
     }
     if (size > 0) out.append(text_of(data, static_cast<std::size_t>(size)));
-    for (const std::int32_t stream : yielded_) nghttp2_session_resume_data(session_, stream);  // behind all others
+    for (const std::int32_t stream : yielded_) nghttp2_session_resume_data(session_, stream);  // requeues it last
     yielded_.clear();
   }
   return true;
@@ -295,7 +295,7 @@ bool Session::open(Exchange& exchange, std::string_view scheme, std::string_view
   body.read_callback = Callbacks::measure_body;
   const std::int32_t stream = nghttp2_submit_request(session_, nullptr, headers, count, &body, &exchange);
   if (stream < 0) {
-    going_away_ = true;  // its numbers are used up
+    going_away_ = true;  // stream ids are exhausted
     return false;
   }
   exchange.stream = stream;
@@ -304,7 +304,7 @@ bool Session::open(Exchange& exchange, std::string_view scheme, std::string_view
 }
 
 void Session::reset(Exchange& exchange) {
-  // (The rest of a body is not sent any more: its stream is reset when the peer has room for it.)
+  // The rest of a partly sent body is dropped: its stream is reset when flow control would allow the next frame.
   const bool ends_by_itself = exchange.on_wire && exchange.kind == Exchange::Kind::call;
   if (ends_by_itself && !resets_.take(received_)) {
     nghttp2_session_set_stream_user_data(session_, exchange.stream, nullptr);
@@ -318,8 +318,8 @@ void Session::reset_now(Exchange& exchange) {
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, exchange.stream, NGHTTP2_CANCEL);
 }
 
-void Session::give_back(Exchange& exchange) {
-  // If memory is out, the next thing to be sent fails too.
+void Session::release_window(Exchange& exchange) {
+  // Fails only when out of memory, and then the next send fails too.
   (void)nghttp2_session_consume_stream(session_, exchange.stream, std::exchange(exchange.taken, 0));
 }
 
@@ -330,7 +330,7 @@ void Session::end(Exchange& exchange, Outcome outcome) {
   listener_.on_end(exchange, std::move(outcome));
 }
 
-// The stream is of no more use; what the peer still sends for it is dropped.
+// Resets the stream. Further data from the peer for it is dropped.
 void Session::fail(Exchange& exchange, Outcome outcome) {
   reset_now(exchange);
   listener_.on_end(exchange, std::move(outcome));

@@ -15,18 +15,18 @@ struct nghttp2_session;
 
 namespace norikv::transport::h2 {
 
-/// What a `Session` tells. Called inside `receive` and `produce`; the session must not be destroyed there.
+/// Receives the events of a `Session`. Called inside `receive` and `produce`; must not destroy the session.
 class SessionListener {
  public:
-  /// The peer's first SETTINGS came: it speaks HTTP/2.
+  /// The peer's first SETTINGS frame has arrived, so it speaks HTTP/2.
   virtual void on_greeting() = 0;
-  /// The peer takes no more streams on this connection.
+  /// The peer accepts no more streams on this connection.
   virtual void on_goaway() = 0;
-  /// Anything that shows that the peer is there after a PING.
+  /// The peer has acknowledged a PING.
   virtual void on_pong() = 0;
-  /// Bytes of a topology stream came, which the exchange keeps.
-  virtual void on_kept(Exchange& exchange) = 0;
-  /// The session is through with the exchange.
+  /// Bytes of a topology stream have arrived and are buffered in the exchange.
+  virtual void on_buffered(Exchange& exchange) = 0;
+  /// The exchange has ended, and the session no longer refers to it.
   virtual void on_end(Exchange& exchange, Outcome outcome) = 0;
 
  protected:
@@ -35,8 +35,8 @@ class SessionListener {
 
 /// One HTTP/2 connection without its socket: bytes in, bytes out. Owned by a `Connection`; wraps nghttp2.
 ///
-/// It opens no more streams than the peer allows, so that nothing waits where its owner can't see it: before a request
-/// the owner asks `has_room`.
+/// It opens no more streams than the peer allows, so that requests do not queue invisibly inside nghttp2. The owner
+/// checks `has_room` before each request.
 class Session {
  public:
   explicit Session(SessionListener& listener);
@@ -44,15 +44,15 @@ class Session {
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
-  /// False: the connection can't be used any more, and `error` tells why.
+  /// Returns false if the connection has become unusable; `error` has the reason.
   [[nodiscard]] bool receive(std::string_view bytes);
-  /// Appends what is to be sent to `out`, until it holds `enough`. False: as for `receive`.
+  /// Appends pending output to `out` until that has `enough` bytes. Returns false like `receive`.
   [[nodiscard]] bool produce(Output& out, std::size_t enough);
   [[nodiscard]] bool wants_write() const noexcept;
-  /// Nothing is to be sent or received any more: a side has ended it.
+  /// Whether either side has ended the session, and nothing is left to send or receive.
   [[nodiscard]] bool over() const noexcept;
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
-  /// Why the peer takes no more streams, if that was not in order.
+  /// The error code and debug data of the peer's GOAWAY. Empty unless it reported an error.
   [[nodiscard]] const std::string& goaway_reason() const noexcept { return goaway_reason_; }
 
   /// Whether `open` may be called.
@@ -62,10 +62,10 @@ class Session {
 
   /// Sends a request. False if no stream can be opened any more; the exchange is untouched then.
   [[nodiscard]] bool open(Exchange& exchange, std::string_view scheme, std::string_view authority, TimePoint now);
-  /// Forgets an exchange and tells the peer so, unless it is one of many that have timed out.
+  /// Detaches an exchange and resets its stream, unless `tcp::ResetAllowance` is exhausted.
   void reset(Exchange& exchange);
-  /// Lets the peer send as much again as was taken out of a topology stream.
-  void give_back(Exchange& exchange);
+  /// Releases the flow-control window for the consumed bytes of a topology stream.
+  void release_window(Exchange& exchange);
   void ping();
 
  private:
@@ -78,16 +78,16 @@ class Session {
   SessionListener& listener_;
   Memory memory_;
   nghttp2_session* session_ = nullptr;
-  Output* out_ = nullptr;              // where `produce` puts bodies ...
-  std::size_t enough_ = 0;             // ... until it holds so much
-  std::int32_t last_sender_ = 0;       // the stream of the last frame of a body
+  Output* out_ = nullptr;              // inside `produce`: the destination of bodies
+  std::size_t enough_ = 0;             // inside `produce`: the size at which to stop
+  std::int32_t last_sender_ = 0;       // the stream that sent the last DATA frame
   std::vector<std::int32_t> yielded_;  // inside `produce`: streams that have had their turn
   std::string error_;
   std::string goaway_reason_;
   std::uint64_t received_ = 0;  // bytes
   tcp::ResetAllowance resets_;
   std::size_t header_bytes_ = 0;  // of the block that is being read
-  std::size_t streams_ = 0;       // that are open for us
+  std::size_t streams_ = 0;       // open streams
   bool greeted_ = false;
   bool going_away_ = false;
 };

@@ -114,7 +114,7 @@ int Socket::connect(const Endpoint& endpoint, Duration user_timeout) {
 }
 
 void Socket::listen(int events) {
-  if (events == events_ || poll_ == nullptr || taken_away()) return;
+  if (events == events_ || poll_ == nullptr || closed_by_host()) return;
   events_ = events;
   uv_poll_start(poll_, events, on_poll);
 }
@@ -123,7 +123,7 @@ void Socket::want_write(bool wanted) { listen(wanted ? UV_READABLE | UV_WRITABLE
 
 void Socket::on_poll(uv_poll_t* handle, int status, int events) {
   Socket& self = *static_cast<Socket*>(handle->data);
-  // In a child that runs its copy of the loop (uv_loop_fork): what arrives is for the parent.
+  // A forked child that runs its copy of the loop (uv_loop_fork) must not read the parent's data.
   if (self.process_.forked()) return static_cast<void>(uv_poll_stop(handle));
   if (!self.connected_) {
     int error = -status;
@@ -160,7 +160,7 @@ std::ptrdiff_t Socket::write(std::span<iovec> parts) noexcept {
   }
 }
 
-bool Socket::taken_away() const noexcept {
+bool Socket::closed_by_host() const noexcept {
   return poll_ != nullptr && uv_is_closing(reinterpret_cast<const uv_handle_t*>(poll_)) != 0;
 }
 
@@ -177,7 +177,7 @@ void Socket::close() {
   } else {
     uv_close(handle, [](uv_handle_t* closed) { delete reinterpret_cast<uv_poll_t*>(closed); });
   }
-  // A child of a fork may have the descriptor too: without this the peer would take the connection for alive.
+  // A forked child may also hold the descriptor; then `close` alone would leave the connection open.
   if (!process_.forked()) ::shutdown(fd_, SHUT_RDWR);
   ::close(std::exchange(fd_, -1));
 }

@@ -21,35 +21,35 @@
 
 namespace norikv::transport::h2 {
 
-/// Where a socket connects to.
+/// A resolved socket address.
 struct Endpoint {
   sockaddr_storage storage{};
   socklen_t size = 0;
 };
 
-/// Addresses that need no look-up. Empty = it is a name.
+/// The endpoint of an IP address or a unix socket. Empty for a name, which needs a look-up.
 [[nodiscard]] std::vector<Endpoint> endpoints_of(const util::Address& address);
 
-/// What a socket tells, in a callback of libuv.
+/// Receives the events of a socket. Called from libuv callbacks.
 class SocketOwner {
  public:
   virtual void on_connected() = 0;
   virtual void on_readable() = 0;
   virtual void on_writable() = 0;
-  /// It did not connect.
+  /// The connection attempt has failed.
   virtual void on_socket_error(int error) = 0;
-  /// It is over, and what has arrived can still be read.
+  /// The connection has failed. Data that has already arrived can still be read.
   virtual void on_broken() = 0;
 
  protected:
   ~SocketOwner() = default;
 };
 
-/// Handles that a host closed under us: libuv does not say when it is through with them, so they are kept to the end.
+/// Handles that the host program has closed. We get no close callback, so they live as long as the transport.
 using LostHandles = std::vector<std::unique_ptr<uv_poll_t>>;
 
-/// A non-blocking stream socket on the loop, which it never holds. It raises no SIGPIPE. Owned by a `Connection`. [loop
-/// thread]
+/// A non-blocking stream socket. It never keeps the loop alive or raises SIGPIPE. Owned by a `Connection`.
+/// [loop thread]
 class Socket {
  public:
   Socket(uv_loop_t* loop, SocketOwner& owner, LostHandles& lost) noexcept : loop_(loop), owner_(owner), lost_(lost) {}
@@ -57,23 +57,23 @@ class Socket {
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
-  /// Begins to connect; what comes of it is told to the owner. An error number, or 0.
+  /// Starts connecting, and reports the result to the owner. Returns an error number on immediate failure, or 0.
   [[nodiscard]] int connect(const Endpoint& endpoint, Duration user_timeout);
 
-  /// Bytes moved; 0: none now (write), or the peer has ended (read); negative: an error number, EAGAIN for none now.
+  /// Both return the bytes transferred or a negated error number (-EAGAIN: would block). `read` returns 0 at EOF.
   [[nodiscard]] std::ptrdiff_t read(char* to, std::size_t room) noexcept;
   [[nodiscard]] std::ptrdiff_t write(std::span<iovec> parts) noexcept;
-  /// Whether `on_writable` is to be called.
+  /// Enables or disables `on_writable`.
   void want_write(bool wanted);
 
-  /// What the system knows about the connection.
+  /// The kernel's statistics of the connection.
   [[nodiscard]] std::optional<tcp::Traffic> traffic() const noexcept { return tcp::traffic_of(fd_); }
 
-  /// Whether a host closed our handle.
-  [[nodiscard]] bool taken_away() const noexcept;
-  /// Drops what the system has not sent yet, and tells the peer so. `close` is still to be called.
+  /// Whether the host program has closed the poll handle.
+  [[nodiscard]] bool closed_by_host() const noexcept;
+  /// Discards unsent data and sends a TCP reset. The caller must still call `close`.
   void reset() noexcept;
-  /// Gives the descriptor back at once. The handle goes when libuv is through with it.
+  /// Closes the descriptor immediately. The handle is freed in libuv's close callback.
   void close();
 
  private:
@@ -83,7 +83,7 @@ class Socket {
   uv_loop_t* const loop_;
   SocketOwner& owner_;
   LostHandles& lost_;
-  const util::ProcessMark process_;  // a child's copy moves nothing: the connection is its parent's
+  const util::ProcessMark process_;  // a forked child does no I/O: the connection belongs to the parent
   int fd_ = -1;
   int events_ = 0;
   bool connected_ = false;

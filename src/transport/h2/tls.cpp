@@ -19,9 +19,9 @@ constexpr std::string_view chosen = "h2";
 std::string reason() {
   const unsigned long code = ERR_peek_last_error();
   const char* const text = ERR_reason_error_string(code);
-  std::string told = text == nullptr ? "no reason is given" : text;
-  ERR_clear_error();  // the thread's list of errors is shared with whoever else uses OpenSSL on it
-  return told;
+  std::string detail = text == nullptr ? "no reason is given" : text;
+  ERR_clear_error();  // the thread's error queue is shared with other users of OpenSSL
+  return detail;
 }
 
 BIO* reader(const std::string& pem) { return BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())); }
@@ -37,7 +37,7 @@ bool add_authorities(SSL_CTX* context, const std::string& pem) {
     X509_free(certificate);
   }
   BIO_free(bio);
-  ERR_clear_error();  // the end of the text is told as an error
+  ERR_clear_error();  // OpenSSL reports the end of the input as an error
   return added > 0;
 }
 
@@ -78,16 +78,16 @@ bool set_up(SSL_CTX* context, const core::TlsMaterial& material) {
   return use_certificate(context, material.certificate) && use_key(context, material.key);
 }
 
-// Codes of the server's certificate that name one cause alone.
+// Explains those verification errors of the server's certificate that have a single cause.
 std::string of_verification(long code, const SecurityFacts& facts) {
   switch (code) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-      return "the server's certificate, or one that leads to its authority, has expired";
+      return "the server's certificate, or another in its chain, has expired";
     case X509_V_ERR_CERT_NOT_YET_VALID:
-      return "the server's certificate, or one that leads to its authority, is not valid yet";
+      return "the server's certificate, or another in its chain, is not valid yet";
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return not_the_name(facts);
+      return name_mismatch(facts);
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
@@ -95,9 +95,9 @@ std::string of_verification(long code, const SecurityFacts& facts) {
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
       return std::string("the server's certificate is not signed by ") +
-             (facts.own_ca ? "TlsOptions::ca" : "an authority of the system (TlsOptions::ca names no other)");
+             (facts.own_ca ? "TlsOptions::ca" : "an authority of the system (TlsOptions::ca is not set)");
     default:
-      return "the server's certificate is refused";
+      return "the server's certificate failed verification";
   }
 }
 
@@ -113,7 +113,7 @@ Security::Security(const core::TlsMaterial& material) : certificate_ends_(materi
       material.certificate.empty() ? SecurityFacts::Certificate::none : SecurityFacts::Certificate::valid;
   context_ = SSL_CTX_new(TLS_client_method());
   if (context_ != nullptr && set_up(context_, material)) return;
-  error_ = "OpenSSL does not take the TLS options (" + reason() + ")";
+  error_ = "OpenSSL rejects the TLS options (" + reason() + ")";
   SSL_CTX_free(context_);
   context_ = nullptr;
 }
@@ -132,18 +132,18 @@ SecurityFacts Security::facts() const {
 TlsStream::TlsStream(const Security& security, const util::Address& address)
     : security_(security), ssl_(SSL_new(security.context())), in_(BIO_new(BIO_s_mem())), out_(BIO_new(BIO_s_mem())) {
   if (ssl_ == nullptr || in_ == nullptr || out_ == nullptr) throw std::bad_alloc();
-  BIO_set_mem_eof_return(in_, -1);  // empty = come again
+  BIO_set_mem_eof_return(in_, -1);  // an empty buffer means retry, not EOF
   SSL_set_bio(ssl_, in_, out_);
   SSL_set_connect_state(ssl_);
   const bool named = !security.server_name().empty();
-  // A socket of the machine itself has no name of its own.
+  // A unix socket has no host name.
   std::string host = named                                              ? security.server_name()
                      : address.kind == util::Address::Kind::unix_socket ? "localhost"
                                                                         : address.host;
-  // A name that is complete may end with a dot, which neither certificates nor SNI have (RFC 6066, section 3).
+  // A fully qualified name may end with a dot, which neither certificates nor SNI have (RFC 6066, section 3).
   if (host.ends_with('.')) host.pop_back();
   X509_VERIFY_PARAM* const checks = SSL_get0_param(ssl_);
-  if (X509_VERIFY_PARAM_set1_ip_asc(checks, host.c_str()) == 1) return;  // an address is not asked for by name
+  if (X509_VERIFY_PARAM_set1_ip_asc(checks, host.c_str()) == 1) return;  // no SNI for an IP address
   X509_VERIFY_PARAM_set1_host(checks, host.data(), host.size());
   SSL_set_tlsext_host_name(ssl_, host.c_str());
 }
@@ -185,8 +185,8 @@ TlsStream::Step TlsStream::send(std::string_view plain) {
     ERR_clear_error();
     const int size = SSL_write(ssl_, plain.data(), static_cast<int>(plain.size()));
     if (size <= 0) {
-      // Its output has room for everything, so there is nothing to wait for.
-      if (fail(size) == Step::ok) error_ = "TLS stopped amid a write";
+      // The memory BIO is unbounded, so a write never has to be retried.
+      if (fail(size) == Step::ok) error_ = "TLS failed during a write";
       return Step::failed;
     }
     plain.remove_prefix(static_cast<std::size_t>(size));
@@ -221,7 +221,7 @@ std::string TlsStream::explain() const {
   const unsigned long code = ERR_peek_error();
   const int why = ERR_GET_REASON(code);
   const char* const text = ERR_reason_error_string(code);
-  const std::string told = std::string(" (") + (text == nullptr ? "no reason is given" : text) + ")";
+  const std::string detail = std::string(" (") + (text == nullptr ? "no reason is given" : text) + ")";
   if (const long verdict = SSL_get_verify_result(ssl_);
       verdict != X509_V_OK && why == SSL_R_CERTIFICATE_VERIFY_FAILED) {
     return of_verification(verdict, facts) + " (certificate verify failed: " + std::to_string(verdict) + ", " +
@@ -232,14 +232,14 @@ std::string TlsStream::explain() const {
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
     case SSL_R_HTTP_REQUEST:
-      return std::string(speaks_no_tls) + told;
+      return std::string(speaks_no_tls) + detail;
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
     case SSL_R_UNSUPPORTED_PROTOCOL:
-      return std::string(speaks_old_tls) + told;
+      return std::string(speaks_old_tls) + detail;
     case SSL_AD_REASON_OFFSET + SSL_AD_NO_APPLICATION_PROTOCOL:
-      return std::string(speaks_no_http2) + told;
+      return std::string(speaks_no_http2) + detail;
     case SSL_R_TLSV1_UNRECOGNIZED_NAME:
-      return unknown_name(facts) + told;
+      return unknown_name(facts) + detail;
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_NO_CERTIFICATE:
@@ -248,12 +248,12 @@ std::string TlsStream::explain() const {
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-      return refused_certificate(facts) + told;
+      return refused_certificate(facts) + detail;
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
-      // A certificate is asked for once there is a cipher.
-      return (cipher_is_chosen ? refused_certificate(facts) : std::string(nothing_in_common)) + told;
+      // The server requests a client certificate only after a cipher has been chosen.
+      return (cipher_is_chosen ? refused_certificate(facts) : std::string(nothing_in_common)) + detail;
     default:
-      return (ready_ ? "TLS failed" : "the TLS handshake failed") + told;
+      return (ready_ ? "TLS failed" : "the TLS handshake failed") + detail;
   }
 }
 

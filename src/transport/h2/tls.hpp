@@ -14,7 +14,7 @@
 
 namespace norikv::transport::h2 {
 
-/// How connections are secured, shared by those that are secured alike. Immutable but for what OpenSSL counts in it.
+/// Security settings, shared by all connections that use them. Immutable, except for OpenSSL's internal counters.
 class Security {
  public:
   /// Plain text.
@@ -26,11 +26,11 @@ class Security {
 
   [[nodiscard]] bool tls() const noexcept { return facts_.tls; }
   [[nodiscard]] SSL_CTX* context() const noexcept { return context_; }
-  /// Why there is no context; empty = there is.
+  /// Why the TLS context could not be created; otherwise empty.
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
   /// Empty = the dialled host.
   [[nodiscard]] const std::string& server_name() const noexcept { return facts_.server_name; }
-  /// To explain a connection that failed at this moment.
+  /// The current facts for explaining a connection failure.
   [[nodiscard]] SecurityFacts facts() const;
 
  private:
@@ -50,15 +50,15 @@ class TlsStream {
 
   enum class Step : std::uint8_t { ok, closed, failed };
 
-  /// Goes on with the handshake, if it is not over, and appends what came in to `plain`. `failed`: `error` tells why.
+  /// Continues the handshake if necessary, and appends decrypted data to `plain`. After `failed`, see `error`.
   [[nodiscard]] Step receive(std::string_view bytes, std::string& plain);
   /// Encrypts. Only after the handshake.
   [[nodiscard]] Step send(std::string_view plain);
-  /// Moves what is to be sent to the end of `out`.
+  /// Moves the pending encrypted output to the end of `out`.
   void take_output(std::string& out);
 
   [[nodiscard]] bool ready() const noexcept { return ready_; }
-  /// The cause, and OpenSSL's own word on it.
+  /// The cause of the failure, followed by OpenSSL's error text.
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
 
  private:

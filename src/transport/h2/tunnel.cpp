@@ -28,11 +28,11 @@ Tunnel::Result Tunnel::receive(std::string_view& input) {
   constexpr std::string_view end = "\r\n\r\n";
   const std::size_t before = answer_.size();
   answer_.append(input.substr(0, longest_answer - before));
-  // The end may have begun in the bytes before.
+  // The terminator may start in the previous input.
   const std::size_t found = answer_.find(end, before - std::min(before, end.size() - 1));
   if (found == std::string::npos) {
     input.remove_prefix(answer_.size() - before);
-    return answer_.size() < longest_answer ? Result::more : refuse("its answer to CONNECT has no end");
+    return answer_.size() < longest_answer ? Result::more : refuse("its answer to CONNECT exceeds 16 KiB");
   }
   input.remove_prefix(found + end.size() - before);
   const std::string_view line = std::string_view(answer_).substr(0, answer_.find("\r\n"));

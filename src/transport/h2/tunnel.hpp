@@ -8,8 +8,7 @@
 #include "transport/tcp/proxy.hpp"
 #include "util/address.hpp"
 
-// The way to a node through an HTTP proxy, which is asked with CONNECT (RFC 9110, section 9.3.6) for a connection that
-// carries any bytes.
+// Tunnels a connection to a node through an HTTP proxy, with CONNECT (RFC 9110, section 9.3.6).
 namespace norikv::transport::h2 {
 
 using tcp::choose_proxy;
@@ -18,17 +17,17 @@ using tcp::Proxy;
 using tcp::proxy_of_environment;
 using tcp::ProxyChoice;
 
-/// The talk with the proxy, until the tunnel is there. No socket: bytes in, bytes out.
+/// The CONNECT handshake with the proxy. No socket: bytes in, bytes out.
 class Tunnel {
  public:
   enum class Result : std::uint8_t { more, open, refused };
 
-  /// What to send first.
+  /// The CONNECT request.
   [[nodiscard]] static std::string request(const Proxy& proxy, const util::Address& node);
 
-  /// Takes the proxy's answer from the front of `input`; what is left once it is open comes from the node.
+  /// Consumes the proxy's response from `input`. After `open`, the remaining input is data from the node.
   [[nodiscard]] Result receive(std::string_view& input);
-  /// How the proxy refused.
+  /// The reason after `refused`.
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
 
  private:

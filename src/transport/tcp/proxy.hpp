@@ -8,27 +8,27 @@
 
 #include "util/address.hpp"
 
-// Which HTTP proxy leads to a node, as gRPC documents it for the variables of the environment.
+// Selects the HTTP proxy for a node from environment variables, by gRPC's documented rules.
 namespace norikv::transport::tcp {
 
 struct Proxy {
   util::Address address;
-  std::string credentials{};  ///< "user:password" with its percent signs; empty = none.
+  std::string credentials{};  ///< "user:password", still percent-encoded; empty = none.
 };
 
-/// The proxy for a node, none, or why what is configured can't be followed.
+/// The proxy for a node, nullopt for a direct connection, or an error text if the setting is invalid.
 using ProxyChoice = tl::expected<std::optional<Proxy>, std::string>;
 
-/// What a URI such as "http://user:password@proxy:3128" names (port 443 if it names none), unless one of `exceptions`
-/// is the node: a list with commas or blanks of hosts, domains, blocks of addresses such as "10.0.0.0/8", or "*".
-/// An empty URI, or one with another scheme than http, is no proxy. The error never holds the credentials.
+/// Parses a proxy URI such as "http://user:password@proxy:3128" (default port 443). Returns nullopt if the URI is
+/// empty, its scheme is not http, or the node matches `exceptions`: a list of hosts, domains, CIDR blocks such as
+/// "10.0.0.0/8", or "*", separated by commas or blanks. The error never contains the credentials.
 [[nodiscard]] ProxyChoice choose_proxy(std::string_view uri, std::string_view exceptions, const util::Address& node);
 
-/// The same with the variables that gRPC reads: the first of grpc_proxy, https_proxy and http_proxy, and the first of
-/// no_grpc_proxy and no_proxy, that is set, if only to nothing. There is none for a unix socket.
+/// `choose_proxy` with the variables that gRPC reads: the first that is set, even if empty, of grpc_proxy, https_proxy
+/// and http_proxy, and likewise of no_grpc_proxy and no_proxy. Unix sockets never use a proxy.
 [[nodiscard]] ProxyChoice proxy_of_environment(const util::Address& node);
 
-/// "host:port" as a request names it: an IPv6 address in brackets.
+/// Formats "host:port" for an HTTP request, with an IPv6 address in brackets.
 [[nodiscard]] std::string host_and_port(const util::Address& address);
 
 }  // namespace norikv::transport::tcp

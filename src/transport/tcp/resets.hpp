@@ -4,15 +4,15 @@
 
 namespace norikv::transport::tcp {
 
-/// How many requests of one connection are reset when they run out of time. Peers end a connection on which many
-/// requests are reset before they looked at them (the HTTP/2 library of Rust after 20), and one that hangs looks at
-/// none. So few are reset until the peer has been heard again. The others are left alone: the peer was told their
-/// deadline, and what it still answers is dropped. Pure.
+/// Limits how many timed-out or cancelled requests are reset on one connection. Servers close a connection on which
+/// many streams are reset before they were accepted (Rust's HTTP/2 library after 20), and a hung server accepts none.
+/// So only a few are reset until data arrives from the peer again. The others are abandoned: the peer knows their
+/// deadline, and late responses are dropped. Pure.
 class ResetAllowance {
  public:
   static constexpr int most = 10;
 
-  /// Whether one more may be. `received`: bytes that have come from the peer so far.
+  /// Returns whether another reset is allowed, and counts it. `received`: total bytes received from the peer.
   [[nodiscard]] bool take(std::uint64_t received) noexcept {
     if (received != received_) taken_ = 0;
     received_ = received;

@@ -12,7 +12,7 @@ void SilenceDetector::on_request(TimePoint now) noexcept {
 
 void SilenceDetector::on_answer(std::size_t waiting) noexcept {
   limit_ = shortest_limit;
-  // While requests wait, the system tells when the last answer came. That is looked up only when it matters.
+  // While requests are pending, `advance_to` gets the time of the last data from the kernel, when the limit expires.
   if (stage_ == Stage::listening && waiting == 0) since_.reset();
 }
 
@@ -33,7 +33,7 @@ void SilenceDetector::on_replacement_failed(TimePoint now, std::size_t waiting) 
 std::optional<TimePoint> SilenceDetector::next_deadline() const noexcept {
   if (!since_ || stage_ == Stage::dialling) return std::nullopt;
   if (stage_ == Stage::listening) return *since_ + limit_;
-  if (stage_ == Stage::paused && !requested_) return std::nullopt;  // nobody needs the connection
+  if (stage_ == Stage::paused && !requested_) return std::nullopt;  // no request needs the connection
   return due_;
 }
 
@@ -44,7 +44,7 @@ SilenceDetector::Step SilenceDetector::advance_to(TimePoint now, const std::opti
     listen(std::nullopt);
     return Step::none;
   }
-  if (suspects() && has_spoken(*traffic)) {
+  if (suspects() && shows_activity(*traffic)) {
     const bool has_replacement = stage_ == Stage::dialling || stage_ == Stage::comparing;
     listen(waiting > 0 ? std::optional{now} : std::nullopt);
     return has_replacement ? Step::keep : Step::none;
@@ -53,7 +53,7 @@ SilenceDetector::Step SilenceDetector::advance_to(TimePoint now, const std::opti
   if (!due || now < *due) return Step::none;
   switch (stage_) {
     case Stage::listening:
-      // The time is told in milliseconds, and not exactly.
+      // The kernel's time is in milliseconds and imprecise, hence the tolerance.
       if (!traffic->unreachable && traffic->quiet_for < limit_ - limit_ / 16) {
         listen(waiting > 0 ? std::optional{now - traffic->quiet_for} : std::nullopt);
         return Step::none;
@@ -64,7 +64,7 @@ SilenceDetector::Step SilenceDetector::advance_to(TimePoint now, const std::opti
       limit_ = std::min(limit_ * limit_growth, longest_limit);
       return Step::ask;
     case Stage::paused:
-      // A frozen peer finds all new connections when it goes on; one that is out of reach finds none.
+      // Backs off for a frozen peer, where new connections pile up, but not for an unreachable one.
       if (std::exchange(replacement_was_silent_, false) && !traffic->unreachable) {
         due_ = dialled_ + interval_;
         interval_ = std::min(interval_ * interval_growth, longest_interval);
@@ -85,9 +85,9 @@ SilenceDetector::Step SilenceDetector::advance_to(TimePoint now, const std::opti
   return Step::none;
 }
 
-// A large request on a slow network is no silence: its bytes arrive one after the other. After an outage the peer can
-// be heard long before the system sends our requests again; until then the connection is of no use.
-bool SilenceDetector::has_spoken(const Traffic& traffic) const noexcept {
+// Progress in sending a large request on a slow network counts as activity. After an outage, data from the peer can
+// arrive long before the kernel retransmits our requests; until then the connection is unusable.
+bool SilenceDetector::shows_activity(const Traffic& traffic) const noexcept {
   if (traffic.unreachable) return false;
   return traffic.received != before_.received || (traffic.sending && traffic.acknowledged != before_.acknowledged);
 }

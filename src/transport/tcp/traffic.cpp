@@ -18,10 +18,10 @@ std::optional<Traffic> traffic_of([[maybe_unused]] int descriptor) noexcept {
   socklen_t size = sizeof info;
   constexpr std::size_t needed = offsetof(tcp_info, tcpi_notsent_bytes) + sizeof info.tcpi_notsent_bytes;
   if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || size < needed) return std::nullopt;
-  constexpr int established = 1;  // TCP_ESTABLISHED of netinet/tcp.h, which can't be included beside the other one
+  constexpr int established = 1;  // TCP_ESTABLISHED of netinet/tcp.h, which conflicts with linux/tcp.h
   if (info.tcpi_state != established) return std::nullopt;
-  // A single lost packet is usual. The number of retransmissions would not do: an acknowledgement of older bytes clears
-  // it, while the newer ones go on waiting for the long pause that the system has come to.
+  // A single lost packet is normal. The retransmission count is unsuitable: an acknowledgement of older bytes clears
+  // it, while newer bytes still wait for the backed-off retransmission timeout.
   const bool unreachable = info.tcpi_unacked > 0 && info.tcpi_backoff > 1;
   return Traffic{info.tcpi_bytes_received, info.tcpi_bytes_acked, info.tcpi_notsent_bytes > 0,
                  std::chrono::milliseconds{info.tcpi_last_data_recv}, unreachable};
@@ -40,7 +40,7 @@ std::uint64_t identity_of([[maybe_unused]] int descriptor) noexcept {
 }
 
 void reset(int descriptor) noexcept {
-  // On a connected socket this is the call that breaks the connection off (connect(2)).
+  // Connecting to AF_UNSPEC aborts the connection; see connect(2).
   sockaddr nowhere{};
   nowhere.sa_family = AF_UNSPEC;
   (void)connect(descriptor, &nowhere, sizeof nowhere);

@@ -5,22 +5,21 @@
 
 #include <norikv/types.hpp>
 
-// What the system knows about an open TCP connection, whoever reads and writes it. Linux tells; elsewhere nothing is
-// known.
+// The kernel's statistics of an open TCP connection, whichever library does its I/O. Available only on Linux.
 namespace norikv::transport::tcp {
 
 struct Traffic {
   std::uint64_t received = 0;      ///< Bytes, since the connection was made.
-  std::uint64_t acknowledged = 0;  ///< Bytes that have arrived at the peer's system.
-  bool sending = false;            ///< There are others that could not be sent yet.
-  Duration quiet_for{0};           ///< Since the last bytes came.
-  bool unreachable = false;        ///< The peer's system does not acknowledge what is sent again and again.
+  std::uint64_t acknowledged = 0;  ///< Bytes that the peer's kernel has acknowledged.
+  bool sending = false;            ///< The send buffer has unsent bytes.
+  Duration quiet_for{0};           ///< Time since data was last received.
+  bool unreachable = false;        ///< Repeated retransmissions are unacknowledged.
 };
 
-/// None if the descriptor is no TCP connection that is open on both sides, or nothing is known.
+/// Returns nullopt if the descriptor is not an established TCP connection, or statistics are unavailable.
 [[nodiscard]] std::optional<Traffic> traffic_of(int descriptor) noexcept;
 
-/// A number that no other socket has while the system runs; 0 = unknown.
+/// An id of the socket that is unique until reboot; 0 = unknown.
 [[nodiscard]] std::uint64_t identity_of(int descriptor) noexcept;
 
 /// Ends the connection at once: what was not sent yet is dropped, and the peer gets a reset. The descriptor stays open.

@@ -2,23 +2,23 @@
 
 namespace norikv::transport {
 
-std::string not_the_name(const SecurityFacts& facts) {
+std::string name_mismatch(const SecurityFacts& facts) {
   if (facts.server_name.empty())
-    return "the server's certificate does not hold the name under which the node is dialled, and "
-           "TlsOptions::server_name names no other";
-  return "the server's certificate does not hold TlsOptions::server_name \"" + facts.server_name + "\"";
+    return "the server's certificate does not match the node's host name or address, and "
+           "TlsOptions::server_name is not set";
+  return "the server's certificate does not match TlsOptions::server_name \"" + facts.server_name + "\"";
 }
 
 std::string unknown_name(const SecurityFacts& facts) {
   if (facts.server_name.empty())
-    return "the server serves nothing under the name under which the node is dialled, and TlsOptions::server_name "
-           "names no other";
-  return "the server serves nothing under TlsOptions::server_name \"" + facts.server_name + "\"";
+    return "the server does not recognize the node's host name, and TlsOptions::server_name "
+           "is not set";
+  return "the server does not recognize TlsOptions::server_name \"" + facts.server_name + "\"";
 }
 
 std::string bad_server_certificate(const SecurityFacts& facts) {
   return std::string("the server's certificate is not signed by ") +
-         (facts.own_ca ? "TlsOptions::ca" : "an authority of the system (TlsOptions::ca names no other)") +
+         (facts.own_ca ? "TlsOptions::ca" : "an authority of the system (TlsOptions::ca is not set)") +
          ", has expired or is not valid yet";
 }
 

@@ -27,11 +27,11 @@ using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 using Context = std::unique_ptr<SSL_CTX, Free<SSL_CTX_free>>;
 
 tl::unexpected<std::string> refused(std::string why) {
-  ERR_clear_error();  // the thread's list of errors is shared with whoever else uses OpenSSL on it
+  ERR_clear_error();  // the thread's error queue is shared with other users of OpenSSL
   return tl::unexpected(std::move(why));
 }
 
-/// OpenSSL's own reason, which names no data.
+/// OpenSSL's reason for the last error. It contains none of the input.
 std::string reason() {
   const char* const text = ERR_reason_error_string(ERR_peek_last_error());
   return text == nullptr ? "no reason is given" : text;
@@ -39,7 +39,7 @@ std::string reason() {
 
 Bio reader(const std::string& pem) { return Bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()))); }
 
-/// Keys behind a passphrase are not read, instead of asking for it on the terminal.
+/// Makes reading an encrypted key fail, instead of prompting for the passphrase on the terminal.
 int no_passphrase(char*, int, int, void*) { return -1; }
 
 Checked<std::vector<Certificate>> read_certificates(const std::string& pem) {
@@ -62,7 +62,7 @@ Key read_key(const std::string& pem) {
 
 Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
   std::tm parts{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return refused("has no readable end of validity");
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return refused("has an invalid expiry date");
   return std::chrono::system_clock::from_time_t(timegm(&parts));
 }
 
@@ -76,16 +76,17 @@ Checked<CertificateFacts> check_certificate(const std::string& pem) {
   const auto certificates = read_certificates(pem);
   if (!certificates) return tl::unexpected(certificates.error());
   X509* const own = certificates->front().get();
-  // TLS refuses what is too weak for the system's policy, and would do so at each connection.
+  // Detects a certificate that is too weak for the system's policy, which would make every connection fail.
   const Context context(SSL_CTX_new(TLS_method()));
-  if (context == nullptr) return refused("can't be checked: OpenSSL creates no context (" + reason() + ")");
+  if (context == nullptr) return refused("can't be checked: OpenSSL failed to create a context (" + reason() + ")");
   if (SSL_CTX_use_certificate(context.get(), own) != 1) return refused("can't be used for TLS (" + reason() + ")");
   return end_of(own).map([](auto ends) { return CertificateFacts{ends}; });
 }
 
 Checked<void> check_key(const std::string& pem) {
   if (read_key(pem) != nullptr) return {};
-  if (pem.find("ENCRYPTED") != std::string::npos) return refused("is encrypted with a passphrase; give it without one");
+  if (pem.find("ENCRYPTED") != std::string::npos)
+    return refused("is encrypted with a passphrase; provide an unencrypted key");
   if (pem.find("PRIVATE KEY-----") == std::string::npos) return refused("holds no private key in the PEM format");
   return refused("holds a private key that can't be read (" + reason() + ")");
 }

@@ -6,27 +6,27 @@
 
 #include <tl/expected.hpp>
 
-// PEM texts, checked before anything is connected. No error holds any of the text.
+// Validates PEM texts before anything is connected. Errors never quote the input.
 namespace norikv::transport {
 
-/// Why something is not what it has to be: the end of a sentence that begins with its name.
+/// The error is the rest of a sentence; the caller puts the name of the checked option in front.
 template <class T>
 using Checked = tl::expected<T, std::string>;
 
-/// One certificate at least, and nothing that only looks like one.
+/// Checks that there is at least one certificate, and that none is malformed.
 [[nodiscard]] Checked<void> check_authorities(const std::string& pem);
 
-/// What is told about a client's own certificate.
+/// Properties of the client's certificate.
 struct CertificateFacts {
   std::chrono::system_clock::time_point ends;
 };
-/// A certificate that TLS would take, and behind it those that lead to its authority.
+/// Checks for a certificate that is usable for TLS, optionally followed by its intermediate certificates.
 [[nodiscard]] Checked<CertificateFacts> check_certificate(const std::string& pem);
 
-/// A private key without a passphrase.
+/// Checks for a private key without a passphrase.
 [[nodiscard]] Checked<void> check_key(const std::string& pem);
 
-/// That the key belongs to the certificate. Both have passed the checks above.
+/// Checks that the key matches the certificate. Both must have passed the checks above.
 [[nodiscard]] Checked<void> check_pair(const std::string& certificate, const std::string& key);
 
 }  // namespace norikv::transport
