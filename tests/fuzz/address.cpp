@@ -5,7 +5,7 @@
 
 #include "fuzz/property.hpp"
 
-// Addresses of nodes: what is taken can be written again, and then means the same.
+// Node addresses: an accepted address survives formatting and parsing again.
 namespace {
 
 using namespace norikv::fuzz;
@@ -34,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   } else {
     require(!address.error().empty() && address.error().size() < 100);
   }
-  if (norikv::util::is_host(text) && text != "unix") {  // which begins the address of a socket
+  if (norikv::util::is_host(text) && text != "unix") {  // "unix:" starts a socket address
     const bool is_ipv6 = text.find(':') != std::string_view::npos;
     const std::string host{text};
     require(norikv::util::parse_address((is_ipv6 ? "[" + host + "]" : host) + ":1").has_value());

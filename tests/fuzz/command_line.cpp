@@ -5,7 +5,7 @@
 #include "cli/parse.hpp"
 #include "fuzz/property.hpp"
 
-// Texts of the command line: what is taken is in its range, and can be written and read again.
+// Command-line values: an accepted value is within its range, and survives formatting and parsing again.
 namespace {
 
 using namespace norikv;

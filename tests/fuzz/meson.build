@@ -1,5 +1,5 @@
-# One program per parser. ./dev fuzz builds them with libFuzzer; everywhere else they are tests that run the corpus and
-# random changes of it. A target, its source and its corpus have one name.
+# One program per parser. ./dev fuzz builds them with libFuzzer; in other builds they are tests that run the corpus and
+# random mutations of it. A target, its source and its corpus share a name.
 fuzz_targets = {
   'address': norikv_util_dep,
   'command_line': [norikv_util_dep, fmt_dep],
@@ -15,7 +15,7 @@ if h2_enabled
   fuzz_targets += {'h2_receive': [norikv_h2_dep, proto_dep], 'tunnel': norikv_h2_dep}
 endif
 
-# Of the command only its pure part, which needs neither CLI11 nor the test cluster.
+# Only the command's parsers, which need neither CLI11 nor the test cluster.
 fuzz_sources = {'command_line': files('../../src/cli/parse.cpp'), 'token_file': files('../../src/cli/parse.cpp')}
 
 # Runs a target without libFuzzer.

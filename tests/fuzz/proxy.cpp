@@ -8,7 +8,7 @@ namespace {
 
 using norikv::util::Address;
 
-/// A unix socket has no proxy, and "." is no host that could be excepted.
+/// Falls back to a fixed node for a unix socket, which has no proxy, and for ".", which no exception can name.
 Address node_of(std::string_view text) {
   const auto parsed = norikv::util::parse_address(text);
   return parsed && parsed->port != 0 && parsed->host != "." ? *parsed : Address{Address::Kind::name, "node", 7447};
@@ -28,7 +28,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const ProxyChoice choice = choose_proxy(uri, exceptions, node);
   if (!choice) {
     require(choice.error().size() < 300);
-    // What stands in front of an @ may be a password.
+    // The text before an @ may be a password.
     constexpr std::string_view secret = "Zq9Zq9";
     std::string marked{uri};
     if (const std::size_t at = uri.rfind('@'); at != std::string_view::npos) marked.insert(at, secret);
@@ -40,13 +40,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!*choice) return 0;
   const Proxy& proxy = **choice;
   require(uri.find(proxy.credentials) != std::string_view::npos);
-  // What was understood is a URI that means the same.
+  // Formatting the result and parsing it again yields the same proxy.
   const std::string written =
       "http://" + (proxy.credentials.empty() ? "" : proxy.credentials + "@") + host_and_port(proxy.address);
   const ProxyChoice again = choose_proxy(written, exceptions, node);
   require(again && *again && (*again)->credentials == proxy.credentials);
   require(host_and_port((*again)->address) == host_and_port(proxy.address));
-  // One more exception is enough to go without it.
+  // Adding the node to the exceptions disables the proxy.
   require(!*choose_proxy(uri, std::string{exceptions} + "," + node.host, node));
   return 0;
 }

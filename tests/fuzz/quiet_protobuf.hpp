@@ -6,7 +6,7 @@
 
 namespace norikv::fuzz {
 
-/// Protobuf writes a line to stderr for each text that is no UTF-8, which would be thousands.
+/// Silences protobuf, which would log thousands of lines about invalid UTF-8.
 inline const auto former_log_handler = google::protobuf::SetLogHandler(nullptr);
 
 }  // namespace norikv::fuzz

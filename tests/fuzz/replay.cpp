@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-// Where there is no fuzzer: runs a target with each file of its corpus, then with random changes of them, in the same
-// order each time, for half a second at most.
+// The driver for builds without libFuzzer: runs a target with each file of its corpus, then with a fixed sequence of
+// random mutations for at most half a second.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 namespace {
@@ -25,8 +25,8 @@ constexpr std::size_t largest_input = 8192;
 
 std::string input;
 
-/// Tells which input it was, in hex digits, when the program ends in it.
-extern "C" void tell_input(int signal_number) {
+/// Prints the current input in hex when the program crashes.
+extern "C" void print_input(int signal_number) {
   for (const char byte : input) {
     const char digits[] = {"0123456789abcdef"[static_cast<unsigned char>(byte) >> 4],
                            "0123456789abcdef"[static_cast<unsigned char>(byte) & 15]};
@@ -50,7 +50,7 @@ class Mutator {
   }
 
  private:
-  // The same numbers with every standard library, which its distributions do not promise.
+  // Avoids the standard distributions, whose results differ between standard libraries.
   std::size_t below(std::size_t end) { return random_() % std::max<std::size_t>(end, 1); }
   const std::string& any_file() { return corpus_[below(corpus_.size())]; }
 
@@ -98,7 +98,7 @@ int main(int count, char** arguments) {
   if (count != 2) return 2;
   const std::vector<std::string> corpus = read(arguments[1]);
   if (corpus.empty()) return 1;
-  for (const int signal_number : {SIGABRT, SIGSEGV}) std::signal(signal_number, tell_input);
+  for (const int signal_number : {SIGABRT, SIGSEGV}) std::signal(signal_number, print_input);
   for (const std::string& file : corpus) {
     input = file;
     run();

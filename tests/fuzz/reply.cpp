@@ -6,8 +6,8 @@
 #include "wire/vectors.hpp"
 #include "wire/wire.hpp"
 
-// Replies of servers: every decoder gets the same bytes. What it takes for a success is what protobuf reads too, and no
-// larger than the reply.
+// Server replies: every decoder gets the same bytes. A successful result agrees with protobuf's and is no larger than
+// the reply.
 namespace {
 
 using namespace norikv;

@@ -5,8 +5,8 @@
 #include "norikv.pb.h"
 #include "wire/wire.hpp"
 
-// Requests, of which the client reads some again: a byte for the time to live, a line with the idempotency key, a line
-// with the key, then the value.
+// Encoded requests, which the client sometimes parses again. Input: a byte for the TTL, a line with the idempotency
+// key, a line with the key, then the value.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace norikv;
   using norikv::fuzz::require;
@@ -29,7 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   v1::PutRequest message;
   const std::string renamed = bytes + wire::encode_idempotency_key("other", wire::Method::put);
-  if (!message.ParseFromString(renamed)) return 0;  // the idempotency key is no UTF-8, which the client checks before
+  if (!message.ParseFromString(renamed)) return 0;  // the idempotency key is not UTF-8; the client rejects that
   require(message.key() == put.key && message.value() == put.value && message.ttl_ms() == put.ttl_ms);
   require(message.idempotency_key() == "other" && message.has_if_match() == put.if_match.has_value());
   return 0;

@@ -4,8 +4,8 @@
 #include "core/operations/status_policy.hpp"
 #include "fuzz/property.hpp"
 
-// What a failed request means: a byte for the status, one for the method, one for what is known about sending; then a
-// line with the pause that the server asks for, and its words.
+// Classification of failed requests. Input: a byte each for the status, the method and `Sent`, then a line with the
+// server's pushback time, then its message.
 namespace {
 
 using namespace norikv;

@@ -4,7 +4,7 @@
 #include "cli/parse.hpp"
 #include "fuzz/property.hpp"
 
-// Token files: a token is one tidy line of the file, and an error tells nothing of it but one character.
+// Token files: a token is one trimmed, printable line of the file, and an error reveals at most one character.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace norikv::cli;
   using norikv::fuzz::require;

@@ -5,8 +5,8 @@
 
 #include "fuzz/property.hpp"
 
-// Trace contexts, a line with the parent and a line with the state: what travels on is short and can be a header, and
-// its parts are valid too.
+// Trace contexts. Input: a line with the traceparent, then the tracestate. A propagated context is short and valid in a
+// header, and each member of its state is valid on its own.
 namespace {
 
 using namespace norikv::fuzz;
@@ -38,7 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (context == nullptr) return 0;
   require(context->traceparent == parent && parent.size() >= 55 && parent.size() <= 256 && is_printable(parent));
   require(context->tracestate == (is_tracestate(state) ? state : std::string_view{}));
-  // A parent of a later version is one of version 0, once it is cut to that.
+  // A traceparent of a later version is valid as version 0 after truncation.
   require(norikv::util::is_traceparent("00" + std::string{parent.substr(2, 53)}));
   return 0;
 }

@@ -5,7 +5,7 @@
 
 #include "fuzz/property.hpp"
 
-// A proxy's answer to CONNECT, behind a byte that says in which pieces it comes. The pieces make no difference.
+// Input: a byte for the chunk size, then a proxy's response to CONNECT. The result must not depend on the chunk size.
 namespace {
 
 using norikv::fuzz::require;

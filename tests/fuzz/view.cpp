@@ -6,8 +6,8 @@
 #include "util/text.hpp"
 #include "wire/view.hpp"
 
-// Views of the cluster, behind a byte that says how large the slices are in which they are decoded. Slices make no
-// difference, and what both decoders take is the same view.
+// Input: a byte for the slice size, then a ClusterView. The result must not depend on the slice size, and must equal
+// that of `decode_view` if both succeed.
 namespace {
 
 using namespace norikv;

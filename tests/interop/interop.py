@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The h2 transport against servers that others wrote: grpc-go and grpc-js, built from their packages where there are the tools.
+"""Tests the h2 transport against servers of grpc-go and grpc-js, which are built if their tools are installed.
 
 usage: interop.py INTEROP-TESTS BUILD-DIRECTORY [unittest's arguments]
 """
@@ -18,7 +18,7 @@ import report  # noqa: E402
 program = None
 work = None
 
-# Packages come over the network once; then they are in the build directory.
+# Seconds. Allows for downloading the packages on the first run.
 PATIENCE = 240
 
 
@@ -47,7 +47,7 @@ class Interop(unittest.TestCase):
         with subprocess.Popen(command, cwd=place, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as server:
             try:
                 port = server.stdout.readline().strip()
-                self.assertTrue(port.isdigit(), f"the server told no port: {port!r}")
+                self.assertTrue(port.isdigit(), f"the server printed no port: {port!r}")
                 ran = subprocess.run([program], env=os.environ | {"NORIKV_INTEROP_ADDRESS": f"127.0.0.1:{port}"},
                                      capture_output=True, text=True, timeout=PATIENCE)
                 self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)

@@ -6,7 +6,8 @@
 #include "transport/h2/h2_transport.hpp"
 #include "transport/test_client.hpp"
 
-// The h2 transport against a server that others wrote, which does what the requests say: NORIKV_INTEROP_ADDRESS.
+// The h2 transport against a third-party gRPC server at NORIKV_INTEROP_ADDRESS. A request's prefix selects the server's
+// behaviour.
 namespace norikv::test {
 namespace {
 
@@ -70,7 +71,7 @@ TEST_CASE("interop: a stream's views come in order, and then its end") {
   for (std::uint64_t i = 0; i < 3; ++i) CHECK(client.views.at(id)[i].epoch == i + 1);
 }
 
-// The last one: the server is gone after it.
+// Must run last, because it stops the server.
 TEST_CASE("interop: a server that stops lets calls under way end") {
   TestClient client(h2, {address()});
   std::vector<core::CallId> calls;

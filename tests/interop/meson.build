@@ -1,4 +1,4 @@
-# Servers that others wrote. Their packages are fetched into the build directory, or the test is skipped with a word.
+# Third-party gRPC servers. Their packages are fetched into the build directory; if that fails, the test is skipped.
 interop_tests = executable('interop_tests', files('interop_test.cpp', '../transport/test_client.cpp'),
   include_directories: [public_include, source_include, tests_include], build_by_default: false,
   cpp_args: transport_args, dependencies: [transport_deps, catch_dep, uv_dep, threads_dep])

@@ -1,4 +1,5 @@
-// A server of grpc-js that does what the requests say (tests/interop/interop_test.cpp); bytes in, bytes out.
+// A grpc-js server for tests/interop/interop_test.cpp. Messages are raw bytes; a request's prefix selects the
+// behaviour.
 'use strict';
 const grpc = require('@grpc/grpc-js');
 
