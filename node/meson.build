@@ -1,4 +1,4 @@
-# The add-on of the package for Node. It is on the loop of the Node that loads it, so it calls the libuv of that process.
+# The add-on of the Node package. It runs on Node's event loop, so it uses the libuv of the process that loads it.
 node_program = find_program('node', required: get_option('node').disable_auto_if(meson.is_subproject()))
 node_include = ''
 if node_program.found()
@@ -12,7 +12,7 @@ endif
 
 if node_enabled
   node_map = meson.current_source_dir() / 'addon' / 'addon.map'
-  # The tests copy the add-on to elsewhere. The one that is published has the library inside.
+  # The tests copy the add-on, so it needs an absolute rpath. The published one links the library statically.
   node_rpath = get_option('default_library') == 'static' ? '' : meson.project_build_root() / 'src' / 'package'
   node_addon = shared_module('norikv_node',
     files('addon/client.cpp', 'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Makes the package `norikv` as npm packs it: the compiled TypeScript, the add-on, the documents.
+"""Builds the npm package `norikv` from the compiled TypeScript, the add-on and the documents.
 
-usage: package.py FOLDER ADD-ON [LICENSES]: LICENSES is a file with those of what the add-on has inside.
+usage: package.py FOLDER ADD-ON [LICENSES]: LICENSES is a file with the licences of the statically linked libraries.
 """
 
 import json
@@ -14,7 +14,7 @@ SOURCE = Path(__file__).resolve().parent
 
 
 def output(*command: str, cwd: Path) -> str:
-    """What a program prints; its errors go to the terminal."""
+    """Runs a program and returns its stdout; stderr goes to the terminal."""
     return subprocess.run(command, cwd=cwd, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
@@ -34,7 +34,7 @@ def make(folder: Path, addon: Path, licenses: Path | None = None) -> Path:
     shutil.copytree(SOURCE / "src", folder / "src")
     for file in [*SOURCE.glob("*.json"), SOURCE / "README.md", *SOURCE.parent.glob("LICENSE-*")]:
         shutil.copy(file, folder)
-    # The documents that its README links to, which has other neighbours in the package.
+    # The documents that the README links to. Their relative path differs in the package.
     shutil.copytree(SOURCE.parent / "docs", folder / "docs")
     readme = folder / "README.md"
     readme.write_text(readme.read_text().replace("](../docs/", "](docs/"))

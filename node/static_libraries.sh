@@ -7,7 +7,7 @@ mkdir -p "$1"
 cd "$1"
 [[ ! -f done ]] || exit 0
 
-# Lists of its own: the system may have no sources of packages configured, and that stays so.
+# Uses private apt lists, so that the system's configuration needs no deb-src entries and is not changed.
 mkdir -p apt/lists apt/parts
 for file in /etc/apt/sources.list /etc/apt/sources.list.d/{debian,ubuntu}.{list,sources}; do
   [[ ! -f $file ]] || sed 's/^\(Types: *\)deb$/\1deb-src/; s/^deb /deb-src /' "$file" >"apt/parts/${file##*/}"
@@ -17,7 +17,7 @@ options=(-q -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$PWD/apt
 apt-get "${options[@]}" update
 apt-get "${options[@]}" source fmtlib nghttp2 protobuf
 
-# archive SOURCE TARGET MODULE ARGS...: compiles one library, and describes it as the system's is described.
+# archive SOURCE TARGET MODULE ARGS...: compiles one library, and derives its .pc file from the system's.
 archive() {
   local source=$1 target=$2 module=$3
   shift 3

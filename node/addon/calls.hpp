@@ -6,7 +6,7 @@
 
 #include <node_api.h>
 
-// What goes from JavaScript to C++ and back in a call.
+// Node-API wrappers for calls between JavaScript and C++.
 namespace norikv::node {
 
 /// The arguments of a call; those that were not given are undefined.
@@ -26,10 +26,10 @@ class Arguments {
   void* data_ = nullptr;
 };
 
-/// A promise that is pending: settle it once. Until then it keeps alive whoever awaits it.
+/// A pending promise, which must be settled exactly once. Until then its continuations are not garbage-collected.
 class Promise {
  public:
-  /// `promise` becomes what JavaScript gets.
+  /// Sets `promise` to the value to return to JavaScript.
   Promise(napi_env env, napi_value& promise) : env_(env) { napi_create_promise(env, &deferred_, &promise); }
   void resolve(napi_value value) const { napi_resolve_deferred(env_, deferred_, value); }
   void reject(napi_value error) const { napi_reject_deferred(env_, deferred_, error); }
@@ -39,7 +39,7 @@ class Promise {
   napi_deferred deferred_ = nullptr;
 };
 
-/// A function of JavaScript, kept alive.
+/// A strong reference to a JavaScript function.
 class Function {
  public:
   Function(napi_env env, napi_value function) : env_(env) { napi_create_reference(env, function, 1, &reference_); }
@@ -49,7 +49,7 @@ class Function {
     if (reference_ != nullptr) napi_delete_reference(env_, reference_);
   }
 
-  /// Calls it. What it throws becomes an `uncaughtException`, and the result is null.
+  /// Calls the function. If it throws, raises `uncaughtException` and returns null.
   napi_value operator()(std::initializer_list<napi_value> arguments) const {
     napi_value function = nullptr, self = nullptr, result = nullptr, error = nullptr;
     napi_get_reference_value(env_, reference_, &function);

@@ -10,7 +10,7 @@
 namespace norikv::node {
 namespace {
 
-// What a get gives, as src/native.ts numbers it.
+// Flags for the result of a get; must match src/native.ts.
 constexpr std::uint32_t as_text = 1, with_version = 2;
 
 napi_value entry(napi_env env, const std::optional<Entry>& found, std::uint32_t form) {
@@ -27,14 +27,14 @@ std::uint32_t whole(napi_env env, napi_value value) {
   return result;
 }
 
-/// Null: the key must be missing. A text: it must have this version; what is none is one that no key has.
+/// Null: the key must be missing. A string: the key must have this version; a malformed version matches no key.
 std::optional<Precondition> precondition(napi_env env, napi_value given) {
   if (is(env, given, napi_null)) return absent;
   if (!is(env, given, napi_string)) return std::nullopt;
   return at(parse_version(text(env, given)).value_or(Version{}));
 }
 
-/// The level of this name; the default for none.
+/// The consistency level with this name, or the default.
 Consistency consistency(napi_env env, napi_value given) {
   if (!is(env, given, napi_string)) return Consistency::lease;
   const std::string name = text(env, given);
@@ -45,7 +45,7 @@ Consistency consistency(napi_env env, napi_value given) {
 
 }  // namespace
 
-// --- the life of a client ---
+// --- lifecycle ---
 
 napi_value NativeClient::define(napi_env env) {
   const auto method = [](const char* name, napi_callback function) {
@@ -117,14 +117,14 @@ void NativeClient::around_callbacks(const std::function<void()>& run) {
     run();
   } else {
     napi_handle_scope handles = nullptr;
-    napi_callback_scope callbacks = nullptr;  // at its end the promises' reactions run
+    napi_callback_scope callbacks = nullptr;  // promise reactions run when this scope closes
     napi_open_handle_scope(env_, &handles);
     napi_open_callback_scope(env_, nullptr, context_, &callbacks);
     run();
     napi_close_callback_scope(env_, callbacks);
     napi_close_handle_scope(env_, handles);
   }
-  // The callback of the close was the last one that the client had.
+  // The close callback is the client's last one.
   if (closed_ && hook_ != nullptr) release();
 }
 
@@ -199,7 +199,7 @@ napi_value NativeClient::remove(const Arguments& arguments) {
 
 napi_value NativeClient::update(const Arguments& arguments) {
   const Bytes key{env_, arguments[0]};
-  // Null, or any other result that is no value: the entry stays.
+  // If the function throws, or returns neither a string nor bytes, the entry is left unchanged.
   auto change = [this, function = Function{env_, arguments[1]},
                  ttl = milliseconds(env_, arguments[4])](const std::optional<Entry>& found) {
     if (environment_ends_) return Change::keep();
@@ -246,7 +246,7 @@ template <class Event>
 Subscription NativeClient::forward(const Observable<Event>& events, napi_value listener) {
   return events.subscribe([this, function = Function{env_, listener}](const Event& event) {
     if constexpr (requires { event.kind == EventKind::replay; }) {
-      if (event.kind == EventKind::replay) return;  // `cluster` tells the state
+      if (event.kind == EventKind::replay) return;  // the current state is available from `cluster`
     }
     if (!environment_ends_) function({to_js(env_, event)});
   });

@@ -15,14 +15,14 @@
 
 namespace norikv::node {
 
-/// What an object of the JavaScript class `NativeClient` holds: a client on the loop of its thread's Node.
-/// src/native.ts declares the methods; src/client.ts alone calls them, and has checked the types.
+/// The native part of the JavaScript class `NativeClient`: a client on the event loop of its Node thread. src/native.ts
+/// declares the methods; their only caller, src/client.ts, checks the argument types.
 ///
-/// It goes when the object was collected and the client has closed, whichever comes last. A worker or program that ends
+/// It is deleted once the JavaScript object has been collected and the client has closed. An exiting worker or program
 /// waits for the close, because the client's handles are on its loop.
 class NativeClient {
  public:
-  /// The class, as JavaScript has it.
+  /// Defines the JavaScript class and returns its constructor.
   [[nodiscard]] static napi_value define(napi_env env);
 
   NativeClient(const NativeClient&) = delete;
@@ -51,10 +51,10 @@ class NativeClient {
   napi_value hold(const Arguments& arguments);
   napi_value close(const Arguments& arguments);
 
-  /// The callback of a call: settles its promise with what `convert` makes of the result.
+  /// Creates `promise`, and returns a callback that resolves it with the converted result or rejects it.
   template <class Convert>
   [[nodiscard]] auto settle(napi_value call, napi_value& promise, Convert convert);
-  /// Lets JavaScript cancel the operation by the number that it gave the call; 0 = it never will.
+  /// Registers the operation for `cancel` under the call's id; 0 = not cancellable.
   void keep(napi_value call, const Operation& operation);
   template <class Event>
   [[nodiscard]] Subscription forward(const Observable<Event>& events, napi_value listener);
@@ -64,7 +64,7 @@ class NativeClient {
   void release();
 
   napi_env env_;
-  napi_async_cleanup_hook_handle hook_ = nullptr;  ///< Null once the client has closed and nothing is left of it.
+  napi_async_cleanup_hook_handle hook_ = nullptr;  ///< Null once the client has closed and `release` has run.
   napi_async_context context_ = nullptr;
   bool closed_ = false;
   bool collected_ = false;

@@ -11,7 +11,7 @@
 namespace norikv::node {
 namespace {
 
-/// The function by which JavaScript answers a request for a token: (token, milliseconds), or (undefined, reason).
+/// The callback with which JavaScript answers a token request: (token, lifetime in ms) or (undefined, reason).
 napi_value on_token(napi_env env, napi_callback_info info) {
   const Arguments arguments{env, info};
   const auto& reply = *static_cast<const TokenReply*>(arguments.data());
@@ -51,7 +51,7 @@ TlsOptions tls_options(napi_env env, napi_value given) {
 ClientOptions client_options(napi_env env, napi_value given) {
   ClientOptions options{.nodes = texts(env, property(env, given, "nodes")), .writes = pipelined};
   options.connection.transport = TransportKind::h2;
-  // src/gate.ts limits calls and bytes, and lets the others wait. So nothing may be refused here.
+  // src/gate.ts limits calls and bytes and queues the excess, so the client itself must not reject any.
   options.limits.bytes = std::size_t{1} << 40;
   if (const napi_value shards = property(env, given, "totalShards"); is(env, shards, napi_number))
     options.total_shards = static_cast<std::uint32_t>(number(env, shards));

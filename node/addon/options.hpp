@@ -6,10 +6,10 @@
 
 namespace norikv::node {
 
-/// The options of a client from an object as `NativeOptions` in src/native.ts describes it.
+/// Converts a `NativeOptions` object (src/native.ts).
 [[nodiscard]] ClientOptions client_options(napi_env env, napi_value given);
 
-/// `true`, a text of the user's, or nothing.
+/// Converts `true` (an automatic key), a string (the user's key) or undefined (no key).
 [[nodiscard]] IdempotencyKey idempotency_key(napi_env env, napi_value given);
 
 }  // namespace norikv::node

@@ -16,7 +16,7 @@ napi_value list(napi_env env, const Range& range, const Convert& convert) {
   return array;
 }
 
-/// A message for people, with the names that the options have in JavaScript.
+/// Replaces the C++ option names in a message with their JavaScript names.
 std::string message(std::string text) {
   static constexpr std::pair<std::string_view, std::string_view> names[] = {
       {"ClientOptions::total_shards", "totalShards"},
@@ -35,7 +35,7 @@ std::string message(std::string text) {
   return text;
 }
 
-/// Empty texts are null: JavaScript has no other word for "none".
+/// Converts an empty string to null, JavaScript's convention for "none".
 napi_value text_or_null(napi_env env, const std::string& text) { return text.empty() ? null(env) : to_js(env, text); }
 
 napi_value latency(napi_env env, const LatencyHistogram& histogram) {
@@ -68,7 +68,7 @@ Bytes::Bytes(napi_env env, napi_value value) {
   if (is(env, value, napi_string)) {
     napi_get_value_string_utf8(env, value, short_.data(), short_.size(), &size);
     view_ = {short_.data(), size};
-    if (size + 4 >= short_.size()) {  // cut, maybe before a character of up to four bytes
+    if (size + 4 >= short_.size()) {  // may have been truncated before a character of up to four bytes
       napi_get_value_string_utf8(env, value, nullptr, 0, &size);
       long_.resize(size + 1);
       napi_get_value_string_utf8(env, value, long_.data(), long_.size(), &size);
@@ -77,7 +77,7 @@ Bytes::Bytes(napi_env env, napi_value value) {
     valid_ = true;
     return;
   }
-  // Node 18 aborts in napi_get_buffer_info on what is no buffer.
+  // Node 18 aborts in napi_get_buffer_info if the value is not a buffer.
   if (napi_is_buffer(env, value, &valid_) != napi_ok || !valid_) return;
   void* data = nullptr;
   napi_get_buffer_info(env, value, &data, &size);
@@ -97,7 +97,7 @@ double number(napi_env env, napi_value value) {
 std::optional<Duration> milliseconds(napi_env env, napi_value value) {
   if (!is(env, value, napi_number)) return std::nullopt;
   const std::chrono::duration<double, std::milli> time{number(env, value)};
-  // Whatever is not positive, NaN too, is left to the client's own check; Infinity is no limit.
+  // Non-positive values and NaN are left for the client to reject; Infinity means no limit.
   if (!(time.count() > 0)) return Duration{-1};
   if (time >= max_duration) return Duration::max();
   return std::chrono::ceil<Duration>(time);

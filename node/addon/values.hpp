@@ -14,14 +14,14 @@
 #include <norikv/error.hpp>
 #include <norikv/stats.hpp>
 
-// Values of JavaScript and those of the client. Where JavaScript can not run any more, as in a worker that ends, a
-// function gives null, and Node-API ignores what is made with it.
+// Conversions between JavaScript and C++ values. When JavaScript can no longer run, e.g. in a terminating worker, they
+// return null, and Node-API calls with that value have no effect.
 namespace norikv::node {
 
 [[nodiscard]] bool is(napi_env env, napi_value value, napi_valuetype type);
 
-/// The bytes of a string (as UTF-8) or a typed array; none for anything else. Those of an array are not copied: they
-/// are valid until JavaScript runs again.
+/// The bytes of a string (as UTF-8) or a typed array; not `valid` for other types. An array's bytes are not copied, and
+/// can be used only until JavaScript runs again.
 class Bytes {
  public:
   Bytes(napi_env env, napi_value value);
@@ -33,7 +33,7 @@ class Bytes {
   [[nodiscard]] std::string_view view() const noexcept { return view_; }
 
  private:
-  std::array<char, 1536> short_;  // a key fits, and a short value
+  std::array<char, 1536> short_;  // large enough for a key or a short value
   std::string long_;
   std::string_view view_;
   bool valid_ = false;
@@ -43,7 +43,7 @@ class Bytes {
 [[nodiscard]] std::string text(napi_env env, napi_value value);
 /// A number; 0 for anything else.
 [[nodiscard]] double number(napi_env env, napi_value value);
-/// Milliseconds; none for anything but a number.
+/// Converts a number of milliseconds; nullopt for other types.
 [[nodiscard]] std::optional<Duration> milliseconds(napi_env env, napi_value value);
 [[nodiscard]] bool truth(napi_env env, napi_value value);
 [[nodiscard]] napi_value property(napi_env env, napi_value object, const char* name);
@@ -66,7 +66,7 @@ class Bytes {
 [[nodiscard]] napi_value to_js(napi_env env, const WarningEvent& event);
 [[nodiscard]] napi_value buffer(napi_env env, std::string_view bytes);
 
-/// A version is an opaque text for JavaScript, whose numbers can't hold it.
+/// In JavaScript a version is an opaque string, because it does not fit in a number.
 [[nodiscard]] std::string version_text(Version version);
 [[nodiscard]] std::optional<Version> parse_version(std::string_view text);
 

@@ -50,8 +50,8 @@ const rulesOf = {
 } satisfies Record<string, Record<string, Rule>>;
 
 /**
- * Throws for options that the types do not allow, but JavaScript does. Ignored, they would do harm: with `TTL`, or with
- * a `ttl` from the environment, which is a string, a key would be stored for ever.
+ * Throws for options that violate the TypeScript types, which plain JavaScript can pass. Ignoring them would be
+ * harmful: with a misspelled `TTL`, or a `ttl` string from the environment, a key would never expire.
  */
 export function checkOptions(call: keyof typeof rulesOf, options: object): void {
   if (typeof options !== 'object' || options === null) throw mustBe('the options', 'an object', options);
@@ -76,7 +76,7 @@ export function sizeOf(name: string, bytes: Bytes): number {
   throw Object.assign(error, { code: 'ERR_INVALID_ARG_TYPE' });
 }
 
-/** The type or class of a value; its content may be secret. */
+/** The type or class of a value. Omits the content, which may be secret. */
 function kindOf(value: unknown): string {
   if (value === null) return 'null';
   return typeof value === 'object' ? Object.prototype.toString.call(value).slice('[object '.length, -1) : typeof value;

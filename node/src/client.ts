@@ -14,7 +14,8 @@ import { processWarnings } from './warnings';
 
 const maxBytes = 64 * 1024 * 1024;
 const maxReads = 4096;
-// More are not faster. A client that is busy with thousands can't tell in time which ones NoriKV 0.1.0 has lost.
+// A higher limit is not faster, and with thousands in flight the client can't detect in time which writes NoriKV 0.1.0
+// has lost.
 const maxWrites = 256;
 
 // Node 18 does not have the symbol.
@@ -27,8 +28,8 @@ export interface Client {
 }
 
 /**
- * A client of one cluster. It connects by itself, and lets the program end while no call is pending. Of any number of
- * calls some are under way at a time; the others wait.
+ * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending. It
+ * accepts any number of calls: a limited number are in flight, and the rest are queued.
  */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only narrows methods of EventEmitter
 export class Client extends EventEmitter {
@@ -78,7 +79,7 @@ export class Client extends EventEmitter {
       this.#native.put(key, value, timeout, call, ttl, condition, idempotencyKey));
   }
 
-  /** Removes a key, if it is there. */
+  /** Removes a key, if it exists. */
   async remove(key: Bytes, options: RemoveOptions = {}): Promise<void> {
     checkOptions('remove', options);
     const { timeout, idempotencyKey } = options;
@@ -87,8 +88,9 @@ export class Client extends EventEmitter {
   }
 
   /**
-   * Reads the key, asks `change` for the new value, and writes that if the key has not changed since; if it has, all of
-   * it again. With undefined the key stays as it is. Gives the entry as it is then; null if it is missing.
+   * Reads the key, calls `change` for the new value, and writes it if the key has not changed meanwhile; otherwise
+   * starts again. If `change` returns undefined, nothing is written. Resolves to the resulting entry, or null if the
+   * key is missing.
    */
   update(key: Bytes, change: (value: string | null) => Bytes | undefined,
          options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>;
@@ -124,7 +126,7 @@ export class Client extends EventEmitter {
     return version === null || latest === null ? null : { value: decode(latest), version };
   }
 
-  /** Resolves once a node has answered, or all nodes have. */
+  /** Resolves once a node has answered or, with `allNodes`, every node. */
   async ready(options: { timeout?: number; allNodes?: boolean } = {}): Promise<this> {
     checkOptions('ready', options);
     try {
@@ -144,7 +146,7 @@ export class Client extends EventEmitter {
     return this.#native.stats();
   }
 
-  /** The events `topology`, one after the other, until the client closes. Keeps the program running. */
+  /** Yields the `topology` events until the client closes. Keeps the process alive. */
   async *watch(options: { signal?: AbortSignal } = {}): AsyncGenerator<TopologyEvent, void, undefined> {
     checkOptions('watch', options);
     const { signal } = options;
@@ -169,7 +171,7 @@ export class Client extends EventEmitter {
     }
   }
 
-  /** Keeps the program running even while no call is pending, for its listeners. */
+  /** Keeps the process alive even while no call is pending, so that listeners receive events. */
   ref(): this {
     this.#referenced = true;
     this.#hold();
@@ -183,8 +185,8 @@ export class Client extends EventEmitter {
   }
 
   /**
-   * Accepts no further call, waits for all others at most `grace` milliseconds (default 5000), and ends what is left
-   * with `CLOSED`. May be called again; the first `grace` that is over counts.
+   * Rejects new calls, waits up to `grace` milliseconds (default 5000) for pending ones, and fails the rest with
+   * `CLOSED`. May be called repeatedly; the grace period that expires first applies.
    */
   async close(options: { grace?: number } = {}): Promise<void> {
     checkOptions('close', options);
@@ -192,7 +194,7 @@ export class Client extends EventEmitter {
     const timer = setTimeout(() => {
       this.#refuses = true;
       void this.#native.close();
-    }, Math.min(options.grace ?? 5000, 2 ** 31 - 1));  // setTimeout takes no more
+    }, Math.min(options.grace ?? 5000, 2 ** 31 - 1));  // the maximum of setTimeout
     try {
       await this.#closed;
     } finally {
@@ -205,7 +207,7 @@ export class Client extends EventEmitter {
   }
 
   override removeAllListeners(...name: [name?: string | symbol]): this {
-    super.removeAllListeners(...name);  // it takes an undefined argument for the name of an event
+    super.removeAllListeners(...name);  // an explicit undefined would be treated as an event name
     if (name.length === 0) this.#followListeners();
     return this;
   }
@@ -213,7 +215,7 @@ export class Client extends EventEmitter {
   async #finish(): Promise<void> {
     await Promise.all([this.#reads.idle(), this.#writes.idle()]);
     await this.#native.close();
-    process.nextTick(() => this.emit('close'));  // what a listener throws is none of the caller's business
+    process.nextTick(() => this.emit('close'));  // a listener that throws must not make `close` reject
   }
 
   #get(key: Bytes, options: GetOptions, form: number): Promise<unknown> {
@@ -263,8 +265,8 @@ export class Client extends EventEmitter {
   }
 
   /**
-   * Events cost something, and keep the client from being collected: they are only asked for while somebody listens.
-   * Warnings without a listener go to the process.
+   * Subscribes to native events only while they have listeners, because a subscription has overhead and prevents
+   * garbage collection of the client. Warnings without a listener become process warnings.
    */
   #followListeners(): void {
     const events = ['topology', 'connection', 'warning'];

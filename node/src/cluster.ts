@@ -3,7 +3,7 @@ export type NodeHealth = 'unknown' | 'up' | 'suspect' | 'down';
 
 /** What the client knows about the cluster at this moment. */
 export interface ClusterState {
-  /** `id` is the node's own name, once it told. */
+  /** `id` is the name that the node reports; null until it is known. */
   nodes: { address: string; id: string | null; health: NodeHealth }[];
   /** The address of each shard's leader, by the shard's number; null if none is known. */
   leaders: (string | null)[];
@@ -19,7 +19,7 @@ export interface LeaderChange {
 
 /** Nodes or leaders have changed; nodes are named by their addresses. */
 export interface TopologyEvent {
-  /** For people: why the client's view changed. */
+  /** A human-readable reason for the change. */
   cause: string;
   nodesAdded: string[];
   nodesRemoved: string[];
@@ -27,15 +27,15 @@ export interface TopologyEvent {
   leadersChanged: LeaderChange[];
 }
 
-/** The stream on which a node tells changes has another state. */
+/** The state of a node's topology stream has changed. */
 export interface ConnectionEvent {
   node: string;
   state: 'connecting' | 'connected' | 'lost' | 'backing_off' | 'silent';
-  /** Why, for people; may be empty. */
+  /** A human-readable reason; may be empty. */
   detail: string;
 }
 
-/** Something is wrong that no single call can report. */
+/** A problem that no single call can report. */
 export interface WarningEvent {
   kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed';
   message: string;
@@ -43,7 +43,7 @@ export interface WarningEvent {
   shard: number;
 }
 
-/** The events of a client, with what their listeners get. */
+/** The events of a client, and the arguments of their listeners. */
 export interface ClientEvents {
   topology: [event: TopologyEvent];
   connection: [event: ConnectionEvent];
@@ -60,13 +60,13 @@ export interface Latency {
   max: number;
 }
 
-/** What a client has counted since it was created. */
+/** Statistics since the client was created. */
 export interface Stats {
   succeeded: number;
   failed: number;
   /** Requests to nodes. */
   attempts: number;
-  /** Of these: not the first of their call. */
+  /** Attempts other than the first of each call. */
   retries: number;
   /** Calls that have not ended. */
   pending: number;

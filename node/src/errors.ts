@@ -8,13 +8,13 @@ export type ErrorCode =
 export interface Attempt {
   node: string;
   code: ErrorCode;
-  /** The node's own words, shortened. */
+  /** The node's error message, truncated. */
   detail: string;
   /** Milliseconds. */
   duration: number;
 }
 
-/** An error as the add-on gives it, with codes in lower case. */
+/** An error as the add-on reports it, with lower-case codes. */
 export interface NativeError {
   code: string;
   message: string;
@@ -46,7 +46,7 @@ export class NorikvError extends Error {
     this.node = error.node;
     this.shard = error.shard;
     this.attempts = error.attempts.map((attempt) => ({ ...attempt, code: codeOf(attempt.code) }));
-    // Printed with the error they would fill the screen.
+    // Not enumerable, so that printing the error does not fill the screen.
     Object.defineProperty(this, 'attempts', { enumerable: false });
   }
 }
@@ -56,7 +56,7 @@ export class TimeoutError extends NorikvError {
   override name = 'TimeoutError';
 }
 
-/** The key has another version, or is there, or is missing: `PRECONDITION_FAILED`. */
+/** The key's version or existence does not match the condition: `PRECONDITION_FAILED`. */
 export class PreconditionError extends NorikvError {
   override name = 'PreconditionError';
 }
@@ -71,7 +71,7 @@ function codeOf(name: string): ErrorCode {
   return name.toUpperCase() as ErrorCode;
 }
 
-/** An error of this package's own: nothing was sent. */
+/** An error that this package raises before anything is sent. */
 export function unsent(code: ErrorCode, message: string): NativeError {
   return { code, message, node: null, shard: null, maybeApplied: false, advice: 'do_not_retry', attempts: [] };
 }
@@ -84,7 +84,7 @@ export function aborted(signal: AbortSignal, error = unsent('CANCELLED', 'the ca
   return new AbortError(error, { cause: signal.reason });
 }
 
-/** What a call throws for what the add-on gave it. Anything but an error of the client's is thrown as it is. */
+/** Converts a `NativeError` to the matching error class. Returns any other value unchanged. */
 export function toError(error: unknown, signal?: AbortSignal): unknown {
   if (error instanceof Error || typeof error !== 'object' || error === null) return error;
   const native = error as NativeError;

@@ -4,7 +4,7 @@ interface Waiter {
   next: Waiter | undefined;
 }
 
-/** Lets so many calls with so many bytes into the client at a time. The others wait, and start in their order. */
+/** Limits the calls and bytes in flight. Further calls are queued and start in order. */
 export class Gate {
   #calls = 0;
   #bytes = 0;
@@ -16,8 +16,8 @@ export class Gate {
   constructor(private readonly maxCalls: number, private readonly maxBytes: number) {}
 
   /**
-   * Calls `start` when its turn has come, and gives its result. That is never inside this call: a program that makes
-   * very many calls in a row would use up the time of the first ones.
+   * Calls `start` when the limits allow it, and resolves to its result. Never calls it synchronously: otherwise the
+   * timeouts of the first calls would run while a program is still submitting a long series.
    */
   run<T>(size: number, start: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -29,7 +29,7 @@ export class Gate {
     });
   }
 
-  /** Resolves once no call is under way or waits. */
+  /** Resolves once no call is in flight or queued. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenIdle.push(resolve);

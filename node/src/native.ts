@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { ClusterState, Stats } from './cluster';
 import type { Bytes, Entry, GetOptions, TokenReason, Version } from './options';
 
-/** What a get gives; add them up. */
+/** Bit flags for the result of a get. */
 export const asText = 1;
 export const withVersion = 2;
 
@@ -14,14 +14,14 @@ export interface NativeOptions {
   timeout: number | undefined;
   maxEntrySize: number | undefined;
   tls: { ca: string; cert: string | undefined; key: string | undefined; serverName: string | undefined } | undefined;
-  /** Has to call `answer` once: with a token and its milliseconds, or with undefined and a reason. */
+  /** Must call `answer` once: with a token and its lifetime in milliseconds, or with undefined and a reason. */
   token: ((reason: TokenReason, answer: (token?: string, more?: number | string) => void) => void) | undefined;
   allowPlaintextToken: boolean | undefined;
 }
 
 /**
- * The client of the add-on (addon/client.cpp). It throws and rejects with `NativeError`. `call` is a number by which
- * `cancel` ends the call; 0 = never.
+ * The client of the add-on (addon/client.cpp). It throws and rejects with `NativeError`. `call` is an id for `cancel`;
+ * 0 = not cancellable.
  */
 export interface NativeClient {
   get(key: Bytes, timeout: number | undefined, call: number, form: number,
@@ -31,7 +31,7 @@ export interface NativeClient {
       condition: Version | null | undefined, idempotencyKey: string | true | undefined): Promise<Version>;
   remove(key: Bytes, timeout: number | undefined, call: number,
          idempotencyKey: string | true | undefined): Promise<unknown>;
-  /** `change` gives the new value, or undefined to keep the entry. */
+  /** `change` returns the new value, or undefined to keep the entry. */
   update(key: Bytes, change: (entry: Entry | null) => Bytes | undefined, timeout: number | undefined, call: number,
          ttl: number | undefined, idempotencyKey: true | undefined): Promise<Version | null>;
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;

@@ -6,27 +6,27 @@ export type Bytes = string | Uint8Array;
 /** Identifies one state of a key. Compare it with `===`; there is no order. */
 export type Version = string & { readonly version: unique symbol };
 
-/** A key that is there. */
+/** The value and version of an existing key. */
 export interface Entry<Value = Buffer> {
   value: Value;
   version: Version;
 }
 
-/** PEM texts. */
+/** Certificates and keys are in PEM format. */
 export interface TlsOptions {
-  /** The authorities whose signature makes a node's certificate valid; default: those that Node trusts. */
+  /** The trusted certificate authorities; default: those that Node trusts. */
   ca?: string | Buffer | (string | Buffer)[];
   /** The client's certificate and its private key, for nodes that ask for one. */
   cert?: string | Buffer;
   key?: string | Buffer;
-  /** The name that a node's certificate has to hold, instead of the host in `nodes`. */
+  /** The name to verify a node's certificate against, instead of the host in `nodes`. */
   serverName?: string;
 }
 
-/** Why a token is asked for: there is none yet, it ends soon, or a node refused it. */
+/** Why a token is requested: there is none yet, it expires soon, or a node rejected it. */
 export type TokenReason = 'first' | 'expiring' | 'refused';
 
-/** A bearer token, and in how many milliseconds it ends. */
+/** A bearer token, optionally with the milliseconds until it expires. */
 export type Token = string | { token: string; expiresIn?: number };
 
 export interface ClientOptions {
@@ -36,18 +36,18 @@ export interface ClientOptions {
   totalShards?: number;
   /** Milliseconds for each call, retries included; default 5000. */
   timeout?: number;
-  /** Secures the connections; `true` = with the authorities that Node trusts. */
+  /** Enables TLS; `true` uses the certificate authorities that Node trusts. */
   tls?: boolean | TlsOptions;
   /** Sent with every request. A function is called whenever another token is needed. */
   token?: string | ((reason: TokenReason) => Token | Promise<Token>);
   /** Sends the token over connections without TLS too, where anyone on the network can read it. */
   allowPlaintextToken?: boolean;
-  /** The most bytes of key and value together; default 131,062. NoriKV 0.1.0 can not read more after a restart. */
+  /** The maximum bytes of key plus value; default 131,062. NoriKV 0.1.0 can't read larger entries after a restart. */
   maxEntrySize?: number;
 }
 
 export interface CallOptions {
-  /** Milliseconds instead of the client's `timeout`. They begin when the call leaves the client's queue. */
+  /** Overrides the client's `timeout`, in milliseconds. It starts when the call leaves the client's queue. */
   timeout?: number;
   /** Ends the call with an AbortError. A write that had been sent may still be applied. */
   signal?: AbortSignal;
@@ -56,15 +56,15 @@ export interface CallOptions {
 export interface GetOptions extends CallOptions {
   /** How fresh the value has to be; default `lease`. */
   consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded';
-  /** Gives strings instead of Buffers. */
+  /** Returns strings instead of Buffers. */
   encoding?: 'utf8';
 }
 
-/** Options of a call that gives strings. */
+/** Options of a call that returns strings. */
 export type TextOptions<Options> = Options & { encoding: 'utf8' };
 
 export interface RemoveOptions extends CallOptions {
-  /** Lets the client repeat the write after a lost connection. `true` draws a key; never use a text of yours twice. */
+  /** Lets the client retry the write after a lost connection. `true` generates a key; never reuse your own. */
   idempotencyKey?: string | true;
 }
 
@@ -80,8 +80,8 @@ export interface PutOptions extends RemoveOptions {
 export interface UpdateOptions extends CallOptions {
   /** Milliseconds after which the key disappears. */
   ttl?: number;
-  /** Lets the client repeat a write after a lost connection. */
+  /** Lets the client retry a write after a lost connection. */
   idempotencyKey?: true;
-  /** Gives strings instead of Buffers. */
+  /** Uses strings instead of Buffers. */
   encoding?: 'utf8';
 }

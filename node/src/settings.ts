@@ -5,7 +5,7 @@ import { checkOptions } from './checks';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
-/** The options as the add-on takes them. Throws for wrong ones. */
+/** Converts the options for the add-on. Throws if they are invalid. */
 export function nativeOptions(options: ClientOptions): NativeOptions {
   checkOptions('Client', options);
   const { nodes, totalShards, timeout, maxEntrySize, allowPlaintextToken } = options;
@@ -31,7 +31,7 @@ function nativeTls(options: TlsOptions): NativeOptions['tls'] {
   };
 }
 
-/** Those that Node itself trusts: the add-on has an OpenSSL of its own, which does not know where the system's are. */
+/** The certificate authorities that Node trusts. The add-on's own OpenSSL can't locate those of the system. */
 function defaultAuthorities(): string {
   // Only newer versions of Node have the function.
   const { getCACertificates } = tls as { getCACertificates?: (type: 'default') => string[] };
@@ -40,7 +40,7 @@ function defaultAuthorities(): string {
   return [...tls.rootCertificates, ...(more ? [readFileSync(more, 'utf8')] : [])].join('\n');
 }
 
-// It must not refer to the client, which could not be collected then.
+// The returned function must not refer to the client, which would prevent its garbage collection.
 function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
   if (token === undefined) return undefined;
   return async (reason, answer) => {

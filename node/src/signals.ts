@@ -1,7 +1,9 @@
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Calls `listener` when the signal is aborted; the function it gives ends that. A signal with many calls has one
- * listener of this package's, because removing one of many takes long, and Node warns of many. */
+/**
+ * Calls `listener` when the signal is aborted. Returns a function that unsubscribes. All calls on a signal share one
+ * event listener, because with many listeners removal is slow and Node prints a warning.
+ */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   let all = listeners.get(signal);
   if (all === undefined) {

@@ -18,9 +18,9 @@ export interface ServeOptions {
   arguments?: string[];
 }
 
-/** A cluster in a process of its own, with its data in memory. It ends with this program at the latest. */
+/** An in-memory cluster in a child process. It stops when this process exits, at the latest. */
 export interface Cluster {
-  /** What a client needs to find it. */
+  /** The options for a client of this cluster. */
   options: ClientOptions & { nodes: string[] };
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -33,7 +33,7 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     '--until-stdin-closes'];
   const child = spawn(command, [...flags, ...(options.arguments ?? [])], { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
-  ended.catch(() => {});  // `error` came instead, and is told below
+  ended.catch(() => {});  // rejects on `error`, which is reported below
   const kill = () => void child.kill();
   process.once('exit', kill);
 
@@ -54,7 +54,7 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     throw missing ? new Error(`can't start ${command}: install norikv-cpp, or name its command`, { cause: error }) : error;
   }
-  // A program that forgets to close the cluster ends nevertheless.
+  // An unclosed cluster must not keep this process alive.
   child.unref();
   (child.stdout as Socket).unref();
 

@@ -1,8 +1,8 @@
 import type { WarningEvent } from './cluster';
 
 /**
- * A listener that makes a process warning of the first warning of each kind, which Node prints to stderr. It does not
- * refer to the client, which could not be collected then.
+ * Returns a listener that emits the first warning of each kind as a process warning, which Node prints to stderr. It
+ * does not refer to the client, which would prevent its garbage collection.
  */
 export function processWarnings(): (event: unknown) => void {
   const reported = new Set<WarningEvent['kind']>();

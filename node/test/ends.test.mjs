@@ -1,4 +1,4 @@
-// Programs and workers that end amid calls. NORIKV_TEST_ENDS=1000 makes that many ends of each kind.
+// Programs and workers that exit with calls in flight. NORIKV_TEST_ENDS sets the number of rounds of each kind.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

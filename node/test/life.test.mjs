@@ -40,7 +40,7 @@ test('a program that does not close its cluster ends by itself', async () => {
 });
 
 test('a cluster ends with the program that has started it, even if that is killed', async () => {
-  // The run ends when nobody has its output any more, and the cluster inherits that.
+  // `run` returns only when all holders of the output pipes have exited, and the cluster inherits stderr.
   const { signal } = await support.run(`
     import { serve } from 'norikv/testing';
     await serve();

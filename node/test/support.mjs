@@ -23,7 +23,7 @@ export function client(t, options) {
   return created;
 }
 
-/** The address of a node that accepts connections and never says a word. */
+/** The address of a node that accepts connections and never responds. */
 export async function silentNode(t) {
   const sockets = new Set();
   const server = createServer((socket) => sockets.add(socket.on('error', () => {})));
@@ -46,7 +46,7 @@ export async function maybeSecure(t, secure) {
   return secure ? { ...options, tls: { ca: files.ca } } : options;
 }
 
-/** Runs a module's text in a Node of its own, with `settings` as JSON in argv[2]; gives its end and its output. */
+/** Runs module source in a new Node process, with `settings` as JSON in argv[2]. Returns exit status and output. */
 export async function run(text, settings = {}, flags = [], timeout = 60_000) {
   const child = spawn(process.execPath, [...flags, '--input-type=module', '-e', text, '-', JSON.stringify(settings)], {
     cwd: import.meta.dirname ?? new URL('.', import.meta.url).pathname,
@@ -59,7 +59,7 @@ export async function run(text, settings = {}, flags = [], timeout = 60_000) {
   return { code, signal, output };
 }
 
-/** A certificate for 127.0.0.1 that is its own authority; `files` are for `norikv serve`. */
+/** A self-signed certificate for 127.0.0.1; `arguments` are for `norikv serve`. */
 export function certificate() {
   const folder = mkdtempSync(join(tmpdir(), 'norikv-'));
   const files = { cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };

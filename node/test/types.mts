@@ -1,4 +1,4 @@
-// Is compiled, never run: what TypeScript makes of the package's types.
+// Checks the package's TypeScript types. Compiled, but never run.
 import { AbortError, Client, NorikvError, type Version } from 'norikv';
 import { serve } from 'norikv/testing';
 
