@@ -1,4 +1,4 @@
-norikv_wire = static_library('norikv_wire', files('vectors.cpp', 'view.cpp', 'wire.cpp'),
+norikv_wire = static_library('norikv_wire', files('timeout.cpp', 'vectors.cpp', 'view.cpp', 'wire.cpp'),
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,
   dependencies: [norikv_util_dep, proto_dep])
 norikv_wire_dep = declare_dependency(link_with: norikv_wire, include_directories: [public_include, source_include],

@@ -12,6 +12,7 @@
 #include "transport/h2/memory.hpp"
 #include "unit/h2_output.hpp"
 #include "util/recycler.hpp"
+#include "wire/timeout.hpp"
 
 // Pure: what gRPC adds to HTTP/2.
 namespace norikv::transport::h2::h2_protocol_test {
@@ -119,7 +120,7 @@ TEST_CASE("A time is sent in at most eight digits, never shorter than it is and 
   for (const std::int64_t count : {1LL, 999LL, 1000LL, 123'456LL, 99'999'999LL, 5'000'000'000LL, 3'600'000'000'000LL,
                                    86'400'000'000'000LL, 999'999'999'999'999LL, 99'999'999'000'000'000LL}) {
     const Duration left{count};
-    const TimeoutText text(left);
+    const wire::TimeoutText text(left);
     REQUIRE(text.view().size() >= 2);
     REQUIRE(text.view().size() <= 9);
     const std::int64_t number = std::stoll(std::string(text.view().substr(0, text.view().size() - 1)));
@@ -129,10 +130,10 @@ TEST_CASE("A time is sent in at most eight digits, never shorter than it is and 
     CHECK(static_cast<double>(number) * factor >= static_cast<double>(count));
     if (count > 100'000) CHECK(static_cast<double>(number) * factor <= 1.011 * static_cast<double>(count));
   }
-  CHECK(TimeoutText(Duration::max()).view().size() <= 9);
-  CHECK(TimeoutText(-1s).view() == "1u");
-  CHECK(TimeoutText(4999'998us).view() == "5000m");
-  CHECK(TimeoutText(5s).view() == "5000m");
+  CHECK(wire::TimeoutText(Duration::max()).view().size() <= 9);
+  CHECK(wire::TimeoutText(-1s).view() == "1u");
+  CHECK(wire::TimeoutText(4999'998us).view() == "5000m");
+  CHECK(wire::TimeoutText(5s).view() == "5000m");
 }
 
 TEST_CASE("A status text is percent-decoded, and what is no good encoding stays") {

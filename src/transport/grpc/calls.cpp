@@ -6,10 +6,8 @@
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/support/slice.h>
 
-#include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdint>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -17,6 +15,7 @@
 #include "transport/grpc/channels.hpp"
 #include "transport/grpc/connect_failure.hpp"
 #include "transport/grpc/tsan.hpp"
+#include "wire/timeout.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -65,12 +64,8 @@ void send_deadline(grpc::ClientContext& context, TimePoint deadline) {
 #ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // the channel has them switched off
   context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(left.count(), GPR_TIMESPAN)));
 #else
-  // Newer versions set a timer for every deadline, but none for the header, which has at most eight digits.
-  constexpr std::int64_t largest = 99'999'999;
-  const std::int64_t milliseconds = std::max<std::int64_t>(left / std::chrono::milliseconds{1}, 0) + 1;
-  const std::int64_t minutes = std::min(milliseconds / 60'000 + 1, largest);
-  context.AddMetadata("grpc-timeout",
-                      milliseconds <= largest ? std::to_string(milliseconds) + 'm' : std::to_string(minutes) + 'M');
+  // Newer versions set a timer for every deadline, but none for the header.
+  context.AddMetadata("grpc-timeout", std::string(wire::TimeoutText(left).view()));
 #endif
 }
 

@@ -7,8 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include <norikv/types.hpp>
-
 #include "core/grpc_status.hpp"
 
 // What gRPC adds to HTTP/2 (PROTOCOL-HTTP2 of gRPC), as pure functions.
@@ -47,18 +45,6 @@ class MessageReader {
   std::size_t body_size_ = 0;
   bool compressed_ = false;
   std::string body_;
-};
-
-/// The value of a `grpc-timeout` header: at most eight digits and a unit. Rounded up to three significant digits, so
-/// that values repeat and HPACK compresses the header to one byte.
-class TimeoutText {
- public:
-  explicit TimeoutText(Duration left) noexcept;
-  [[nodiscard]] std::string_view view() const noexcept { return {text_.data(), size_}; }
-
- private:
-  std::array<char, 12> text_{};
-  std::size_t size_ = 0;
 };
 
 /// Whether a metadata key has binary values, which are sent as base64.

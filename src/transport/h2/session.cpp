@@ -12,6 +12,7 @@
 #include <norikv/version.hpp>
 
 #include "util/text.hpp"
+#include "wire/timeout.hpp"
 
 namespace norikv::transport::h2 {
 namespace {
@@ -283,7 +284,7 @@ bool Session::open(Exchange& exchange, std::string_view scheme, std::string_view
   headers[count++] = header(":path", *exchange.path);
   headers[count++] = header(":authority", authority);
   headers[count++] = header("te", "trailers");
-  const TimeoutText timeout(exchange.deadline == TimePoint::max() ? Duration::max() : exchange.deadline - now);
+  const wire::TimeoutText timeout(exchange.deadline == TimePoint::max() ? Duration::max() : exchange.deadline - now);
   if (exchange.deadline != TimePoint::max()) headers[count++] = header("grpc-timeout", timeout.view());
   headers[count++] = header("content-type", "application/grpc");
   headers[count++] = header("grpc-accept-encoding", "identity, deflate, gzip");
