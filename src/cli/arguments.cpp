@@ -19,12 +19,12 @@
 namespace norikv::cli {
 namespace {
 
-/// testing::Cluster takes no more.
+/// The limit of testing::Cluster.
 constexpr std::uint32_t most_served_nodes = 64;
 
 using Command = decltype(Invocation::command);
 
-/// One command: its part of the grammar, and what makes a value of what was found.
+/// One subcommand: its CLI11 definition, and a function that builds the `Command` from the parsed options.
 struct Entry {
   CLI::App* app;
   SharedOptions own;
@@ -39,7 +39,7 @@ CLI::App& add_command(CLI::App& program, const char* name, const char* what, con
 
 const CLI::Option* add_allow_large(CLI::App& app) {
   return add_flag(app, "--allow-large",
-                  fmt::format("Store more than {} bytes at once, for servers that can", LimitOptions{}.entry_bytes));
+                  fmt::format("Allow entries over {} bytes, if the server supports them", LimitOptions{}.entry_bytes));
 }
 
 Entry put_entry(CLI::App& program) {
@@ -47,10 +47,10 @@ Entry put_entry(CLI::App& program) {
   const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
   const CLI::Option* value = add_text(app, "VALUE", "", "Up to 1 MiB; - reads stdin")->required();
   const CLI::Option* large = add_allow_large(app);
-  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "The key disappears after this long");
-  const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Only if the key has this version");
+  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live");
+  const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
   const CLI::Option* token =
-      add_text(app, "--idempotency-key", "K", "Lets the server drop a repetition; never reuse K for another write");
+      add_text(app, "--idempotency-key", "K", "Lets the server drop duplicates; never reuse K for another write");
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Put put{settings.target(own), *given(key), given(value), {}, {}, given(token), is_given(large)};
@@ -92,14 +92,14 @@ Entry watch_entry(CLI::App& program) {
 }
 
 Entry status_entry(CLI::App& program) {
-  // A new shard has a leader after 0.4 s, and the next view that tells so comes within a second.
+  // A new shard has a leader after 0.4 s, and the next topology view reports it within a second.
   constexpr auto timeout = std::chrono::seconds{2};
-  CLI::App& app = add_command(program, "status", "Tell whether the cluster is well", help::status_more);
+  CLI::App& app = add_command(program, "status", "Check whether the cluster is healthy", help::status_more);
   const CLI::Option* watch = add_flag(app, "--watch", "Repeat until SIGINT or SIGTERM");
   SharedOptions own;
   own.add_nodes(app);
   own.add_shards(app);
-  own.add_timeout(app, "How long to wait for the cluster to be well [2s]");
+  own.add_timeout(app, "How long to wait for the cluster to become healthy [2s]");
   own.add_json(app);
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
@@ -111,7 +111,7 @@ Entry serve_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "serve", "Serve a cluster in memory, for tests", help::serve_more);
   const CLI::Option* nodes = add_text(app, "--nodes", "N", "How many nodes [1]");
   const CLI::Option* port =
-      add_text(app, "--port", "P", "Of the first node, the others follow [7447]; 0: any free ports");
+      add_text(app, "--port", "P", "First of the nodes' consecutive ports [7447]; 0: any free ports");
   const CLI::Option* profile = add_text(app, "--profile", "NAME", "norikv [default] or replicated");
   const CLI::Option* delay =
       add_flag(app, "--commit-delay", "Writes take as long, and get lost as often, as on the real server");
@@ -120,48 +120,50 @@ Entry serve_entry(CLI::App& program) {
   const CLI::Option* client_ca =
       add_text(app, "--tls-client-ca", "FILE", "Accept only clients with a certificate of these authorities");
   const CLI::Option* token = add_text(app, "--token", "TEXT", "Require this token in every request");
-  const CLI::Option* stdin_ends = add_flag(app, "--until-stdin-closes", "End with the program that has started it");
+  const CLI::Option* stdin_ends =
+      add_flag(app, "--until-stdin-closes", "Exit when stdin closes, e.g. a pipe from the parent");
   SharedOptions own;
   own.shards = add_text(app, "--shards", "S", "How many shards [NORIKV_SHARDS; 1024]");
   own.add_json(app);
-  return {
-      &app, own, [=](const Settings& settings) -> Command {
-        if (is_given(settings.program().nodes)) {
-          throw UsageError{"--nodes before serve names addresses: write serve --nodes N for a number of nodes"};
-        }
-        if (settings.program().asks_for_security()) {
-          throw UsageError{"--tls and --token before serve are for clients: write them after serve"};
-        }
-        testing::ClusterConfig config;
-        config.total_shards = settings.shards(own);
-        config.port = 7447;
-        config.commit_delay = is_given(delay);
-        if (config.commit_delay)
-          config.write_loss = testing::WriteLoss::measured;
-        else
-          config.overlap_window = {};  // a lost write can be recognised only if commits take time
-        if (const auto text = given(nodes))
-          config.nodes = checked("--nodes", parse_number(*text, 1, most_served_nodes));
-        if (const auto text = given(port)) {
-          config.port = static_cast<std::uint16_t>(checked("--port", parse_number(*text, 0, 65'535)));
-        }
-        if (const auto text = given(profile)) config.profile = checked("--profile", parse_profile(*text));
-        if (config.port != 0 && config.port + config.nodes - 1 > 65'535) {
-          throw UsageError{fmt::format("--port: {} nodes from port {} on pass port 65535", config.nodes, config.port)};
-        }
-        if (is_given(cert) != is_given(key)) throw UsageError{"--tls-cert and --tls-key go together"};
-        if (is_given(client_ca) && !is_given(cert)) throw UsageError{"--tls-client-ca needs --tls-cert and --tls-key"};
-        if (given(token) == "") throw UsageError{"--token: must not be empty"};
-        if (const auto text = given(token)) {
-          config.tokens = testing::RequiredTokens{{checked("--token", parse_token(*text))}};
-        }
-        return Serve{config, given(cert).value_or(""), given(key).value_or(""), given(client_ca).value_or(""),
-                     is_given(stdin_ends)};
-      }};
+  return {&app, own, [=](const Settings& settings) -> Command {
+            if (is_given(settings.program().nodes)) {
+              throw UsageError{"--nodes before serve names addresses: write serve --nodes N for a number of nodes"};
+            }
+            if (settings.program().asks_for_security()) {
+              throw UsageError{"--tls and --token before serve are for clients: write them after serve"};
+            }
+            testing::ClusterConfig config;
+            config.total_shards = settings.shards(own);
+            config.port = 7447;
+            config.commit_delay = is_given(delay);
+            if (config.commit_delay)
+              config.write_loss = testing::WriteLoss::measured;
+            else
+              config.overlap_window = {};  // a lost write can be recognised only if commits take time
+            if (const auto text = given(nodes))
+              config.nodes = checked("--nodes", parse_number(*text, 1, most_served_nodes));
+            if (const auto text = given(port)) {
+              config.port = static_cast<std::uint16_t>(checked("--port", parse_number(*text, 0, 65'535)));
+            }
+            if (const auto text = given(profile)) config.profile = checked("--profile", parse_profile(*text));
+            if (config.port != 0 && config.port + config.nodes - 1 > 65'535) {
+              throw UsageError{
+                  fmt::format("--port: {} nodes from port {} would exceed port 65535", config.nodes, config.port)};
+            }
+            if (is_given(cert) != is_given(key)) throw UsageError{"--tls-cert and --tls-key must be given together"};
+            if (is_given(client_ca) && !is_given(cert))
+              throw UsageError{"--tls-client-ca needs --tls-cert and --tls-key"};
+            if (given(token) == "") throw UsageError{"--token: must not be empty"};
+            if (const auto text = given(token)) {
+              config.tokens = testing::RequiredTokens{{checked("--token", parse_token(*text))}};
+            }
+            return Serve{config, given(cert).value_or(""), given(key).value_or(""), given(client_ca).value_or(""),
+                         is_given(stdin_ends)};
+          }};
 }
 
 Entry shard_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "shard", "Print where keys live; asks no server", help::shard_more);
+  CLI::App& app = add_command(program, "shard", "Print the shard of each key; contacts no server", help::shard_more);
   const CLI::Option* keys = add_text(app, "KEY", "", "Any bytes")
                                 ->required()
                                 ->expected(1, CLI::detail::expected_max_vector_size)
@@ -181,19 +183,19 @@ Entry shard_entry(CLI::App& program) {
 }
 
 Entry bench_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "bench", "Put load on a cluster and print what it takes", help::bench_more);
+  CLI::App& app = add_command(program, "bench", "Measure a cluster's throughput and latency", help::bench_more);
   const CLI::Option* verb = add_text(app, "--op", "OP", "get [default] or put");
-  const CLI::Option* time = add_text(app, "--time", "TIME", "How long it is measured [10s]");
-  const CLI::Option* in_flight = add_text(app, "--in-flight", "N", "Operations at the same time [64]");
-  const CLI::Option* rate = add_text(app, "--rate", "R", "Start R per second, however long they take");
+  const CLI::Option* time = add_text(app, "--time", "TIME", "Duration of the measurement [10s]");
+  const CLI::Option* in_flight = add_text(app, "--in-flight", "N", "Concurrent operations [64]");
+  const CLI::Option* rate = add_text(app, "--rate", "R", "Start R operations per second (open loop)");
   const CLI::Option* size = add_text(app, "--value-bytes", "B", "Size of the values [100]");
   const CLI::Option* large = add_allow_large(app);
   const CLI::Option* keys = add_text(app, "--keys", "N", "How many keys [1000]");
-  const CLI::Option* prefix = add_text(app, "--prefix", "TEXT", "What all keys begin with [norikv-bench/]");
+  const CLI::Option* prefix = add_text(app, "--prefix", "TEXT", "Prefix of all keys [norikv-bench/]");
   const CLI::Option* transport =
       add_text(app, "--transport", "NAME", fmt::format("grpc or h2 [{}]", to_string(default_transport())));
   const CLI::Option* writes =
-      add_text(app, "--writes-per-shard", "N", "Writes of one shard at the same time [256]; 0: no limit");
+      add_text(app, "--writes-per-shard", "N", "Concurrent writes per shard [256]; 0: no limit");
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Bench bench{settings.target(own)};
@@ -222,7 +224,7 @@ Entry bench_entry(CLI::App& program) {
           }};
 }
 
-/// The command line as CLI11 knows it.
+/// The CLI11 definition of the command line.
 class Grammar {
  public:
   Grammar() {
@@ -247,17 +249,17 @@ class Grammar {
     } catch (const CLI::Success&) {
       return {false, Show{app_.help()}};
     } catch (const CLI::ParseError& error) {
-      throw UsageError{complaint(error, shielded)};
+      throw UsageError{usage_message(error, shielded)};
     }
     for (const Entry& entry : entries_) {
       if (!entry.app->parsed()) continue;
       return {is_given(program_.json) || is_given(entry.own.json), entry.take(Settings{program_, environment})};
     }
-    throw UsageError{"no command"};  // require_subcommand sees to it that there is one
+    throw UsageError{"no command"};  // unreachable because of require_subcommand
   }
 
  private:
-  [[nodiscard]] std::string complaint(const CLI::ParseError& error, const Shielded& shielded) const {
+  [[nodiscard]] std::string usage_message(const CLI::ParseError& error, const Shielded& shielded) const {
     std::vector<std::string> names;
     const CLI::App* parsed = nullptr;
     for (const Entry& entry : entries_) {
@@ -265,12 +267,12 @@ class Grammar {
       if (names.back() == shielded.command) parsed = entry.app;
     }
     if (shielded.command.empty()) {
-      return fmt::format("name a command: {} (norikv --help tells more)", fmt::join(names, ", "));
+      return fmt::format("name a command: {} (see norikv --help)", fmt::join(names, ", "));
     }
     if (parsed == nullptr) {
       return fmt::format("{} is not a command: use one of {}", in_quotes(shielded.command), fmt::join(names, ", "));
     }
-    const std::string where = fmt::format("norikv {} --help tells more", parsed->get_name());
+    const std::string where = fmt::format("see norikv {} --help", parsed->get_name());
     const std::vector<std::string> extra = app_.remaining(true);
     if (extra.empty()) return fmt::format("{}: {} ({})", parsed->get_name(), error.what(), where);
     const std::string word = unshield(extra.front());

@@ -19,12 +19,12 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// The least time between two ticks. What is due meanwhile starts together, and that is in its latency; without a rate a
-// tick only repeats what failed.
+// The minimum time between two ticks. Operations that become due in between start together, and the delay counts
+// towards their latency. Without a rate, a tick only replaces failed operations.
 constexpr auto pause_at_rate = std::chrono::microseconds{250};
 constexpr auto pause = std::chrono::milliseconds{20};
 constexpr auto progress_interval = std::chrono::milliseconds{500};
-/// What a request takes beside its value: key and framing, generously.
+/// Upper bound on the size of a request's key and framing.
 constexpr std::size_t bytes_beside_value = 2048;
 
 ClientOptions options_of(const Bench& bench) {
@@ -33,7 +33,7 @@ ClientOptions options_of(const Bench& bench) {
   options.limits = limits_of(bench.allow_large);
   options.writes = pipelined;
   if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;
-  // The limits shall not be what is measured.
+  // Raise the client's limits so that they do not affect the measurement.
   options.writes.queued_per_shard = std::max(options.writes.queued_per_shard, bench.in_flight);
   options.limits.operations = std::max<std::size_t>(options.limits.operations, bench.in_flight);
   options.limits.in_flight_per_node = std::max<std::size_t>(options.limits.in_flight_per_node, bench.in_flight);
@@ -42,9 +42,10 @@ ClientOptions options_of(const Bench& bench) {
   return options;
 }
 
-/// Calls `tick` of the load when it has to, and `show` now and then, until `over`, `end` or a stop signal.
+/// Calls `load.tick()` when needed and `show` periodically, until `over` returns true, `end` is reached or a stop
+/// signal arrives.
 template <class Over, class Show>
-void keep_going(Load& load, Clock::duration between, Stop& stop, TimePoint end, Over over, Show show) {
+void drive_load(Load& load, Clock::duration between, Stop& stop, TimePoint end, Over over, Show show) {
   auto next_progress = Clock::now();
   while (!stop.requested() && !over() && Clock::now() < end) {
     load.tick();
@@ -59,14 +60,14 @@ void keep_going(Load& load, Clock::duration between, Stop& stop, TimePoint end, 
   show_progress("");
 }
 
-/// Stores every key once. Fails with what the first write that failed says.
+/// Stores every key once. Returns the error of the first failed write, if any.
 Outcome<void> fill(Client& client, Bench bench, Stop& stop) {
-  // So few that none waits long behind others, though some shards get many more than that: one at a time, a shard may
-  // do no more than six or seven writes a second.
+  // Keep the queues short: with one write at a time, a shard may manage only six or seven writes per second, and some
+  // shards get far more than this average.
   constexpr std::uint32_t writes_per_shard = 3;
   if (bench.writes_per_shard == 1) bench.in_flight = std::min(bench.in_flight, writes_per_shard * bench.target.shards);
   Load load(client, bench, {Verb::put, std::nullopt, bench.keys}, stop);
-  keep_going(
+  drive_load(
       load, std::chrono::milliseconds{2}, stop, TimePoint::max(),
       [&] { return load.failed() > 0 || load.succeeded() == bench.keys; },
       [&] { return fmt::format("storing keys: {} of {} (--keys)", grouped(load.succeeded()), grouped(bench.keys)); });
@@ -74,8 +75,8 @@ Outcome<void> fill(Client& client, Bench bench, Stop& stop) {
   return {};
 }
 
-/// What the client warns of: with a wrong number of shards, or with lost writes, rates mean nothing. Told at the end,
-/// each kind once, so that the progress does not hide it.
+/// Collects the client's warnings: a wrong number of shards or lost writes invalidate the results. Prints the first of
+/// each kind at the end, so that the progress line does not overwrite it.
 class Warnings {
  public:
   explicit Warnings(Format format) : format_(format) {}
@@ -85,7 +86,7 @@ class Warnings {
   Warnings(const Warnings&) = delete;
   Warnings& operator=(const Warnings&) = delete;
 
-  /// On the client's thread, which has ended by the time this object does.
+  /// Called on the client's thread, which ends before this object is destroyed.
   void note(const WarningEvent& event) { first_.try_emplace(event.kind, event); }
 
  private:
@@ -116,7 +117,7 @@ Outcome<void> run(const Bench& bench, Format format) {
   const auto began = Clock::now();
   auto last_time = began;
   std::uint64_t last_count = 0;
-  keep_going(
+  drive_load(
       load, bench.rate ? Clock::duration{pause_at_rate} : Clock::duration{pause}, stop, began + bench.time,
       [] { return false; },
       [&] {

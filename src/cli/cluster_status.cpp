@@ -33,19 +33,19 @@ std::optional<Shards> led_by(const NodeReport& node) {
 std::string reason_of(const Error& error) {
   const auto attempt = std::ranges::find(error.attempts, ErrorCode::unavailable, &Attempt::outcome);
   if (attempt == error.attempts.end()) return "timeout";
-  constexpr std::string_view refused = "Connection refused";  // the usual reason, which gRPC wraps in many words
+  constexpr std::string_view refused = "Connection refused";  // the usual reason; gRPC's full text is verbose
   if (attempt->detail.find(refused) != std::string::npos) return std::string{refused};
-  return in_words_of_the_command(attempt->detail);
+  return with_flag_names(attempt->detail);
 }
 
-/// What is wrong with a node, if something is.
+/// Describes the node's problem; nullopt if it is healthy.
 std::optional<std::string> problem_of(const NodeReport& node, const Target& target) {
   if (node.error) {
     Failure failure = client_failure(*node.error, target);
     if (failure.exit_code != ExitCode::unreachable) return std::move(failure.message);
     return fmt::format("{}: {}; start it, or correct its address", node.address, reason_of(*node.error));
   }
-  if (!has_view(node)) return fmt::format("{}: no topology view; check the node, and proxies before it", node.address);
+  if (!has_view(node)) return fmt::format("{}: no topology view; check the node, and any proxy", node.address);
   if (!led_by(node)) return fmt::format("{}: the cluster uses another address; pass that with --nodes", node.address);
   return std::nullopt;
 }
@@ -65,7 +65,7 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
   ClusterStatus status;
   std::vector<std::uint32_t> leaders(target.shards);
   std::vector<bool> exists(target.shards);
-  bool all_known = true;  // else a shard without a leader may have one
+  bool all_known = true;  // if false, a shard may have a leader that we can't identify
   for (const NodeReport& node : nodes) {
     status.nodes.push_back({node.address, view_of(node).health, node.round_trip, led_by(node)});
     const std::optional<Shards>& leads = status.nodes.back().leads;
@@ -101,7 +101,7 @@ std::optional<Failure> no_answer(const std::vector<NodeReport>& nodes, const Tar
   all.code = ErrorCode::deadline_exceeded;
   for (const NodeReport& node : nodes) {
     if (!node.error) continue;
-    // A refusal says more than silence.
+    // An error from a node is more informative than a timeout or a failed connection.
     Failure failure = client_failure(*node.error, target);
     if (failure.exit_code != ExitCode::unreachable) return failure;
     all.code = node.error->code;

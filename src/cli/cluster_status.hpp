@@ -11,17 +11,17 @@
 #include "cli/failure.hpp"
 #include "cli/invocation.hpp"
 
-// Whether a cluster is well, judged by what its nodes report. Pure functions.
+// Derives the health of a cluster from the reports of its nodes. Pure functions.
 namespace norikv::cli {
 
-/// What is known of one node.
+/// The result of checking one node.
 struct NodeReport {
   std::string address;
-  /// Of a client that knows this node alone, so that a leader in it is the node itself. Never null.
+  /// The view of a client that knows only this node, so any leader in it is the node itself. Never null.
   std::shared_ptr<const ClusterView> view;
-  std::optional<Duration> round_trip{};  ///< Of the latest read; none if it was not answered.
+  std::optional<Duration> round_trip{};  ///< Duration of the latest read; nullopt if it was not answered.
   std::optional<Error> error{};          ///< Why the latest read failed.
-  bool has_more_shards = false;          ///< Than `Target::shards`.
+  bool has_more_shards = false;          ///< The server has more shards than `Target::shards`.
 };
 
 struct ClusterStatus {
@@ -29,7 +29,7 @@ struct ClusterStatus {
     std::string address;
     NodeHealth health = NodeHealth::unknown;
     std::optional<Duration> round_trip{};
-    std::optional<std::vector<std::uint32_t>> leads{};  ///< Ascending. None: not known.
+    std::optional<std::vector<std::uint32_t>> leads{};  ///< The shards it leads, ascending; nullopt if unknown.
     friend bool operator==(const Node&, const Node&) = default;
   };
   std::vector<Node> nodes;
@@ -37,13 +37,13 @@ struct ClusterStatus {
   std::uint32_t unused = 0;                   ///< Shards that no node has.
   std::vector<std::string> problems;          ///< Each says what is wrong and what to do.
 
-  [[nodiscard]] bool well() const { return problems.empty(); }
+  [[nodiscard]] bool healthy() const { return problems.empty(); }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;
 };
 
 [[nodiscard]] ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target);
 
-/// Why there is nothing to judge; none if at least one node answers.
+/// The error to report if no node answers; nullopt if at least one does.
 [[nodiscard]] std::optional<Failure> no_answer(const std::vector<NodeReport>& nodes, const Target& target);
 
 }  // namespace norikv::cli

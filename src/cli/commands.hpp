@@ -3,7 +3,7 @@
 #include "cli/failure.hpp"
 #include "cli/invocation.hpp"
 
-// What each command does: blocks until it is done, writes its result to stdout.
+// The subcommands. Each blocks until it is done and writes its result to stdout.
 namespace norikv::cli {
 
 /// How results are printed.

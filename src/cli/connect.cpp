@@ -37,7 +37,7 @@ LimitOptions limits_of(bool allow_large) {
   return limits;
 }
 
-Outcome<Target> with_lasting_token(Target target) {
+Outcome<Target> with_reusable_token(Target target) {
   if (target.token_file.empty()) return target;
   Outcome<TokenFile> read = read_token_file(target.token_file, target.timeout);
   if (!read) return tl::unexpected(std::move(read.error()));
@@ -52,16 +52,16 @@ Outcome<Client> connect(const Target& target, ClientOptions options) {
   options.total_shards = target.shards;
   options.timeout = target.timeout;
   options.tls = target.tls;
-  // At once: a client can't wait for a pipe, nor say that this is a wrong use of the command.
-  Outcome<Target> lasting = with_lasting_token(target);
-  if (!lasting) return tl::unexpected(std::move(lasting.error()));
-  if (!lasting->token.empty()) options.tokens.source = always(std::move(lasting->token));
-  if (!lasting->token_file.empty()) options.tokens.source = from_file(std::move(lasting->token_file));
+  // Read the token file now: the client's token source can neither block on a pipe nor report a usage error.
+  Outcome<Target> resolved = with_reusable_token(target);
+  if (!resolved) return tl::unexpected(std::move(resolved.error()));
+  if (!resolved->token.empty()) options.tokens.source = always(std::move(resolved->token));
+  if (!resolved->token_file.empty()) options.tokens.source = from_file(std::move(resolved->token_file));
   options.tokens.allow_plaintext = target.token_in_plaintext;
   Result<Client> made = Client::create(std::move(options));
   if (made) return std::move(*made);
   Failure failure = client_failure(std::move(made.error()), target);
-  // "ClientOptions::nodes[0] "host": why": the user of a command knows the list by another name.
+  // In `ClientOptions::nodes[0] "host": reason`, replace the field name with the option or variable that the user set.
   const std::size_t text = failure.message.find('"');
   if (failure.message.starts_with("ClientOptions::nodes[") && text != std::string::npos) {
     failure.message = fmt::format("{}: {}", target.nodes_source, failure.message.substr(text));

@@ -7,15 +7,15 @@
 
 namespace norikv::cli {
 
-/// What a client may hold; an entry is as large as any server takes if large ones are allowed.
+/// The client's limits. `allow_large` raises the entry size to the maximum that any server accepts.
 [[nodiscard]] LimitOptions limits_of(bool allow_large);
 
-/// A target whose token can be read again and again, so that several clients can have it. Fails if the token can't be
-/// read, or can't be one.
-[[nodiscard]] Outcome<Target> with_lasting_token(Target target);
+/// Checks the token file. If it can be read only once (a pipe), stores the token in the target instead, so that several
+/// clients can use it. Fails if the token is unreadable or invalid.
+[[nodiscard]] Outcome<Target> with_reusable_token(Target target);
 
-/// A client for the target on a thread of its own; `options` says what the target does not. Fails if the target can't
-/// be right.
+/// Creates a client with its own thread. The settings of `target` override those in `options`. Fails if the target is
+/// invalid.
 [[nodiscard]] Outcome<Client> connect(const Target& target, ClientOptions options = {});
 
 }  // namespace norikv::cli

@@ -14,7 +14,7 @@
 namespace norikv::cli {
 namespace {
 
-/// Calls `submit` with a callback and waits until that was called, on the client's thread.
+/// Calls `submit` with a callback and blocks until the client's thread has invoked it.
 template <class T, class Submit>
 Outcome<T> wait_for(const Target& target, Submit submit) {
   std::promise<Result<T>> promise;
@@ -29,7 +29,7 @@ std::string version_json(const std::string& key, Version version) {
   return JsonObject{}.bytes("key", key).text("version", to_text(version)).str() + '\n';
 }
 
-/// When a command has to be done that begins now, a wait for its token included.
+/// The deadline of a command that starts now. It also covers waiting for the token.
 TimePoint deadline_of(const Target& target) { return TimePoint::clock::now() + target.timeout; }
 
 PutOptions options_of(const Put& put, TimePoint deadline) {

@@ -16,7 +16,7 @@
 namespace norikv::cli {
 namespace {
 
-/// In a replay every leader that is known; else what changed.
+/// All known leaders for a replay, otherwise only those that changed.
 std::vector<LeaderChange> leaders_of(const TopologyEvent& event) {
   if (event.kind == EventKind::change) return event.leaders_changed;
   std::vector<LeaderChange> known;
@@ -34,7 +34,7 @@ std::string node_text(const NodeView& node) {
   return text;
 }
 
-/// The shards that changed, those with the same change together.
+/// Describes the leader changes, grouping shards with the same old and new leader.
 std::vector<std::string> leader_texts(const TopologyEvent& event) {
   std::map<std::pair<std::string, std::string>, std::vector<std::uint32_t>> groups;
   for (const LeaderChange& change : leaders_of(event)) groups[{change.before, change.after}].push_back(change.shard);
@@ -74,10 +74,10 @@ std::string leaders_json(const std::vector<LeaderChange>& changes) {
   return fmt::format("[{}]", fmt::join(objects, ","));
 }
 
-/// What the client says, in the words of the command's options where it is about them.
+/// The warning's message; for a shard count mismatch, one that refers to --shards.
 std::string message_of(const WarningEvent& event) {
   if (event.kind != WarningKind::shard_count_mismatch) return event.message;
-  return fmt::format("{} has another number of shards than this command assumes: pass the right one with --shards",
+  return fmt::format("{} has a different number of shards than this command assumes: pass the right one with --shards",
                      event.node);
 }
 
@@ -97,7 +97,7 @@ std::string to_line(const TopologyEvent& event) {
   for (std::string& text : leader_texts(event)) parts.push_back(std::move(text));
   if (event.kind == EventKind::replay && parts.size() == after.nodes.size()) parts.emplace_back("no leader known");
   const bool has_cause = event.kind == EventKind::change && !event.cause.empty();
-  const std::string cause = has_cause ? fmt::format(" ({})", in_words_of_the_command(event.cause)) : "";
+  const std::string cause = has_cause ? fmt::format(" ({})", with_flag_names(event.cause)) : "";
   return one_line(fmt::format("{} {}: {}{}", after.generation, event.kind == EventKind::replay ? "now" : "change",
                               fmt::join(parts, "; "), cause));
 }

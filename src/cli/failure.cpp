@@ -39,8 +39,7 @@ bool all_attempts(const Error& error, ErrorCode outcome) {
 
 bool failed_to_connect(const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; }
 
-/// Whether no attempt that ended came further than to a connection that could not be made. What was still under way
-/// when the time was over says nothing.
+/// Whether all completed attempts failed to connect. Attempts that were still in flight at the deadline are ignored.
 bool never_connected(const Error& error) {
   return !error.maybe_applied && std::any_of(error.attempts.begin(), error.attempts.end(), failed_to_connect) &&
          std::all_of(error.attempts.begin(), error.attempts.end(), [](const Attempt& attempt) {
@@ -83,12 +82,12 @@ std::string token_message(const Error& error, const Target& target) {
 
 std::string mismatch_message(const Error& error) {
   if (!error.mismatch || !error.mismatch->expected)
-    return fmt::format("--if-version does not hold: {}; get the key and decide anew", error.message);
+    return fmt::format("--if-version did not match: {}; read the key again before you retry", error.message);
   const std::string expected = to_text(*error.mismatch->expected);
   if (!error.mismatch->actual) {
-    return fmt::format("the key is not there, so it does not have version {}: put it without --if-version", expected);
+    return fmt::format("the key does not exist, so it does not have version {}: put it without --if-version", expected);
   }
-  return fmt::format("the key has version {}, not {}: get it again (get --json shows the version) and decide anew",
+  return fmt::format("the key has version {}, not {}: get it again (get --json shows the version) before you retry",
                      to_text(*error.mismatch->actual), expected);
 }
 
@@ -112,14 +111,14 @@ std::string message_of(const Error& error, const Target& target) {
     default:
       break;
   }
-  Error without_consequence = error;  // which is told for all errors alike
+  Error without_consequence = error;  // client_failure appends the note about `maybe_applied`
   without_consequence.maybe_applied = false;
   return without_consequence.describe();
 }
 
 }  // namespace
 
-std::string in_words_of_the_command(std::string message) {
+std::string with_flag_names(std::string message) {
   constexpr std::pair<std::string_view, std::string_view> names[] = {{"TlsOptions::ca", "--tls-ca"},
                                                                      {"TlsOptions::certificate", "--tls-cert"},
                                                                      {"TlsOptions::key", "--tls-key"},
@@ -144,7 +143,7 @@ Failure system_failure(std::string_view what, int error_number) {
 }
 
 Failure missing_key_failure() {
-  return {ExitCode::refused, std::string{to_string(ErrorCode::not_found)}, "the key is not there"};
+  return {ExitCode::refused, std::string{to_string(ErrorCode::not_found)}, "the key does not exist"};
 }
 
 std::optional<Failure> check_entry(std::size_t size, bool allow_large) {
@@ -152,13 +151,13 @@ std::optional<Failure> check_entry(std::size_t size, bool allow_large) {
   if (allow_large || size <= limit) return std::nullopt;
   return usage_failure(
       fmt::format("key and value have {} bytes together, and after a restart NoriKV 0.1.0 can't open a shard that was "
-                  "given more than {}: store the value in parts, or pass --allow-large if your server can",
+                  "given more than {}: store the value in parts, or pass --allow-large if your server supports it",
                   size, limit));
 }
 
 Failure client_failure(Error error, const Target& target) {
   Failure failure{exit_code_of(error.code), std::string{to_string(error.code)},
-                  in_words_of_the_command(message_of(error, target))};
+                  with_flag_names(message_of(error, target))};
   if (error.maybe_applied) failure.message += "; the write may have been applied: read the key before you repeat it";
   failure.cause = std::move(error);
   return failure;

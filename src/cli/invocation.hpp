@@ -12,16 +12,16 @@
 #include <norikv/testing/cluster.hpp>
 #include <norikv/types.hpp>
 
-// What a command line asks for, checked and complete. Plain values.
+// The parsed and validated command line, with defaults filled in. Plain values.
 namespace norikv::cli {
 
 /// The cluster to talk to.
 struct Target {
   std::vector<std::string> nodes;
-  std::string nodes_source;  ///< Where they were named, for error messages: "--nodes", "NORIKV_NODES" or "the default".
+  std::string nodes_source;  ///< For error messages: "--nodes", "NORIKV_NODES" or "the default".
   std::uint32_t shards = 1024;
   Duration timeout = std::chrono::seconds{5};
-  std::optional<TlsOptions> tls{};  ///< Its PEM data are files.
+  std::optional<TlsOptions> tls{};  ///< Certificates and keys are given as file paths.
   /// Where the token is from, for error messages: "--token-file", "--token" or "NORIKV_TOKEN". Empty = there is none.
   std::string token_source{};
   /// A token, or the file that holds one, which is read whenever a token is needed.
@@ -33,11 +33,11 @@ struct Target {
 struct Put {
   Target target;
   std::string key;
-  std::optional<std::string> value;  ///< None: read it from stdin.
+  std::optional<std::string> value;  ///< nullopt = read it from stdin.
   std::optional<Duration> ttl;
   std::optional<Version> if_version;
   std::optional<std::string> idempotency_key;
-  bool allow_large = false;  ///< More than LimitOptions::entry_bytes by default.
+  bool allow_large = false;  ///< Permits entries above the default of LimitOptions::entry_bytes.
 };
 
 struct Get {
@@ -69,7 +69,7 @@ struct Serve {
   bool until_stdin_closes = false;
 };
 
-/// What `bench` does all the time.
+/// The operation that `bench` measures.
 enum class Verb : std::uint8_t { get, put };
 
 [[nodiscard]] constexpr std::string_view to_string(Verb verb) noexcept { return verb == Verb::get ? "get" : "put"; }
@@ -81,16 +81,16 @@ struct Bench {
   std::uint32_t value_bytes = 100;
   std::uint32_t keys = 1000;
   Duration time = std::chrono::seconds{10};
-  std::optional<std::uint32_t> rate{};  ///< Operations per second; none: one that ends starts the next.
+  std::optional<std::uint32_t> rate{};  ///< Operations per second; nullopt = closed loop.
   TransportKind transport = default_transport();
-  std::optional<std::uint32_t> writes_per_shard{};  ///< None: as `norikv::pipelined` has it.
+  std::optional<std::uint32_t> writes_per_shard{};  ///< nullopt = the value of `norikv::pipelined`.
   std::string prefix = "norikv-bench/";
   bool allow_large = false;  ///< As in `Put`.
 };
 
 struct Shard {
   struct Key {
-    std::string given;  ///< As it was written.
+    std::string given;  ///< As typed on the command line.
     std::string bytes;
   };
   std::vector<Key> keys;

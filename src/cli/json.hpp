@@ -26,7 +26,7 @@ class JsonObject {
   JsonObject& boolean(std::string_view name, std::same_as<bool> auto value) {
     return raw(name, value ? "true" : "false");
   }
-  /// JSON that is written already.
+  /// Adds a value that is already serialised.
   JsonObject& raw(std::string_view name, std::string_view json);
 
   [[nodiscard]] std::string str() const { return body_ + '}'; }

@@ -13,7 +13,7 @@ namespace {
 
 using Clock = TimePoint::clock;
 
-/// What the keys outlive the load by.
+/// How long the keys remain after the run.
 constexpr auto spare_ttl = std::chrono::hours{1};
 
 double own_cpu_seconds() {
@@ -49,9 +49,9 @@ void Load::tick() {
 void Load::finish() {
   std::promise<void> ended;
   client_.post([&] {
-    if (began_ && plan_.rate) start_due();  // what has come due since the last tick
+    if (began_ && plan_.rate) start_due();  // operations that became due since the last tick
     finished_ = true;
-    // From here, after the last start: those that are called back meanwhile start more.
+    // Drain here, after the last start: until `finished_` is set, callbacks start more operations.
     client_.drain([&ended] { ended.set_value(); });
     if (!began_) return;
     result_.seconds = std::chrono::duration<double>(Clock::now() - *began_).count();
@@ -94,7 +94,7 @@ void Load::start(TimePoint due) {
 
 void Load::put(const std::string& key, TimePoint due) {
   client_.put(key, value_, put_options_, [this, &key, due](const Result<Written>& written) {
-    // Where each key is to be stored, one that a busy server may have lost is stored once more: that does no harm.
+    // While storing the keys, retry a write that a busy server may have lost. Writing it twice is harmless.
     const bool again = !written && written.error().code == ErrorCode::aborted && plan_.operations && !finished_;
     again ? put(key, due) : on_end(due, written ? nullptr : &written.error());
   });
@@ -103,7 +103,7 @@ void Load::put(const std::string& key, TimePoint due) {
 void Load::on_end(TimePoint due, const Error* error) {
   --in_flight_;
   if (error != nullptr) {
-    // The next tick starts another one: what fails at once shall not keep a core busy.
+    // Leave the replacement to the next tick, so that immediate failures do not cause a busy loop.
     ++failed_;
     ++result_.errors[std::string{to_string(error->code)}];
     if (!first_error_) first_error_ = *error;

@@ -13,31 +13,31 @@
 
 namespace norikv::cli {
 
-/// What one `Load` does, where it differs from what `bench` was asked for.
+/// The settings that differ between the two phases of `bench`: storing the keys, and measuring.
 struct LoadPlan {
   Verb verb;
   std::optional<std::uint32_t> rate;
-  std::optional<std::uint64_t> operations;  ///< None: until it is finished.
+  std::optional<std::uint64_t> operations;  ///< nullopt = run until `finish`.
 };
 
-/// Keeps operations in flight. Owned by the main thread, which calls its entries; all else is the client's thread's.
-/// Lives until `finish` returned.
+/// Keeps operations in flight. The main thread owns it and calls the public methods; everything else runs on the
+/// client's thread. Must stay alive until `finish` has returned.
 class Load {
  public:
-  /// Ends a wait of `stop` when the plan is done, or `next_tick` comes earlier than it said.
+  /// The load wakes `stop` when the plan is complete or `next_tick` moves to an earlier time.
   Load(Client& client, const Bench& bench, LoadPlan plan, const Stop& stop);
 
-  /// Starts what is due, and what failed once more.
+  /// Starts the operations that are due, and replacements for failed ones.
   void tick();
-  /// When there is something to start that no end of another operation starts.
+  /// When `tick` is next needed; `TimePoint::max()` while completions alone keep the load running.
   [[nodiscard]] TimePoint next_tick() const { return next_tick_; }
-  /// Starts nothing more, and waits until all that were started have ended: a cluster that hangs at the end shows.
+  /// Stops starting operations and waits for those in flight, so that a stall at the end shows in the result.
   void finish();
 
   [[nodiscard]] std::uint64_t succeeded() const { return succeeded_; }
   [[nodiscard]] std::uint64_t failed() const { return failed_; }
 
-  // After `finish`.
+  // Valid after `finish`.
   [[nodiscard]] const LoadResult& result() const { return result_; }
   [[nodiscard]] const std::optional<Error>& first_error() const { return first_error_; }
 
@@ -62,7 +62,7 @@ class Load {
   bool finished_ = false;
   LoadResult result_;
   std::optional<Error> first_error_;
-  // For the main thread.
+  // Read by the main thread.
   std::atomic<TimePoint> next_tick_ = TimePoint::max();
   std::atomic<std::uint64_t> succeeded_ = 0;
   std::atomic<std::uint64_t> failed_ = 0;

@@ -19,7 +19,7 @@ using std::chrono::nanoseconds;
 
 constexpr std::size_t widest_bar = 40;
 
-/// 1, 2, 5, 10 ... microseconds; the last row takes what is beyond.
+/// The upper bound of a row: 1, 2, 5, 10 ... microseconds. The last row also counts all larger values.
 Duration end_of_row(std::size_t row) {
   constexpr std::array<std::int64_t, 3> steps{1, 2, 5};
   std::int64_t microseconds = steps[row % 3];
@@ -40,7 +40,7 @@ std::string histogram(const Latencies& latencies) {
   for (const Latencies::Row& row : rows) most = std::max(most, row.count);
   std::string text;
   for (const Latencies::Row& row : rows) {
-    // What is there at all can be seen.
+    // Round up, so that every non-empty row has a bar.
     const auto width = static_cast<std::size_t>((row.count * widest_bar + most - 1) / most);
     text += fmt::format("  < {:>7}  {:<{}}  {:>6.2f} %\n", to_short_text(row.below), std::string(width, '#'),
                         widest_bar, 100 * per(static_cast<double>(row.count), static_cast<double>(latencies.count())));
@@ -78,7 +78,7 @@ Duration Latencies::quantile(double share) const {
   for (std::size_t bucket = 0; bucket < buckets_.size(); ++bucket) {
     seen += buckets_[bucket];
     if (buckets_[bucket] == 0 || static_cast<double>(seen) < wanted) continue;
-    // Unsigned: the end of the last bucket is no Duration any more.
+    // Compare as unsigned: the end of the last bucket overflows a Duration.
     const std::uint64_t highest = std::min(end_of(bucket), static_cast<std::uint64_t>(nanoseconds{max_}.count()));
     return nanoseconds{static_cast<std::int64_t>(highest)};
   }
@@ -130,7 +130,7 @@ std::string to_text(const Bench& bench, const LoadResult& result) {
                       grouped(latencies.count()), grouped(static_cast<std::uint64_t>(per(ended, result.seconds))),
                       per(result.cpu_seconds * 1e6, ended));
   if (result.not_started > 0)
-    text += fmt::format("late       {} more were due and had no room in flight\n", grouped(result.not_started));
+    text += fmt::format("late       {} more were due but exceeded --in-flight\n", grouped(result.not_started));
   if (result.missing > 0) text += fmt::format("missing    {} of them found no value\n", grouped(result.missing));
   if (result.failed() > 0) {
     std::vector<std::string> errors;

@@ -9,13 +9,13 @@
 
 #include "cli/invocation.hpp"
 
-// What `bench` measured, and how it is shown. Pure.
+// The results of `bench` and their formatting. No I/O.
 namespace norikv::cli {
 
 /// Counts durations, in buckets that are at most 1/32 of their value wide.
 class Latencies {
  public:
-  /// How many took less than `below` and not less than the row before it says.
+  /// The number of latencies from the previous row's bound (inclusive) to `below` (exclusive).
   struct Row {
     Duration below;
     std::uint64_t count;
@@ -25,13 +25,13 @@ class Latencies {
 
   [[nodiscard]] std::uint64_t count() const { return count_; }
   [[nodiscard]] Duration max() const { return max_; }
-  /// What a share of them did not exceed, at most 1/32 too high; 0 of none.
+  /// The quantile for `share` (0 to 1), at most 1/32 too high; 0 if there are no samples.
   [[nodiscard]] Duration quantile(double share) const;
-  /// In steps of 1, 2, 5, 10 ..., from the first row that has any to the last.
+  /// Rows with bounds 1, 2, 5, 10 ..., from the first non-empty row to the last.
   [[nodiscard]] std::vector<Row> rows() const;
 
  private:
-  static constexpr unsigned bits = 5;  // of a value that tell its bucket, behind the leading one
+  static constexpr unsigned bits = 5;  // the bits after a value's leading one that select its bucket
   static std::size_t bucket_of(std::uint64_t nanoseconds);
   static std::uint64_t end_of(std::size_t bucket);
 
@@ -42,10 +42,10 @@ class Latencies {
 };
 
 struct LoadResult {
-  Latencies latencies{};          ///< Of what succeeded, also of what was still under way when the time was over.
-  std::uint64_t in_time = 0;      ///< Of those: before it was over.
-  std::uint64_t not_started = 0;  ///< Were due, and `in_flight` had no room for them.
-  std::uint64_t missing = 0;      ///< Of those: gets that found nothing.
+  Latencies latencies{};          ///< All successful operations, including those in flight at the end of the run.
+  std::uint64_t in_time = 0;      ///< Operations that succeeded before the end of the run.
+  std::uint64_t not_started = 0;  ///< Operations that were due but held back by the `in_flight` limit.
+  std::uint64_t missing = 0;      ///< Successful gets that found no value.
   std::map<std::string, std::uint64_t> errors{};  ///< How many failed, by the name of their `ErrorCode`.
   double seconds = 0;
   double cpu_seconds = 0;
@@ -57,7 +57,7 @@ struct LoadResult {
 [[nodiscard]] std::string to_text(const Bench& bench, const LoadResult& result);
 /// One JSON object.
 [[nodiscard]] std::string to_json(const Bench& bench, const LoadResult& result);
-/// Such as "1.25 ms": three digits that count.
+/// Three significant digits, such as "1.25 ms".
 [[nodiscard]] std::string to_short_text(Duration duration);
 /// Such as "1,234,567".
 [[nodiscard]] std::string grouped(std::uint64_t number);

@@ -1,10 +1,10 @@
-# The command is a user of the installed libraries: it is linked to nothing else, and of src/util it can use what is inline.
+# The command links only to the public libraries, like any application. From src/util it can use only inline code.
 cli11_dep = dependency('CLI11', 'cli11', version: '>=2.1')
 
 # `norikv serve` needs norikv-testing.
 cli_dep = testing_enabled ? norikv_testing_package_dep : norikv_dep
 
-# What can be tested without a process.
+# The parts that unit tests link to.
 norikv_cli_parts = static_library('norikv_cli_parts',
   files('arguments.cpp', 'cluster_status.cpp', 'events.cpp', 'failure.cpp', 'json.cpp', 'load_report.cpp',
         'options.cpp', 'parse.cpp', 'shield.cpp', 'status_report.cpp', 'token_file.cpp'),
@@ -13,7 +13,7 @@ norikv_cli_parts = static_library('norikv_cli_parts',
 norikv_cli_parts_dep = declare_dependency(link_with: norikv_cli_parts, include_directories: source_include,
   dependencies: [cli_dep, fmt_dep])
 
-# It finds the libraries beside it wherever it was installed.
+# The rpath lets the command find its libraries under any install prefix.
 libdir = get_option('libdir')
 norikv_command = executable('norikv',
   files('bench_command.cpp', 'connect.cpp', 'data_commands.cpp', 'load.cpp', 'main.cpp', 'node_check.cpp', 'output.cpp',

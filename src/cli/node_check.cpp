@@ -20,7 +20,7 @@ class NodeCheck::Reads : public Observer {
     std::optional<Error> error{};          // of the latest read, if it had no answer
   };
 
-  /// False if one is under way.
+  /// Returns false if a read is already in flight.
   bool start() {
     const std::lock_guard lock(mutex_);
     if (std::exchange(under_way_, true)) return false;
@@ -28,7 +28,7 @@ class NodeCheck::Reads : public Observer {
     return true;
   }
 
-  /// A refusal by a node that does not lead the shard is an answer too; the client repeats the read until its timeout.
+  /// NOT_LEADER counts as an answer, although the client retries the read until its timeout.
   void on_attempt_end(const AttemptEnd& end) override {
     if (end.error && *end.error != ErrorCode::not_leader) return;
     const std::lock_guard lock(mutex_);

@@ -12,8 +12,8 @@
 
 namespace norikv::cli {
 
-/// A key of shard 0, whatever the number of shards is. A read of another shard could create it; this one every node has
-/// from its start on.
+/// A key in shard 0 for any number of shards. Every node has shard 0 from startup; reading another shard could create
+/// it.
 inline constexpr std::string_view key_of_shard_0 = "norikv status 684716";
 
 /// Checks one node with a client that knows no other, so that its view is what this node reports. Reads of
@@ -23,7 +23,7 @@ class NodeCheck {
   /// `target` has one node.
   [[nodiscard]] static Outcome<NodeCheck> start(const Target& target);
 
-  /// Starts a read unless one is under way.
+  /// Starts a read unless one is in flight.
   void read();
   /// Whether the node has sent all of its shards, and answered a read that did not wait for the connection.
   [[nodiscard]] bool complete() const;

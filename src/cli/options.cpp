@@ -7,7 +7,7 @@
 namespace norikv::cli {
 namespace {
 
-/// The client and the test cluster take no more.
+/// The limit of both the client and the test cluster.
 constexpr std::uint32_t most_shards = 1U << 20U;
 
 }  // namespace
@@ -41,11 +41,11 @@ void SharedOptions::add_json(CLI::App& app) { json = add_flag(app, "--json", "Pr
 
 void SharedOptions::add_security(CLI::App& app) {
   tls = add_flag(app, "--tls", "Use TLS; implied by the other --tls options");
-  tls_ca = add_text(app, "--tls-ca", "FILE", "Authorities to trust [the system's]");
+  tls_ca = add_text(app, "--tls-ca", "FILE", "CA certificates to trust [the system's]");
   tls_cert = add_text(app, "--tls-cert", "FILE", "The client's own certificate");
   tls_key = add_text(app, "--tls-key", "FILE", "The key of --tls-cert");
   tls_server_name = add_text(app, "--tls-server-name", "NAME", "The name in the servers' certificates");
-  token = add_text(app, "--token", "TEXT", "A token to send [NORIKV_TOKEN]; the list of processes shows it");
+  token = add_text(app, "--token", "TEXT", "A token to send [NORIKV_TOKEN]; visible in the process list");
   token_file = add_text(app, "--token-file", "FILE", "A file with the token to send");
   token_in_plaintext = add_flag(app, "--token-in-plaintext", "Send the token without TLS");
 }
@@ -76,7 +76,7 @@ Target Settings::target(const SharedOptions& own, Duration timeout) const {
   if (const auto found = look_up(own.nodes, program_.nodes, "--nodes", "NORIKV_NODES")) {
     target.nodes = split_nodes(found->text);
     if (target.nodes.empty())
-      throw UsageError{found->source + " names no node: write HOST:PORT, more of them after commas"};
+      throw UsageError{found->source + " names no node: write HOST:PORT, or several separated by commas"};
     target.nodes_source = found->source;
   }
   if (const auto found = look_up(own.timeout, program_.timeout, "--timeout", nullptr)) {
@@ -117,7 +117,7 @@ void Settings::secure(Target& target, const SharedOptions& own) const {
   target.token_in_plaintext = is_given(own.token_in_plaintext) || is_given(program_.token_in_plaintext);
   if (!target.token_source.empty() && !target.tls && !target.token_in_plaintext) {
     throw UsageError{fmt::format(
-        "{}: a token is not sent in plain text: add --tls (or --tls-ca FILE), or --token-in-plaintext if you mean it",
+        "{}: a token is not sent in plain text: add --tls (or --tls-ca FILE), or --token-in-plaintext to allow it",
         target.token_source)};
   }
 }

@@ -13,11 +13,10 @@
 #include "cli/parse.hpp"
 #include "cli/shield.hpp"
 
-// What the commands' grammars have in common.
+// Options and parsing helpers shared by the subcommands.
 namespace norikv::cli {
 
-/// A complaint about the command line: thrown while it is read, as CLI11 throws its own; `parse_arguments` makes a
-/// Failure of it.
+/// Thrown while parsing an invalid command line, like CLI11's own errors. `parse_arguments` converts it to a Failure.
 struct UsageError {
   std::string message;
 };
@@ -28,7 +27,7 @@ T checked(std::string_view source, Parsed<T> parsed) {
   return std::move(*parsed);
 }
 
-/// An option or argument whose text is read afterwards with `given`, past CLI11's own conversions.
+/// Adds an option or positional argument whose raw text is read with `given`, bypassing CLI11's conversions.
 CLI::Option* add_text(CLI::App& app, const std::string& name, const char* type, const std::string& help);
 CLI::Option* add_flag(CLI::App& app, const std::string& name, const std::string& help);
 
@@ -55,13 +54,13 @@ struct SharedOptions {
   void add_timeout(CLI::App& app, const char* help = "How long to try, retries included [5s]");
   void add_json(CLI::App& app);
   void add_security(CLI::App& app);
-  /// Whether any of those is given.
+  /// Whether any TLS or token option is given.
   [[nodiscard]] bool asks_for_security() const;
-  /// All of them.
+  /// Adds all shared options to `app`.
   static SharedOptions all(CLI::App& app);
 };
 
-/// Where the value of a shared option comes from: the command's own option, the program's, a variable, or the default.
+/// Resolves shared options. In order of precedence: after the subcommand, before it, environment variable, default.
 class Settings {
  public:
   Settings(const SharedOptions& program, const Environment& environment)

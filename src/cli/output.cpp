@@ -15,13 +15,13 @@
 namespace norikv::cli {
 namespace {
 
-/// Whether to try again after `errno`: a stream that somebody else made non-blocking is waited for here.
+/// After EAGAIN, waits until the descriptor is ready and returns true: another process may have made it non-blocking.
 bool waited_for(int descriptor, short events) {
   pollfd watched{descriptor, events, 0};
   return (errno == EAGAIN || errno == EWOULDBLOCK) && ::poll(&watched, 1, -1) >= 0;
 }
 
-/// The errno of what went wrong, or 0.
+/// Returns 0 on success, otherwise errno.
 int write_all(int descriptor, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = ::write(descriptor, bytes.data(), bytes.size());
@@ -32,7 +32,8 @@ int write_all(int descriptor, std::string_view bytes) {
   return 0;
 }
 
-/// The lowest free number is the one that is opened, in the direction that makes its use fail.
+/// Opens /dev/null for each closed standard stream (`open` returns the lowest free descriptor). It is opened in the
+/// wrong direction, so that using the stream still fails.
 void open_missing_streams() {
   for (int stream = 0; stream <= 2; ++stream) {
     if (::fcntl(stream, F_GETFD) < 0 && errno == EBADF) (void)::open("/dev/null", stream == 0 ? O_WRONLY : O_RDONLY);
@@ -40,7 +41,7 @@ void open_missing_streams() {
 }
 
 #ifdef __linux__
-// gRPC opens a descriptor while its library is loaded; only this comes before.
+// gRPC opens a descriptor while its library is being loaded; only .preinit_array runs earlier.
 __attribute__((section(".preinit_array"), used)) void (*const before_all_libraries)() = open_missing_streams;
 #endif
 
@@ -78,7 +79,7 @@ Outcome<std::string> read_stdin(std::size_t limit) {
     bytes.append(chunk.data(), static_cast<std::size_t>(count));
     if (bytes.size() > limit) {
       return tl::unexpected(usage_failure(
-          fmt::format("the value on stdin is larger than {} bytes, the most the server takes: split it", limit)));
+          fmt::format("the value on stdin is larger than {} bytes, the server's limit: split it", limit)));
     }
   }
 }

@@ -4,20 +4,20 @@
 
 #include "cli/failure.hpp"
 
-// The three standard streams, without buffers: what was written is out.
+// Unbuffered I/O on the three standard streams.
 namespace norikv::cli {
 
-/// Opens what is missing of the streams 0 to 2, so that no socket gets their numbers; using such a stream fails. A
-/// closed pipe becomes an error of the write that meets it, not a signal. On stderr there is what the command says, and
-/// not what gRPC does, unless GRPC_VERBOSITY asks for it.
+/// Reserves descriptors 0 to 2 if they are closed, so that no socket gets their numbers; using them still fails.
+/// Ignores SIGPIPE, so that a write to a closed pipe returns an error. Disables gRPC's log unless GRPC_VERBOSITY is
+/// set.
 void prepare_streams();
 
-/// Fails with what the system said; a stop signal may interrupt it.
+/// Fails with the system's error message. A stop signal may interrupt the write.
 [[nodiscard]] Outcome<void> write_stdout(std::string_view bytes);
 /// One line. A failure is ignored.
 void write_stderr(std::string_view line);
 
-/// Replaces the last line of the terminal at stderr, or clears it; nothing happens if there is no terminal.
+/// Replaces the progress line on stderr; an empty `line` clears it. Does nothing unless stderr is a terminal.
 void show_progress(std::string_view line);
 
 [[nodiscard]] bool stdout_is_terminal();

@@ -69,7 +69,7 @@ Parsed<Duration> parse_duration(std::string_view text) {
   if (unit == units.end()) return wrong("is not a duration");
   const auto count = parse_digits<std::int64_t>(text.substr(0, digits));
   if (!count || *count > max_duration / unit->length) return wrong("is longer than ten years");
-  if (*count == 0) return wrong("is not more than zero");
+  if (*count == 0) return wrong("must be greater than zero");
   return *count * unit->length;
 }
 
@@ -147,7 +147,7 @@ std::vector<std::string> split_nodes(std::string_view list) {
   for (skip(node_separators); !list.empty(); skip(node_separators)) {
     const std::size_t end = list.find_first_of(list.starts_with("unix:") ? ",\r\n" : node_separators);
     const std::string_view node = trimmed(list.substr(0, end));
-    if (!node.empty()) nodes.emplace_back(node);  // a byte-order mark alone is none
+    if (!node.empty()) nodes.emplace_back(node);  // empty if it was only a byte-order mark
     list.remove_prefix(std::min(end, list.size()));
   }
   return nodes;

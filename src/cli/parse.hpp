@@ -13,14 +13,14 @@
 #include "cli/invocation.hpp"
 #include "util/given_text.hpp"
 
-// Texts of the command line and what they mean. Pure functions.
+// Parsing and formatting of command-line values. Pure functions.
 namespace norikv::cli {
 
-/// A value; or what is wrong with the text and which forms are accepted, for people.
+/// A value, or an error message that says what is wrong and which forms are accepted.
 template <class T>
 using Parsed = tl::expected<T, std::string>;
 
-/// "500ms", "30s", "2m", "12h", "7d": more than nothing and at most ten years.
+/// "500ms", "30s", "2m", "12h", "7d": greater than zero and at most ten years.
 [[nodiscard]] Parsed<Duration> parse_duration(std::string_view text);
 
 /// "T:I", two decimal numbers, as `put` prints it.
@@ -39,18 +39,18 @@ using Parsed = tl::expected<T, std::string>;
 
 using util::trimmed;
 
-/// The trimmed text, if it can be sent as a token. An error tells the wrong character and never the token.
+/// Returns the trimmed text if it is a valid token. An error names the invalid character, never the token.
 [[nodiscard]] Parsed<std::string> parse_token(std::string_view text);
 
-/// What a token file says.
+/// The content of a token file.
 struct TokenLines {
   std::string token;  ///< The first line that is not blank.
   bool has_more = false;
 };
 [[nodiscard]] Parsed<TokenLines> parse_token_lines(std::string_view text);
 
-/// The addresses of a list such as "a:1, b:2", separated by commas, semicolons or white space; a path after "unix:" may
-/// hold blanks and semicolons. What an address may be is for the client to say.
+/// Splits a list such as "a:1, b:2" at commas, semicolons and white space. A path after "unix:" may contain spaces and
+/// semicolons. The client validates the addresses.
 [[nodiscard]] std::vector<std::string> split_nodes(std::string_view list);
 
 /// "T:I".
@@ -59,7 +59,7 @@ struct TokenLines {
 [[nodiscard]] std::string to_text(Duration duration);
 /// The text in quotes, shortened, and safe to show in one line.
 [[nodiscard]] std::string in_quotes(std::string_view text);
-/// The text without what could break a line or drive a terminal.
+/// Replaces line breaks and tabs with spaces, and escapes other control characters.
 [[nodiscard]] std::string one_line(std::string_view text);
 
 }  // namespace norikv::cli

@@ -25,7 +25,7 @@ namespace {
 Failure start_failure(Error error) {
   if (error.code == ErrorCode::unavailable) {
     return {ExitCode::other, "port_taken",
-            fmt::format("{} (--port takes another one, or 0 for any that are free)", error.message)};
+            fmt::format("{} (choose another with --port, or --port 0 for any free port)", error.message)};
   }
   return client_failure(std::move(error), {});
 }
@@ -38,7 +38,7 @@ Outcome<std::string> read_file(const char* option, const std::string& path) {
   return tl::unexpected(usage_failure(fmt::format("{}: can't read {}", option, in_quotes(path))));
 }
 
-/// The certificates that are asked for, as texts.
+/// Returns the cluster's configuration with the TLS files loaded.
 Outcome<testing::ClusterConfig> secured(const Serve& serve) {
   testing::ClusterConfig config = serve.config;
   if (serve.tls_cert.empty()) return config;
@@ -54,7 +54,7 @@ Outcome<testing::ClusterConfig> secured(const Serve& serve) {
   return config;
 }
 
-/// Ends this program as SIGTERM does when the one at the other end of the pipe has ended, however that happened.
+/// Sends SIGTERM to this process when stdin closes, as a pipe does when its writer exits or is killed.
 void end_with_stdin() {
   std::thread{[] {
     std::array<char, 256> ignored{};

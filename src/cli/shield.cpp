@@ -10,7 +10,7 @@ constexpr char mark = '=';
 
 bool is_option(std::string_view word) { return word.size() > 1 && word.front() == '-'; }
 
-/// "--name=text" with its text marked.
+/// Marks the value in "--name=value".
 std::string shield_option(const std::string& word) {
   const std::size_t equals = word.find('=');
   if (equals == std::string::npos) return word;
@@ -25,7 +25,7 @@ Shielded shield(const std::vector<std::string>& arguments, const std::vector<std
   bool text_follows = false;
   for (const std::string& word : arguments) {
     if (!options_ended && word == "--") {
-      options_ended = true;  // CLI11 need not know: no marked word looks like an option
+      options_ended = true;  // not passed to CLI11: a marked word never looks like an option
     } else if (!options_ended && is_option(word)) {
       text_follows = std::find(takes_text.begin(), takes_text.end(), word) != takes_text.end();
       shielded.words.push_back(shield_option(word));
@@ -42,7 +42,7 @@ Shielded shield(const std::vector<std::string>& arguments, const std::vector<std
 }
 
 std::string unshield(std::string_view word) {
-  // Only an option's text that begins with a dash comes without a mark.
+  // The only unmarked values are option values that begin with a dash.
   if (!word.empty() && word.front() == mark) word.remove_prefix(1);
   return std::string{word};
 }

@@ -25,7 +25,7 @@ using Clock = TimePoint::clock;
 using std::chrono::milliseconds;
 
 Outcome<Checks> start_checks(const Target& target) {
-  Outcome<Target> one_node = with_lasting_token(target);
+  Outcome<Target> one_node = with_reusable_token(target);
   if (!one_node) return tl::unexpected(std::move(one_node.error()));
   Checks checks;
   for (const std::string& node : target.nodes) {
@@ -45,16 +45,17 @@ std::vector<NodeReport> reports_of(const Checks& checks) {
   return reports;
 }
 
-/// Waits until the cluster is well, but not beyond the time limit: a new shard has no leader at first, and nodes send
-/// their views once a second.
-std::vector<NodeReport> wait_until_well(Checks& checks, const Target& target, const Stop* stop = nullptr) {
+/// Waits until the cluster is healthy or the timeout expires: a new shard has no leader at first, and nodes send their
+/// views once a second.
+std::vector<NodeReport> wait_until_healthy(Checks& checks, const Target& target, const Stop* stop = nullptr) {
   const auto end = Clock::now() + target.timeout;
   for (auto pause = milliseconds{5};; pause = std::min(2 * pause, milliseconds{200})) {
     for (NodeCheck& check : checks) check.read();
     std::this_thread::sleep_for(pause);
     std::vector<NodeReport> reports = reports_of(checks);
     const bool is_over = Clock::now() >= end || (stop != nullptr && stop->requested());
-    if (is_over || (std::ranges::all_of(checks, &NodeCheck::complete) && judge(reports, target).well())) return reports;
+    if (is_over || (std::ranges::all_of(checks, &NodeCheck::complete) && judge(reports, target).healthy()))
+      return reports;
   }
 }
 
@@ -65,15 +66,15 @@ std::string to_output(const ClusterStatus& status, Format format) {
 Outcome<void> show(const Target& target, Format format) {
   Outcome<Checks> checks = start_checks(target);
   if (!checks) return tl::unexpected(std::move(checks.error()));
-  const std::vector<NodeReport> reports = wait_until_well(*checks, target);
+  const std::vector<NodeReport> reports = wait_until_healthy(*checks, target);
   if (auto failure = no_answer(reports, target)) return tl::unexpected(std::move(*failure));
   const ClusterStatus status = judge(reports, target);
   if (auto written = write_stdout(to_output(status, format)); !written) return written;
-  if (!status.well()) return tl::unexpected(Failure{ExitCode::refused, "not_well", {}});
+  if (!status.healthy()) return tl::unexpected(Failure{ExitCode::refused, "not_well", {}});
   return {};
 }
 
-/// Shows one state after the other: on a terminal in place, elsewhere each that differs in more than round trips.
+/// Prints successive states: in place on a terminal, otherwise only when more than the round-trip times changed.
 class Display {
  public:
   explicit Display(Format format) : format_(format), in_place_(format == Format::text && stdout_is_terminal()) {}
@@ -81,11 +82,11 @@ class Display {
   Outcome<void> show(const ClusterStatus& status) {
     constexpr const char* clear_terminal = "\x1b[H\x1b[J";
     if (in_place_) return write_stdout(clear_terminal + to_output(status, format_));
-    ClusterStatus lasting = status;
-    for (ClusterStatus::Node& node : lasting.nodes) node.round_trip.reset();
-    if (lasting == last_) return {};
+    ClusterStatus without_times = status;
+    for (ClusterStatus::Node& node : without_times.nodes) node.round_trip.reset();
+    if (without_times == last_) return {};
     const char* const gap = last_ && format_ == Format::text ? "\n" : "";
-    last_ = std::move(lasting);
+    last_ = std::move(without_times);
     return write_stdout(gap + to_output(status, format_));
   }
 
@@ -95,14 +96,14 @@ class Display {
   std::optional<ClusterStatus> last_;
 };
 
-/// Succeeds when the user stops it, or when the reader of stdout has ended.
+/// Implements --watch. Returns success on a stop signal or when the reader closes stdout.
 Outcome<void> follow(const Target& target, Format format) {
   Stop stop;
   Outcome<Checks> checks = start_checks(target);
   if (!checks) return tl::unexpected(std::move(checks.error()));
   stop.listen();
   Display display{format};
-  std::vector<NodeReport> reports = wait_until_well(*checks, target, &stop);
+  std::vector<NodeReport> reports = wait_until_healthy(*checks, target, &stop);
   while (!stop.requested()) {
     if (auto written = display.show(judge(reports, target)); !written) {
       const bool reader_has_ended = written.error().name == "broken_pipe";

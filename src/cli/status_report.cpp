@@ -43,7 +43,7 @@ std::string to_text(const ClusterStatus& status) {
   }
   if (!status.without_leader.empty()) add_row("no leader", "", "", fmt::to_string(status.without_leader.size()));
   if (status.unused > 0) add_row("unused", "", "", fmt::to_string(status.unused));
-  text += status.well() ? "\nThe cluster is well.\n" : "\nThe cluster is not well:\n";
+  text += status.healthy() ? "\nThe cluster is healthy.\n" : "\nThe cluster is not healthy:\n";
   for (const std::string& problem : status.problems) text += fmt::format("- {}\n", one_line(problem));
   return text;
 }
@@ -53,7 +53,7 @@ std::string to_json(const ClusterStatus& status) {
   for (const ClusterStatus::Node& node : status.nodes) nodes.push_back(to_json(node));
   for (const std::string& problem : status.problems) problems.push_back(json_string(one_line(problem)));
   return JsonObject{}
-      .boolean("well", status.well())
+      .boolean("well", status.healthy())
       .raw("nodes", fmt::format("[{}]", fmt::join(nodes, ",")))
       .raw("without_leader", fmt::format("[{}]", fmt::join(status.without_leader, ",")))
       .number("unused", status.unused)

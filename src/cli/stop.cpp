@@ -16,14 +16,14 @@
 namespace norikv::cli {
 namespace {
 
-// A signal handler can reach nothing but these.
+// Global because the signal handler uses them.
 std::array<int, 2> wake_pipe{-1, -1};
 volatile std::sig_atomic_t stop_requested = 0;
 
 void poke() {
   const int saved = errno;
   const char byte = 0;
-  (void)!::write(wake_pipe[1], &byte, 1);  // a full pipe wakes as well
+  (void)!::write(wake_pipe[1], &byte, 1);  // if the pipe is full, a wake-up is already pending
   errno = saved;
 }
 
@@ -59,7 +59,7 @@ Stop::Stop() {
   }
   struct sigaction action {};
   action.sa_handler = on_stop_signal;
-  action.sa_flags = static_cast<int>(SA_RESETHAND);  // and no SA_RESTART: a write that blocks shall end
+  action.sa_flags = static_cast<int>(SA_RESETHAND);  // no SA_RESTART: the signal must interrupt a blocked write
   for (const int signal : stop_signals) (void)sigaction(signal, &action, nullptr);
 }
 
@@ -84,7 +84,7 @@ bool Stop::wait_with_reader(TimePoint end) { return wait_for(true, end); }
 void Stop::wait_until(TimePoint end) { (void)wait_for(false, end); }
 
 bool Stop::wait_for(bool reader, TimePoint end) {
-  // POLLERR, which is what a closed pipe says, is always asked for; POLLHUP is what a terminal says.
+  // No events are requested for stdout: POLLERR (closed pipe) and POLLHUP (closed terminal) are always reported.
   std::array<pollfd, 2> watched{pollfd{wake_pipe[0], POLLIN, 0}, pollfd{reader ? STDOUT_FILENO : -1, 0, 0}};
   const timespec left = time_until(end);
   const timespec* const limit = end == TimePoint::max() ? nullptr : &left;

@@ -4,11 +4,11 @@
 
 namespace norikv::cli {
 
-/// Ends `watch` and `serve`: SIGINT and SIGTERM as something to wait for, together with other reasons to wake up.
+/// Lets long-running commands wait for SIGINT or SIGTERM, or for a wake-up from another thread.
 ///
-/// One per process, made and used by the main thread before any other thread starts: those inherit that both signals
-/// are blocked. From `listen` on they reach the main thread, where they also interrupt a write that blocks. The second
-/// signal of a kind ends the process as if nobody had caught it.
+/// One per process. The main thread must create it before other threads start, so that they inherit a mask that blocks
+/// both signals. After `listen` the main thread receives them, and they also interrupt a blocked write. A second signal
+/// of the same kind terminates the process.
 class Stop {
  public:
   Stop();
@@ -16,19 +16,19 @@ class Stop {
   Stop(const Stop&) = delete;
   Stop& operator=(const Stop&) = delete;
 
-  /// When all threads run.
+  /// Unblocks the signals. Call it after all threads have started.
   void listen();
 
   [[nodiscard]] bool requested() const;
 
-  /// Ends a `wait`, also one that comes later. [any thread]
+  /// Makes the current or next `wait` return. [any thread]
   void wake() const;
 
   /// Waits for a signal or a `wake`.
   void wait();
-  /// The same, but not beyond this time.
+  /// Like `wait`, with a deadline.
   void wait_until(TimePoint end);
-  /// The same; false if nobody can read stdout any more.
+  /// Like `wait_until`, but returns false as soon as the reader closes stdout.
   [[nodiscard]] bool wait_with_reader(TimePoint end = TimePoint::max());
 
  private:

@@ -23,7 +23,7 @@ namespace {
 
 using Clock = TimePoint::clock;
 
-/// Much more than a client sends; a device may never end.
+/// Far above the client's token limit. Needed because a device file may be endless.
 constexpr std::size_t most_bytes = std::size_t{64} * 1024;
 
 struct Descriptor {
@@ -36,7 +36,7 @@ struct Descriptor {
   const int number;
 };
 
-/// Whether a line that is not blank has come to its end.
+/// Whether the text contains a complete line that is not blank.
 bool has_line(std::string_view text) {
   const std::string_view rest = trimmed(text);
   return !rest.empty() &&
@@ -79,7 +79,7 @@ Outcome<std::string> read_line(int file, const std::string& path, Duration limit
 }  // namespace
 
 Outcome<TokenFile> read_token_file(const std::string& path, Duration limit) {
-  // Opening a pipe would otherwise wait for its writer, and nothing could end that.
+  // Without O_NONBLOCK, opening a named pipe would wait for a writer with no timeout.
   const Descriptor file{::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)};
   const Outcome<std::string> text = read_line(file.number, path, limit);
   if (!text) return tl::unexpected(text.error());

@@ -11,11 +11,11 @@ namespace norikv::cli {
 /// A token from --token-file.
 struct TokenFile {
   std::string token;
-  bool has_more_lines = false;  ///< Behind the token's.
-  bool is_regular = false;      ///< It can be read again: it is no pipe and no terminal.
+  bool has_more_lines = false;  ///< More lines follow the token.
+  bool is_regular = false;      ///< A regular file, which unlike a pipe or terminal can be read again.
 };
 
-/// Reads the first line that is not blank. Waits for a pipe's writer, for so long at most.
+/// Reads the first line that is not blank. Waits at most `limit` for the writer of a pipe.
 [[nodiscard]] Outcome<TokenFile> read_token_file(const std::string& path, Duration limit);
 
 }  // namespace norikv::cli

@@ -14,8 +14,8 @@
 namespace norikv::cli {
 namespace {
 
-/// Lines on their way from the client's thread to the main thread, which alone writes: a reader that is slow, or
-/// stopped, holds up neither the client nor the end of the command.
+/// Queues lines from the client's thread for the main thread, which does all writing. So a slow or stopped reader
+/// blocks neither the client nor shutdown.
 class Lines {
  public:
   struct Line {
@@ -44,7 +44,7 @@ class Lines {
   std::vector<Line> lines_;
 };
 
-/// Ends well when the user said stop or when the reader of stdout has gone.
+/// Returns success on a stop signal or when the reader closes stdout.
 Outcome<void> print_until_stopped(Stop& stop, Lines& lines) {
   while (stop.wait_with_reader()) {
     for (const Lines::Line& line : lines.take()) {

@@ -36,7 +36,7 @@ Command parsed(const Words& words, const Variables& variables = {}) {
   return std::get<Command>(invocation->command);
 }
 
-/// The complaint about a command line that must be refused.
+/// The error message for a command line that must be rejected.
 std::string complaint(const Words& words, const Variables& variables = {}) {
   const Outcome<Invocation> invocation = parse(words, variables);
   REQUIRE_FALSE(invocation);
@@ -63,7 +63,7 @@ TEST_CASE("status waits for two seconds unless it is told otherwise") {
   CHECK(parsed<Status>({"status", "--watch"}).watch);
 }
 
-TEST_CASE("shared options may stand before or after the command") {
+TEST_CASE("shared options may appear before or after the command") {
   const Words words = GENERATE(Words{"--nodes", "a:1,b:2", "--shards", "4", "--timeout", "2s", "--json", "get", "k"},
                                Words{"get", "--nodes", "a:1,b:2", "k", "--shards=4", "--timeout=2s", "--json"});
   const auto get = parsed<Get>(words);
@@ -73,7 +73,7 @@ TEST_CASE("shared options may stand before or after the command") {
   CHECK(parse(words)->json);
 }
 
-TEST_CASE("the command's own option comes before the program's, and that before the variable") {
+TEST_CASE("an option after the command overrides one before it, which overrides the variable") {
   const Variables variables{{"NORIKV_NODES", "env:1"}, {"NORIKV_SHARDS", "8"}};
   CHECK(parsed<Get>({"get", "k"}, variables).target.nodes == Words{"env:1"});
   CHECK(parsed<Get>({"get", "k"}, variables).target.shards == 8);
@@ -119,7 +119,7 @@ TEST_CASE("a token comes from an option, a file or the environment") {
   CHECK(contains(complaint({"get", "k", "--tls", "--token", "abc", "--token-file", "f"}), "give one"));
 }
 
-TEST_CASE("a token is not sent in plain text unless that is asked for, and the complaint does not tell it") {
+TEST_CASE("a token is not sent in plain text unless that is allowed, and the error does not reveal it") {
   for (const Words& words : {Words{"get", "k", "--token", "secret"}, Words{"get", "k", "--token-file", "secret"}}) {
     const std::string text = complaint(words);
     CHECK(contains(text, "--tls"));
@@ -140,7 +140,7 @@ TEST_CASE("white space around an option or a variable does not count") {
   CHECK(parsed<Serve>({"serve", "--token", "abc\n"}).config.tokens->accepted == Words{"abc"});
 }
 
-TEST_CASE("a token that can't be sent is complained about by its source and character, without the token") {
+TEST_CASE("the error for an invalid token names its source and the character, but not the token") {
   for (const auto& [source, text] :
        {std::pair{"NORIKV_TOKEN", complaint({"get", "k", "--tls"}, {{"NORIKV_TOKEN", "sec\nret"}})},
         std::pair{"--token", complaint({"get", "k", "--tls", "--token", "sec\nret"})}}) {
@@ -149,7 +149,7 @@ TEST_CASE("a token that can't be sent is complained about by its source and char
   }
 }
 
-TEST_CASE("values that NoriKV 0.1.0 can't read back need a permission") {
+TEST_CASE("values that NoriKV 0.1.0 can't read back need --allow-large") {
   CHECK_FALSE(parsed<Put>({"put", "k", "v"}).allow_large);
   CHECK(parsed<Put>({"put", "k", "v", "--allow-large"}).allow_large);
   const std::string text = complaint({"bench", "--value-bytes", "131062"});
@@ -165,7 +165,7 @@ TEST_CASE("an empty variable is not set") {
   CHECK(get.target.shards == 1024);
 }
 
-TEST_CASE("a bad variable is named in the complaint") {
+TEST_CASE("the error names an invalid variable") {
   CHECK(contains(complaint({"get", "k"}, {{"NORIKV_SHARDS", "many"}}), "NORIKV_SHARDS: \"many\""));
   CHECK(contains(complaint({"serve"}, {{"NORIKV_SHARDS", "0"}}), "NORIKV_SHARDS: \"0\""));
   CHECK(parsed<Get>({"get", "k"}, {{"NORIKV_NODES", "nonsense"}}).target.nodes_source == "NORIKV_NODES");
@@ -236,7 +236,7 @@ TEST_CASE("a dash that begins no option is pointed out") {
   CHECK(contains(complaint({"get", "--bogus", "k"}), "\"--bogus\" is not expected here"));
 }
 
-TEST_CASE("missing and surplus words are complained about by name") {
+TEST_CASE("the error names missing and surplus arguments") {
   CHECK(contains(complaint({"put"}), "KEY is required"));
   CHECK(contains(complaint({"put", "k"}), "VALUE is required"));
   CHECK(contains(complaint({"get"}), "KEY is required"));
@@ -245,7 +245,7 @@ TEST_CASE("missing and surplus words are complained about by name") {
   CHECK(contains(complaint({"watch", "w"}), "\"w\" is not expected here"));
 }
 
-TEST_CASE("a complaint about the command lists the commands") {
+TEST_CASE("the error for a missing or unknown command lists the commands") {
   CHECK(contains(complaint({}), "name a command: put, get, del, status, watch, serve, shard, bench"));
   CHECK(contains(complaint({"--json"}), "name a command"));
   CHECK(complaint({"frob", "x"}) ==
@@ -258,7 +258,7 @@ TEST_CASE("an option that lacks its text, or comes twice, is a usage error") {
   CHECK(contains(complaint({"get", "k", "--nodes", "a:1", "--nodes", "b:1"}), "--nodes"));
 }
 
-TEST_CASE("a malformed text of an option is complained about with the option's name") {
+TEST_CASE("the error for a malformed value names the option") {
   CHECK(contains(complaint({"put", "k", "v", "--ttl", "30"}), "--ttl: \"30\""));
   CHECK(contains(complaint({"put", "k", "v", "--ttl", "0s"}), "--ttl: \"0s\""));
   CHECK(contains(complaint({"put", "k", "v", "--ttl", "-1s"}), "--ttl: \"-1s\""));
@@ -328,7 +328,7 @@ TEST_CASE("the version is the library's") {
   CHECK(parsed<Show>({"--version"}).text == std::string{"norikv "} + version() + "\n");
 }
 
-TEST_CASE("a command line that is wrong still tells whether it asks for JSON") {
+TEST_CASE("--json is detected in an invalid command line") {
   CHECK(asks_for_json({"frob", "--json"}));
   CHECK_FALSE(asks_for_json({"put", "--", "--json"}));
   CHECK_FALSE(asks_for_json({"put"}));

@@ -78,10 +78,10 @@ TEST_CASE("the key that status reads is in shard 0 whatever the number of shards
   CHECK(shard_of(key_of_shard_0, 1U << 20U) == 0);
 }
 
-TEST_CASE("a cluster is well if all nodes answer and all shards that exist have a leader") {
+TEST_CASE("a cluster is healthy if all nodes answer and all shards that exist have a leader") {
   const ClusterStatus status =
       judge({node("a:1", {led, leaderless, unused, unused}), node("b:1", {leaderless, led, unused, unused})}, target);
-  CHECK(status.well());
+  CHECK(status.healthy());
   REQUIRE(status.nodes.size() == 2);
   CHECK(status.nodes[0] == ClusterStatus::Node{"a:1", NodeHealth::up, 300us, Shards{0}});
   CHECK(status.nodes[1].leads == Shards{1});
@@ -92,7 +92,7 @@ TEST_CASE("a cluster is well if all nodes answer and all shards that exist have 
 TEST_CASE("a node may lead nothing if others lead") {
   CHECK(
       judge({node("a:1", {led, led, led, led}), node("b:1", {leaderless, leaderless, leaderless, leaderless})}, target)
-          .well());
+          .healthy());
 }
 
 TEST_CASE("a shard that exists and has no leader is a problem") {

@@ -26,7 +26,7 @@ import report  # noqa: E402
 norikv = None
 data = None
 
-# Far more than anything here takes; a test that meets it has failed.
+# Far longer than any step takes; a test that reaches this limit fails.
 LIMIT = 20
 
 
@@ -43,7 +43,7 @@ def run(*arguments, stdin=b"", stdout=subprocess.PIPE, **variables):
 
 
 class Running:
-    """A command that runs until it is told to end; its lines are read as they come."""
+    """A command that runs until it is stopped; its lines are read as they arrive."""
 
     def __init__(self, *arguments, **variables):
         self.process = subprocess.Popen([norikv, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -63,7 +63,7 @@ class Running:
         return None if line is None else line.removesuffix("\n")
 
     def line_with(self, text):
-        """The next line that holds a text."""
+        """The next line that contains a text."""
         while (line := self.line()) is not None:
             if text in line:
                 return line
@@ -106,7 +106,7 @@ def serving(*arguments, shards=4, nodes=1):
 
 
 def free_port(count=1):
-    """The first of some ports in a row that nobody listens on at this moment."""
+    """The first of several consecutive ports that are currently free."""
     for _ in range(100):
         with contextlib.ExitStack() as stack:
             first = stack.enter_context(socket.socket())
@@ -168,7 +168,7 @@ class Shard(Case):
         self.assertGreater(seen, 40)
 
     def test_default(self):
-        """`shard` counts with 1024 shards unless it is told otherwise"""
+        """`shard` assumes 1024 shards by default"""
         self.assert_run(b"hello 2794345569481354659 309\n", "shard", "hello")
         self.assert_run(b"hello 2794345569481354659 118\n", "shard", "hello", NORIKV_SHARDS="256")
 
@@ -214,7 +214,7 @@ class Usage(Case):
                 self.assert_failure(2, text, *arguments)
 
     def test_bad_nodes(self):
-        """a list of nodes that can't be right ends with 2, and the line names where it is from and the text"""
+        """an invalid list of nodes exits with 2, and the error names its source and the text"""
         for nodes in ("", "host", "host:", "host:0", "host:65536", "host:x", ":7447", ",", "a:1,a:1", "[::1]", "[::1:7447",
                       "[::1]:x", "unix:"):
             with self.subTest(nodes=nodes):
@@ -261,7 +261,7 @@ class Usage(Case):
                 self.assertRegex(done.stderr, rf"\Anorikv: can't [^\n]*{text}: Bad file descriptor\n\Z")
 
     def test_broken_pipe(self):
-        """a reader that leaves is no crash"""
+        """a closed output pipe does not crash the command"""
         keys = [f"key-{number}" for number in range(20000)]
         done = subprocess.run(["bash", "-c", '"$@" | head -c 1 >/dev/null; echo ${PIPESTATUS[0]}', "bash", norikv, "shard", *keys],
                               capture_output=True, text=True, timeout=LIMIT)
@@ -280,7 +280,7 @@ class Data(Case):
         return manager.__enter__()
 
     def norikv(self, *arguments):
-        """The words of a command for this cluster."""
+        """The arguments of a command for this cluster."""
         return [*arguments[:1], *self.server.options, *arguments[1:]]
 
     def put(self, *arguments, **keywords):
@@ -299,11 +299,11 @@ class Data(Case):
         self.put("round trip", "a value\n")
         self.assert_run(b"a value\n", *self.norikv("get", "round trip"))
         self.assert_run(b"", *self.norikv("del", "round trip"))
-        self.assert_failure(1, "the key is not there", *self.norikv("get", "round trip"))
+        self.assert_failure(1, "the key does not exist", *self.norikv("get", "round trip"))
 
     def test_missing(self):
         """a missing key ends get with 1 and del with 0"""
-        self.assert_failure(1, "the key is not there", *self.norikv("get", "missing"))
+        self.assert_failure(1, "the key does not exist", *self.norikv("get", "missing"))
         self.assert_run(b"", *self.norikv("del", "missing"))
 
     def test_option_order(self):
@@ -328,7 +328,7 @@ class Data(Case):
         self.put("", "")
         self.assert_run(b"", *self.norikv("get", ""))
         self.assert_run(b"", *self.norikv("del", ""))
-        self.assert_failure(1, "the key is not there", *self.norikv("get", ""))
+        self.assert_failure(1, "the key does not exist", *self.norikv("get", ""))
 
     def test_stdin(self):
         """the value - is read from stdin, any bytes"""
@@ -351,7 +351,7 @@ class Data(Case):
         self.put("k", "-", "--allow-large", stdin=value)
 
     def test_endless_stdin(self):
-        """a stdin without end is refused, not swallowed"""
+        """endless input on stdin is rejected"""
         with open("/dev/zero", "rb") as zeros:
             done = subprocess.run([norikv, *self.norikv("put", "endless", "-")], stdin=zeros, capture_output=True,
                                   timeout=LIMIT)
@@ -396,8 +396,8 @@ class Data(Case):
     def test_compare_and_swap_missing(self):
         """--if-version on a missing key ends with 1"""
         line = self.assert_failure(1, "--if-version", *self.norikv("put", "cas missing", "v", "--if-version", "0:1"))
-        self.assertRegex(line, "the key is not there|key does not exist")
-        self.assert_failure(1, "the key is not there", *self.norikv("get", "cas missing"))
+        self.assertRegex(line, "key does not exist")
+        self.assert_failure(1, "the key does not exist", *self.norikv("get", "cas missing"))
 
     def test_ttl(self):
         """--ttl ends the key; real time, because the server's clock counts"""
@@ -494,7 +494,7 @@ class Unreachable(Case):
 
 class Watch(Case):
     def test_events(self):
-        """watch prints what is, then what changes, and ends with 0 on SIGINT and on SIGTERM"""
+        """watch prints the current state, then changes, and exits with 0 on SIGINT and on SIGTERM"""
         for with_signal in (signal.SIGINT, signal.SIGTERM):
             with self.subTest(signal=with_signal), serving() as server:
                 with Running("watch", *server.options) as watch:
@@ -508,7 +508,7 @@ class Watch(Case):
                     self.assertLess(seconds, 2)
 
     def test_server_goes(self):
-        """watch tells when a node goes, and goes on"""
+        """watch reports a node that goes down, and keeps running"""
         with serving() as server, Running("watch", *server.options) as watch:
             watch.line_with(f"{server.addresses[0]} up")
             server.end(signal.SIGTERM)
@@ -516,7 +516,7 @@ class Watch(Case):
             self.assertEqual(watch.end(signal.SIGINT)[0], 0)
 
     def test_nobody_there(self):
-        """watch without a server tells what it knows, why nobody answers, and waits"""
+        """watch without a server prints the known state and the connection error, and keeps waiting"""
         nodes = f"127.0.0.1:{free_port()}"
         with Running("watch", "--nodes", nodes) as watch:
             self.assertIn(nodes, watch.line())
@@ -533,7 +533,7 @@ class Watch(Case):
             self.assertEqual(watch.end(signal.SIGINT)[0], 0)
 
     def test_wrong_shards(self):
-        """watch warns when the server has another number of shards, on stderr, and names the option"""
+        """watch warns when the server has a different number of shards, on stderr, and names the option"""
         with serving("--profile", "replicated", shards=8) as server:
             with Running("watch", "--nodes", server.addresses[0], "--shards", "4") as watch:
                 watch.line_with(" up")
@@ -543,7 +543,7 @@ class Watch(Case):
                 self.assertEqual(watch.end(signal.SIGINT)[0], 0)
 
     def test_reader_leaves(self):
-        """watch ends with 0 when the reader of its lines leaves, though nothing more happens"""
+        """watch exits with 0 when its reader closes the pipe, even without further events"""
         with serving() as server:
             done = subprocess.run(["bash", "-c", '"$@" | head -n 1; echo ${PIPESTATUS[0]}', "bash", norikv, "watch",
                                    *server.options], capture_output=True, text=True, timeout=LIMIT, env=environment({}))
@@ -561,12 +561,12 @@ class Status(Case):
         return found
 
     def test_one_node(self):
-        """status prints a table, and ends with 0 if the cluster is well"""
+        """status prints a table, and ends with 0 if the cluster is healthy"""
         with serving() as server:
             code, stdout, stderr = run("status", *server.options)
             self.assertEqual((code, stderr), (0, ""))
             self.assertRegex(stdout.decode(), r"\Anode +health +round trip +shards\n"
-                             rf"{server.addresses[0]} +up +[\d.]+ [mu]s +1\nunused +3\n\nThe cluster is well\.\n\Z")
+                             rf"{server.addresses[0]} +up +[\d.]+ [mu]s +1\nunused +3\n\nThe cluster is healthy\.\n\Z")
 
     def test_no_shard_is_created(self):
         """status creates no shard, even if --shards is wrong"""
@@ -625,7 +625,7 @@ class Status(Case):
                 os.close(terminal)
                 try:
                     shown = b""
-                    while shown.count(b"The cluster is well") < 2:
+                    while shown.count(b"The cluster is healthy") < 2:
                         self.assertTrue(select.select([screen], [], [], LIMIT)[0], shown)
                         shown += screen.read(10000)
                     self.assertEqual(shown.count(b"\x1b[H\x1b[J"), 2)
@@ -692,14 +692,14 @@ class Bench(Case):
             self.assertEqual((found["rate"], found["failed"]), (200, 0))
 
     def test_idle(self):
-        """a bench has next to nothing to do while a frozen server answers nothing; real time, which CPU is counted in"""
+        """bench uses almost no CPU while the server is frozen; real time, because CPU time is measured"""
         def cpu(process):
             fields = Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
             return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
         with serving() as server:
             with Running("bench", *server.options, "--keys", "4", "--rate", "10", "--time", "1h") as bench:
-                while run("get", *server.options, "norikv-bench/3")[0] != 0:  # its last key: then it measures
+                while run("get", *server.options, "norikv-bench/3")[0] != 0:  # measuring starts after the last key
                     pass
                 server.process.send_signal(signal.SIGSTOP)
                 try:
@@ -710,7 +710,7 @@ class Bench(Case):
                     server.process.send_signal(signal.SIGCONT)
 
     def test_wrong_shards(self):
-        """a bench with a wrong number of shards says that its figures are worth nothing"""
+        """bench warns about a wrong number of shards"""
         with serving(shards=2) as server:
             code, stdout, stderr = run("bench", "--nodes", server.addresses[0], "--shards", "64", "--keys", "40", "--op", "put",
                                        "--time", "3s")
@@ -725,7 +725,7 @@ class Bench(Case):
             self.assertRegex(stdout.decode(), r"(?s)\Aget of 100 B over grpc, 64 in flight.*latency    p50 .*\n  < .*#+ +\d+\.\d\d %\n\Z")
 
     def test_progress(self):
-        """on a terminal a line tells how far it is, and is cleared at the end"""
+        """on a terminal bench shows a progress line, and clears it at the end"""
         with serving() as server:
             controller, terminal = pty.openpty()
             try:
@@ -763,13 +763,13 @@ class Bench(Case):
                 self.assertLess(json.loads(stdout)["seconds"], 3600)
 
     def test_nobody_there(self):
-        """a bench of a cluster that is not there fails as a put does"""
+        """bench fails like put if the cluster is unreachable"""
         self.assert_failure(3, "nothing listens", "bench", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", "1s")
 
 
 class Serve(Case):
     def test_signals(self):
-        """serve ends with 0 within a second of SIGTERM or SIGINT, also while somebody watches"""
+        """serve exits with 0 within a second of SIGTERM or SIGINT, even with an open topology stream"""
         for with_signal in (signal.SIGTERM, signal.SIGINT):
             with self.subTest(signal=with_signal), serving() as server, Running("watch", *server.options) as watch:
                 watch.line_with(" up")
@@ -837,7 +837,7 @@ class Serve(Case):
                 self.assertRegex(json.loads(server.line())["listening"], r"\A127\.0\.0\.1:\d+\Z")
 
     def test_defaults_agree(self):
-        """serve and put count with the same number of shards when neither is told one"""
+        """serve and put have the same default number of shards"""
         with Running("serve", "--port", "0") as server:
             nodes = server.line().removeprefix("listening ")
             with Running("watch", "--nodes", nodes) as watch:
@@ -849,7 +849,7 @@ class Serve(Case):
 
 
 class Tokens(Case):
-    """Tokens and nodes as people store them."""
+    """Common formats of tokens and node lists."""
 
     def test_variable(self):
         """white space around a token in a variable, and a byte-order mark, do not belong to it"""
@@ -898,7 +898,7 @@ class Tokens(Case):
             self.assertLess(time.monotonic() - start, LIMIT / 2)
 
     def test_nodes(self):
-        """nodes may be separated by whatever separates lists, and end with it"""
+        """nodes may be separated by any common separator, and a trailing one is allowed"""
         with serving("--profile", "replicated", nodes=2) as server:
             self.assertEqual(run("put", *server.options, "k", "v")[0], 0)
             first, second = server.addresses
@@ -938,11 +938,11 @@ class Security(unittest.TestCase):
             self.assertNotIn("secret", err)
 
     def test_failures(self):
-        """what keeps TLS from working is told in the names of the options"""
+        """TLS errors refer to the command's flags"""
         with serving("--tls-cert", self.file("node.pem"), "--tls-key", self.file("node.key")) as server:
             for options, words in [([], "--tls is not set"), (["--tls-ca", self.file("other.pem")], "not signed by --tls-ca"),
                                    (["--tls-ca", self.file("node.pem"), "--tls-server-name", "elsewhere"], "--tls-server-name")]:
-                # A busy machine may not get a handshake done in the first time: then there is nothing to tell yet.
+                # On a busy machine the handshake may time out at first, before there is a TLS error to report.
                 for time in ["500ms", "4s", "16s"]:
                     code, _, err = run("get", *server.options, "--timeout", time, "k", *options, GRPC_VERBOSITY="NONE")
                     self.assertEqual(code, 3, err)
@@ -955,7 +955,7 @@ class Security(unittest.TestCase):
             self.assertIn("--tls-ca can't read the file", err)
 
     def test_serve(self):
-        """certificates that can't be right end serve with a word about them"""
+        """serve exits with an error message if its certificates are invalid"""
         for cert, key, words in [("missing.pem", "node.key", "--tls-cert"), ("node.pem", "other.key", "key")]:
             code, _, err = run("serve", "--port", "0", "--tls-cert", self.file(cert), "--tls-key", self.file(key))
             self.assertEqual(code, 2, err)

@@ -47,7 +47,7 @@ TEST_CASE("a list of shards with many gaps is cut") {
   CHECK(ranges({0, 2, 4, 6, 8, 10, 12, 14, 16, 18}) == "0, 2, 4, 6, 8, 10, 12, 14 and 2 more");
 }
 
-TEST_CASE("a replay tells all nodes and all leaders") {
+TEST_CASE("a replay lists all nodes and all leaders") {
   auto view = two_nodes();
   view->shards = {{}, {0, LeaderSource::view}, {0, LeaderSource::view}, {}};
   CHECK(to_line(event_of(EventKind::replay, view)) == "7 now: a:1 up, follower, id node0; b:1 down; shards 1-2: a:1");
@@ -58,7 +58,7 @@ TEST_CASE("a replay without leaders says so") {
         "7 now: a:1 up, follower, id node0; b:1 down; no leader known");
 }
 
-TEST_CASE("a change tells only what changed, and why") {
+TEST_CASE("a change lists only what changed, and why") {
   TopologyEvent event = event_of(EventKind::change, two_nodes());
   event.nodes_changed = {"b:1"};
   event.leaders_changed = {{0, "b:1", "a:1", LeaderSource::view},
@@ -111,7 +111,7 @@ TEST_CASE("a warning about the number of shards names the option") {
   event.kind = WarningKind::shard_count_mismatch;
   event.node = "a:1";
   CHECK(to_line(event) ==
-        "norikv: warning: a:1 has another number of shards than this command assumes: "
+        "norikv: warning: a:1 has a different number of shards than this command assumes: "
         "pass the right one with --shards");
 }
 

@@ -46,7 +46,7 @@ TEST_CASE("key and value together have a limit that a flag lifts") {
   CHECK(contains(failure->message, "--allow-large"));
 }
 
-TEST_CASE("a refused token is told by where it is from") {
+TEST_CASE("the error for a rejected token names its source") {
   CHECK(contains(failure_of(ErrorCode::unauthenticated).message, "no token was sent"));
   Target with_token = target;
   with_token.token = "secret";
@@ -77,7 +77,7 @@ TEST_CASE("when every connection was refused the user is told to start a server"
       "norikv: nothing listens at 127.0.0.1:7447: start a server with `norikv serve`, or name its nodes with --nodes");
 }
 
-TEST_CASE("what TLS met is told in the names of the command's options") {
+TEST_CASE("TLS errors refer to the command's flags") {
   const Attempt closed{
       "127.0.0.1:7447", ErrorCode::unavailable,
       "the server may want TLS, and ClientOptions::tls is not set; or TlsOptions::certificate has none", 1ms};
@@ -86,7 +86,7 @@ TEST_CASE("what TLS met is told in the names of the command's options") {
   CHECK(contains(line, "--tls-cert has none"));
 }
 
-TEST_CASE("an attempt that was under way at the end does not hide why the others came to nothing") {
+TEST_CASE("an attempt in flight at the deadline does not hide why the others failed") {
   const Attempt tls{"127.0.0.1:7447", ErrorCode::unavailable,
                     "the server's certificate was not signed by TlsOptions::ca", 1ms};
   const Attempt unanswered{"127.0.0.1:7447", ErrorCode::deadline_exceeded, "no answer yet", 1ms};
@@ -97,12 +97,12 @@ TEST_CASE("an attempt that was under way at the end does not hide why the others
   CHECK(contains(to_line(failure_of(ErrorCode::deadline_exceeded, {tls, not_leader, unanswered})), "no answer from"));
 }
 
-TEST_CASE("when no connection could be made the user gets the system's words") {
+TEST_CASE("a connection failure includes the system's error message") {
   const std::string line = to_line(failure_of(ErrorCode::unavailable, {refused, unreachable}));
   CHECK(contains(line, "can't reach 127.0.0.1:7447 (No route to host)"));
 }
 
-TEST_CASE("a time-out names the time and who was silent") {
+TEST_CASE("a timeout names the duration and the node") {
   Error error = error_of(ErrorCode::deadline_exceeded, {{"127.0.0.1:7447", ErrorCode::deadline_exceeded, "", 5s}});
   error.node = "127.0.0.1:7447";
   CHECK(contains(client_failure(error, target).message, "no answer from 127.0.0.1:7447 within 5s"));
@@ -128,12 +128,12 @@ TEST_CASE("a mismatch names both versions") {
   error.mismatch = VersionMismatch{Version{0, 5}, Version{0, 7}};
   CHECK(contains(client_failure(error, target).message, "the key has version 0:7, not 0:5"));
   error.mismatch->actual.reset();
-  CHECK(contains(client_failure(error, target).message, "the key is not there"));
+  CHECK(contains(client_failure(error, target).message, "the key does not exist"));
 }
 
-TEST_CASE("a mismatch without versions passes the server's words on") {
+TEST_CASE("a mismatch without versions includes the original message") {
   CHECK(contains(failure_of(ErrorCode::precondition_failed).message,
-                 "--if-version does not hold: the client's own words"));
+                 "--if-version did not match: the client's own words"));
 }
 
 TEST_CASE("a failure is one line, whatever the server said") {
@@ -145,7 +145,7 @@ TEST_CASE("a failure in JSON has its name, message and exit code") {
   CHECK(to_json(usage_failure("no \"key\"")) == R"({"error":"usage","message":"no \"key\"","exit_code":2})");
 }
 
-TEST_CASE("the client's error in JSON has what machines decide by") {
+TEST_CASE("a client error in JSON has the fields that scripts need") {
   Error error = error_of(ErrorCode::precondition_failed, {not_leader});
   error.node = "127.0.0.1:7447";
   error.shard = 3;

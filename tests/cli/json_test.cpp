@@ -8,15 +8,15 @@ namespace norikv::json_test {
 
 using namespace norikv::cli;
 
-TEST_CASE("well-formed UTF-8 is told from anything else") {
+TEST_CASE("only well-formed UTF-8 is accepted") {
   CHECK(is_utf8(""));
   CHECK(is_utf8(std::string("a\0b", 3)));
   CHECK(is_utf8("Hello \xe4\xb8\x96\xe7\x95\x8c \xf0\x9f\x9a\x80 \xc3\xa9"));
   CHECK(is_utf8("\xf4\x8f\xbf\xbf"));
   CHECK_FALSE(is_utf8("\xff"));
-  CHECK_FALSE(is_utf8("\x80"));              // a tail without a head
-  CHECK_FALSE(is_utf8("\xc3"));              // a head without a tail
-  CHECK_FALSE(is_utf8("\xe4\xb8"));          // cut
+  CHECK_FALSE(is_utf8("\x80"));              // a continuation byte without a lead byte
+  CHECK_FALSE(is_utf8("\xc3"));              // a lead byte without a continuation byte
+  CHECK_FALSE(is_utf8("\xe4\xb8"));          // truncated
   CHECK_FALSE(is_utf8("\xc0\xaf"));          // overlong in two bytes
   CHECK_FALSE(is_utf8("\xe0\x80\xaf"));      // overlong in three
   CHECK_FALSE(is_utf8("\xf0\x80\x80\xaf"));  // overlong in four

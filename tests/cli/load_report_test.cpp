@@ -55,7 +55,7 @@ TEST_CASE("rows go in steps of 1, 2 and 5, from the first that has any to the la
   CHECK((rows[3].below == 10ms && rows[3].count == 1));
 }
 
-TEST_CASE("any latency has its place, the longest and a negative one too") {
+TEST_CASE("every latency has a bucket, including the maximum and a negative one") {
   Latencies latencies;
   latencies.add(Duration{std::numeric_limits<Duration::rep>::max()});
   latencies.add(-1s);
@@ -96,7 +96,7 @@ TEST_CASE("a report tells what succeeded, what was missing and what failed, and 
   CHECK(to_text(bench, result) ==
         "get of 100 B over grpc, 64 in flight, 2.0 s\n"
         "succeeded  4: 1 per second, 200.0 us of this process's CPU each\n"
-        "late       5 more were due and had no room in flight\n"
+        "late       5 more were due but exceeded --in-flight\n"
         "missing    1 of them found no value\n"
         "failed     3: timed_out 2, unavailable 1\n"
         "latency    p50 1.51 ms, p90 3.00 ms, p99 3.00 ms, p99.9 3.00 ms, max 3.00 ms\n"

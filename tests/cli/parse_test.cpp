@@ -19,7 +19,7 @@ TEST_CASE("a duration is a number and one of the units ms, s, m, h and d") {
   CHECK(parse_duration("007s") == Duration{7s});
 }
 
-TEST_CASE("a plain number is no duration, and the complaint names the accepted forms") {
+TEST_CASE("a duration without a unit is rejected, and the error names the accepted forms") {
   const auto parsed = parse_duration("30");
   REQUIRE_FALSE(parsed);
   CHECK(parsed.error() == R"("30" has no unit: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d)");
@@ -32,7 +32,7 @@ TEST_CASE("what is not exactly a duration is refused") {
   CHECK_FALSE(parse_duration(text));
 }
 
-TEST_CASE("a duration of nothing is refused") {
+TEST_CASE("a duration of zero is rejected") {
   CHECK_FALSE(parse_duration("0s"));
   CHECK_FALSE(parse_duration("000ms"));
 }
@@ -142,7 +142,7 @@ TEST_CASE("a wrong character of a token is named with its place, and nothing els
   CHECK(parse_token("\n").error().find("white space") != std::string::npos);
 }
 
-TEST_CASE("a text in a message stays in its line and can't drive the terminal") {
+TEST_CASE("a text in a message contains no line breaks or control characters") {
   CHECK(in_quotes("a\nb\x1b[2J\x7f") == R"("a b\x1b[2J\x7f")");
 }
 

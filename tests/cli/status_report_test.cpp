@@ -34,19 +34,19 @@ TEST_CASE("status prints a row for each node, the shards that no node leads, and
         "no leader                                1\n"
         "unused                                1020\n"
         "\n"
-        "The cluster is not well:\n"
+        "The cluster is not healthy:\n"
         "- 10.0.0.2:7447: timeout\n"
         "- no leader for shards 2\n");
 }
 
-TEST_CASE("status says that a cluster is well") {
+TEST_CASE("status says that a cluster is healthy") {
   ClusterStatus status;
   status.nodes = {{"a:1", NodeHealth::up, 312us, Shards{0}}};
   CHECK(to_text(status) ==
         "node       health   round trip  shards\n"
         "a:1        up           312 us       1\n"
         "\n"
-        "The cluster is well.\n");
+        "The cluster is healthy.\n");
 }
 
 TEST_CASE("the status in JSON is one object, with null for what is not known") {

@@ -68,7 +68,7 @@ TEST_CASE("a token is the first line of its file that is not blank, without whit
   CHECK(read_token_file(file.path, 1s)->has_more_lines);
 }
 
-TEST_CASE("a file without a token is named, with what is wrong and without what is in it") {
+TEST_CASE("the error for a file without a valid token names the file and the reason, but not the content") {
   const Scratch file;
   for (const auto& [text, why] : {std::pair{"", "white space"}, std::pair{"\r\n \n", "white space"},
                                   std::pair{"ses\x01me\n", "character 4 of the token is 0x01"},
@@ -83,13 +83,13 @@ TEST_CASE("a file without a token is named, with what is wrong and without what 
   }
 }
 
-TEST_CASE("what can't be read says why") {
+TEST_CASE("the error for an unreadable file gives the reason") {
   CHECK(failure_of("/nowhere/token").message.find("No such file") != std::string::npos);
   CHECK(failure_of("/tmp").message.find("directory") != std::string::npos);
   CHECK(failure_of("/dev/zero").exit_code == ExitCode::usage);
 }
 
-TEST_CASE("a pipe is waited for, its first line is enough, and it is no file to read again") {
+TEST_CASE("a pipe is read up to its first line, and is not reported as a regular file") {
   const Scratch pipe;
   REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
   std::promise<void> done;
@@ -107,7 +107,7 @@ TEST_CASE("a pipe is waited for, its first line is enough, and it is no file to 
   CHECK_FALSE(read->is_regular);
 }
 
-TEST_CASE("a pipe that nobody writes to is given up in time") {
+TEST_CASE("reading a pipe without a writer times out") {
   const Scratch pipe;
   REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
   const Failure failure = failure_of(pipe.path, 20ms);
