@@ -22,7 +22,7 @@ class Access {
  public:
   Access(const std::optional<ServerTls>& tls, std::optional<RequiredTokens> tokens);
 
-  /// For the next start of a node.
+  /// The credentials that a node uses at its next start.
   [[nodiscard]] std::shared_ptr<grpc::ServerCredentials> credentials() const;
   void secure(const ServerTls& tls);
 

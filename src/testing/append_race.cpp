@@ -15,7 +15,7 @@ struct Odds {
   double lost;
 };
 
-// NoriKV 0.1.0, 40 pairs of writes for each distance: 34, 24, 20, 6, 1 and 0 of them lost one.
+// Measured on NoriKV 0.1.0 with 40 pairs of writes per interval: 34, 24, 20, 6, 1 and 0 pairs lost a write.
 constexpr std::array<Odds, 6> odds_of_pairs{{{microseconds{0}, 34. / 40},
                                              {microseconds{500}, 24. / 40},
                                              {microseconds{1000}, 20. / 40},
@@ -23,12 +23,12 @@ constexpr std::array<Odds, 6> odds_of_pairs{{{microseconds{0}, 34. / 40},
                                              {microseconds{5000}, 1. / 40},
                                              {microseconds{10'000}, 0}}};
 
-// The server is faster with a write that follows others closely. With half of the time, writes that arrive 1.5, 2.5 and
-// 3.7 ms apart are lost as often as on the real server: 9, 2 and 0.3 of 100.
+// The server appends a write faster if it closely follows another. Halving the time reproduces the measured loss rates
+// for writes 1.5, 2.5 and 3.7 ms apart: 9, 2 and 0.3 %.
 constexpr Duration closely = std::chrono::milliseconds{5};
 constexpr int speed_up = 2;
 
-/// The distance at which this share of the pairs is lost, between the measured ones in proportion.
+/// The interval at which the fraction `lost` of pairs loses a write, interpolated linearly between the measurements.
 Duration distance_of(double lost) {
   if (lost >= odds_of_pairs.front().lost) return Duration{0};
   std::size_t next = 1;

@@ -13,7 +13,7 @@ class AppendRace {
  public:
   AppendRace(const ClusterConfig& config, std::uint64_t seed);
 
-  /// When a write that arrives now is in the log: in the order of arrival.
+  /// Returns when a write that arrives at `arrival` is appended to the log. Appends keep the order of arrival.
   [[nodiscard]] TimePoint append(TimePoint arrival);
 
  private:

@@ -74,7 +74,7 @@ struct Cluster::Impl {
     for (NodeIndex node = 0; node < config.nodes; ++node) servers.emplace_back(parts, node, ports[node].number());
   }
   ~Impl() {
-    // First the timer: its tasks use the rest.
+    // Stop the timer first: its tasks use the other members.
     timer.stop();
     for (NodeIndex node = 0; node < config.nodes; ++node) stop(node);
   }
@@ -136,7 +136,7 @@ ClientOptions Cluster::client_options() const {
   ClientOptions options;
   options.nodes = addresses();
   options.total_shards = impl_->config.total_shards;
-  options.limits.entry_bytes = max_key_size + max_value_size;  // a cluster in memory reads no log
+  options.limits.entry_bytes = max_key_size + max_value_size;  // this cluster never replays a log
   return options;
 }
 
@@ -156,7 +156,7 @@ bool Cluster::restart(std::uint32_t node) {
   if (!impl_->has(node)) return false;
   const std::lock_guard lock(impl_->lifecycle);
   if (impl_->servers[node].running()) return true;
-  // First the engine: a request that comes the moment the port is open finds a node that answers.
+  // Restart the engine first, so that the node answers as soon as the port is open.
   impl_->engine.restart(node);
   if (impl_->servers[node].start()) return true;
   impl_->engine.stop(node);
@@ -177,7 +177,7 @@ void Cluster::thaw(std::uint32_t node) {
   if (impl_->has(node)) impl_->engine.thaw(node);
 }
 
-/// A fault that a lambda undoes as long as the cluster is there.
+/// Creates a fault that calls `undo` when it is healed, if the cluster still exists.
 template <class Undo>
 Fault Cluster::Impl::fault(const std::shared_ptr<Impl>& self, Undo undo, FaultBook::Hits hits) {
   return Fault(std::make_unique<Fault::State>(Fault::State{std::move(hits), [weak = std::weak_ptr(self), undo] {

@@ -20,11 +20,11 @@ using NodeIndex = std::uint32_t;
 
 enum class WriteKind : std::uint8_t { put, remove };
 
-/// What really became of a write, for a test that checks what its client was told.
+/// The actual outcome of a write, which a test can compare with the result that the client reported.
 struct WriteFate {
   std::uint32_t applied = 0;  ///< How often it took effect.
-  std::uint64_t place = 0;    ///< The last time, as `clock` told it ...
-  TimePoint at{};             ///< ... and as the server's clock did: a time to live begins here.
+  std::uint64_t place = 0;    ///< The value of `clock` when it last took effect.
+  TimePoint at{};             ///< The server's time at that moment; the TTL starts here.
   std::function<std::uint64_t()> clock{};
 
   void took_effect(TimePoint when) {
@@ -42,53 +42,53 @@ struct Write {
   std::optional<Duration> ttl{};
   std::string idempotency_key{};
   std::optional<Version> if_match{};
-  std::shared_ptr<WriteFate> fate{};  ///< None = not recorded.
+  std::shared_ptr<WriteFate> fate{};  ///< Null = not recorded.
 };
 
 enum class WriteId : std::uint64_t {};
 
-/// Names a write that is under way.
+/// Identifies a pending write.
 struct WriteTicket {
   NodeIndex node = 0;
   std::uint32_t shard = 0;
   WriteId id{};
 };
 
-/// What became of a write: its answer, or when to ask again (an event may settle it earlier).
+/// The answer to a write, or when to poll again (an event may complete it earlier).
 struct WriteProgress {
   std::optional<Answer<Version>> answer;
   TimePoint ask_again{};
 };
 
-/// A write that was admitted: answered at once (a repeated idempotency key), or under way.
+/// An admitted write: either answered immediately (a repeated idempotency key) or pending.
 struct WriteStart {
   std::optional<Version> repeated;
   WriteTicket ticket{};
 };
 
-/// The servers of a cluster without a network, a thread or a clock: what each node answers at which time. One
-/// implementation per profile. Owner: the engine, which serialises all calls; a simulation can drive it alike.
-/// Time never goes back between calls. Nodes that are stopped or frozen are not asked: that is up to the caller.
+/// Models what each node of a cluster answers and when, without a network, thread or clock. One implementation per
+/// profile. Owned by the engine, which serialises all calls; a simulation can drive it too. `now` must never decrease,
+/// and the caller must not send requests to stopped or frozen nodes.
 class ClusterModel {
  public:
   virtual ~ClusterModel() = default;
 
   virtual Answer<WriteStart> begin_write(NodeIndex node, Write write, TimePoint now) = 0;
-  /// Once the answer was given out the ticket is used up.
+  /// The ticket becomes invalid once the answer has been returned.
   virtual WriteProgress poll_write(const WriteTicket& ticket, TimePoint now) = 0;
-  /// The client has abandoned the request. The write goes on.
+  /// The client has abandoned the request. The write itself is not cancelled.
   virtual void abandon_write(const WriteTicket& ticket, TimePoint now) = 0;
 
   virtual Answer<std::optional<Entry>> read(NodeIndex node, std::string_view key, std::string_view consistency,
                                             TimePoint now) = 0;
 
-  /// What a node tells about the cluster. The epoch grows with every view that is to be sent.
+  /// The topology view that the node reports. The epoch increases whenever a new view is due.
   virtual wire::View view(NodeIndex node, TimePoint now) = 0;
   virtual std::uint64_t view_epoch(NodeIndex node, TimePoint now) = 0;
-  /// When the node has a new view if nothing happens until then.
+  /// When the node's next view is due, unless an event causes one earlier.
   virtual TimePoint next_view(NodeIndex node, TimePoint now) = 0;
 
-  /// Admin.SnapshotShard: the shard as the node tells it.
+  /// Answers Admin.SnapshotShard.
   virtual Answer<wire::Shard> snapshot_shard(NodeIndex node, std::uint32_t shard, TimePoint now) = 0;
 
   virtual std::optional<NodeIndex> leader(std::uint32_t shard, TimePoint now) = 0;
@@ -107,7 +107,6 @@ class ClusterModel {
   virtual std::uint32_t max_overlapping_writes(std::uint32_t shard) const = 0;
 };
 
-/// What a model is told about the cluster it imitates.
 struct ModelConfig {
   ClusterConfig cluster;
   std::vector<std::uint16_t> ports;  ///< One per node.

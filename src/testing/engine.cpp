@@ -9,7 +9,7 @@ namespace {
 
 TimePoint now() { return std::chrono::steady_clock::now(); }
 
-// A request's id tells its node.
+// The low bits of a request id hold the node's index.
 constexpr std::uint64_t node_bits = 8;
 RequestId request_id(std::uint64_t number, NodeIndex node) { return RequestId{number << node_bits | node}; }
 NodeIndex node_of(RequestId id) {
@@ -18,17 +18,17 @@ NodeIndex node_of(RequestId id) {
 
 }  // namespace
 
-/// A request that may have to wait. All of it under the engine's mutex.
+/// A request that may have to wait. Accessed only under the engine's mutex.
 class Engine::Request {
  public:
   explicit Request(NodeIndex asked) : node(asked) {}
   virtual ~Request() = default;
-  /// Goes on as far as it can. When to look again; none = it has ended.
+  /// Makes as much progress as possible. Returns when to call it again, or nullopt if the request is complete.
   virtual std::optional<TimePoint> step(Engine& engine, RequestId id, TimePoint time, Outbox& outbox) = 0;
   virtual void abandon(Engine&) {}
 
   const NodeIndex node;
-  TimePoint next_look = TimePoint::max();  ///< The earliest that the timer knows of.
+  TimePoint next_step = TimePoint::max();  ///< The earliest step that is scheduled on the timer.
 
  protected:
   template <class T>
@@ -122,19 +122,20 @@ class Engine::Stream final : public Request {
       : Request(asked), view_(std::make_shared<ViewSink>(std::move(view))), ended_(std::move(ended)) {}
 
   std::optional<TimePoint> step(Engine& engine, RequestId id, TimePoint time, Outbox& outbox) override {
-    const Node& told = engine.nodes_[node];
-    if (told.frozen) return TimePoint::max();
+    const Node& source = engine.nodes_[node];
+    if (source.frozen) return TimePoint::max();
     if (ending_) {
       outbox.push_back(std::move(ended_));
       return std::nullopt;
     }
     if (sending_) return TimePoint::max();
-    const State state{engine.model_->view_epoch(node, time), told.view_changes};
+    const State state{engine.model_->view_epoch(node, time), source.view_changes};
     if (state == sent_) return engine.model_->next_view(node, time);
     sent_ = state;
     sending_ = true;
-    outbox.emplace_back(
-        [sink = view_, id, view = falsified(engine.model_->view(node, time), told.view_faults)] { (*sink)(id, view); });
+    outbox.emplace_back([sink = view_, id, view = falsified(engine.model_->view(node, time), source.view_faults)] {
+      (*sink)(id, view);
+    });
     return TimePoint::max();
   }
 
@@ -147,7 +148,7 @@ class Engine::Stream final : public Request {
     std::uint64_t changes = 0;
     friend bool operator==(const State&, const State&) = default;
   };
-  std::shared_ptr<ViewSink> view_;  ///< Shared with a view that is on its way out.
+  std::shared_ptr<ViewSink> view_;  ///< Shared with pending outbox entries.
   UniqueFunction<void()> ended_;
   std::optional<State> sent_;
   bool sending_ = false;
@@ -161,46 +162,46 @@ Engine::Engine(ModelConfig config, TimePoint start, TimerThread& timer) : timer_
 
 Engine::~Engine() = default;
 
-void Engine::give_out(Outbox& outbox) {
+void Engine::deliver(Outbox& outbox) {
   for (UniqueFunction<void()>& answer : outbox) answer();
 }
 
-bool Engine::go_on(RequestId id, Request& request, Outbox& outbox) {
+bool Engine::advance(RequestId id, Request& request, Outbox& outbox) {
   const TimePoint time = now();
-  const std::optional<TimePoint> look = request.step(*this, id, time, outbox);
-  if (!look) return false;
-  if (request.next_look <= time) request.next_look = TimePoint::max();
-  if (*look < request.next_look) {
-    request.next_look = *look;
-    timer_.at(*look, [this, id] { on_time(id); });
+  const std::optional<TimePoint> due = request.step(*this, id, time, outbox);
+  if (!due) return false;
+  if (request.next_step <= time) request.next_step = TimePoint::max();
+  if (*due < request.next_step) {
+    request.next_step = *due;
+    timer_.at(*due, [this, id] { on_time(id); });
   }
   return true;
 }
 
-void Engine::go_on_all(Outbox& outbox) {
+void Engine::advance_all(Outbox& outbox) {
   for (Node& node : nodes_) {
-    std::erase_if(node.requests, [&](const auto& each) { return !go_on(each.first, *each.second, outbox); });
+    std::erase_if(node.requests, [&](const auto& each) { return !advance(each.first, *each.second, outbox); });
   }
 }
 
 template <class F>
-void Engine::happen(F&& happening) {
+void Engine::apply_event(F&& event) {
   Outbox outbox;
   std::unique_lock lock(mutex_);
-  happening();
-  go_on_all(outbox);
+  event();
+  advance_all(outbox);
   lock.unlock();
-  give_out(outbox);
+  deliver(outbox);
 }
 
 RequestId Engine::start(NodeIndex node, std::unique_ptr<Request> request) {
   Outbox outbox;
   std::unique_lock lock(mutex_);
   const RequestId id = request_id(++last_request_, node);
-  // A stopped node says nothing. Its connections break in a moment.
-  if (nodes_[node].running && go_on(id, *request, outbox)) nodes_[node].requests.emplace(id, std::move(request));
+  // A stopped node drops the request; its connections are about to be reset.
+  if (nodes_[node].running && advance(id, *request, outbox)) nodes_[node].requests.emplace(id, std::move(request));
   lock.unlock();
-  give_out(outbox);
+  deliver(outbox);
   return id;
 }
 
@@ -210,9 +211,9 @@ void Engine::on_time(RequestId id) {
   auto& requests = nodes_[node_of(id)].requests;
   const auto found = requests.find(id);
   if (found == requests.end()) return;
-  if (!go_on(id, *found->second, outbox)) requests.erase(found);
+  if (!advance(id, *found->second, outbox)) requests.erase(found);
   lock.unlock();
-  give_out(outbox);
+  deliver(outbox);
 }
 
 RequestId Engine::write(NodeIndex node, TimePoint deadline, Write write, Done<Version> done) {
@@ -252,7 +253,7 @@ template RequestId Engine::vectors(NodeIndex, TimePoint, v1::VectorDeleteRequest
 template RequestId Engine::vectors(NodeIndex, TimePoint, v1::VectorSearchRequest, Done<v1::VectorSearchResponse>);
 template RequestId Engine::vectors(NodeIndex, TimePoint, v1::VectorGetRequest, Done<v1::VectorGetResponse>);
 
-RequestId Engine::speak(NodeIndex node, Done<void> done) {
+RequestId Engine::when_thawed(NodeIndex node, Done<void> done) {
   return ask(
       node, [](ClusterModel&, TimePoint) { return Answer<void>(); }, std::move(done));
 }
@@ -268,13 +269,13 @@ void Engine::sent(RequestId id) {
   const auto found = requests.find(id);
   if (found == requests.end()) return;
   static_cast<Stream&>(*found->second).sent();
-  if (!go_on(id, *found->second, outbox)) requests.erase(found);
+  if (!advance(id, *found->second, outbox)) requests.erase(found);
   lock.unlock();
-  give_out(outbox);
+  deliver(outbox);
 }
 
 void Engine::forget(RequestId id) {
-  std::unique_ptr<Request> forgotten;  // What it holds is destroyed outside of the mutex.
+  std::unique_ptr<Request> forgotten;  // Declared first, so that it is destroyed after unlocking.
   const std::lock_guard lock(mutex_);
   auto& requests = nodes_[node_of(id)].requests;
   const auto found = requests.find(id);
@@ -286,7 +287,7 @@ void Engine::forget(RequestId id) {
 
 void Engine::stop(NodeIndex index) {
   RequestMap dropped;
-  happen([&] {
+  apply_event([&] {
     Node& node = nodes_[index];
     if (!node.running) return;
     node.running = false;
@@ -298,7 +299,7 @@ void Engine::stop(NodeIndex index) {
 }
 
 void Engine::restart(NodeIndex index) {
-  happen([&] {
+  apply_event([&] {
     if (nodes_[index].running) return;
     nodes_[index].running = true;
     model_->restart(index, now());
@@ -307,7 +308,7 @@ void Engine::restart(NodeIndex index) {
 }
 
 void Engine::freeze(NodeIndex index) {
-  happen([&] {
+  apply_event([&] {
     if (!nodes_[index].running || nodes_[index].frozen) return;
     nodes_[index].frozen = true;
     model_->freeze(index, now());
@@ -315,7 +316,7 @@ void Engine::freeze(NodeIndex index) {
 }
 
 void Engine::thaw(NodeIndex index) {
-  happen([&] {
+  apply_event([&] {
     if (!nodes_[index].frozen) return;
     nodes_[index].frozen = false;
     model_->thaw(index, now());
@@ -324,12 +325,12 @@ void Engine::thaw(NodeIndex index) {
 
 bool Engine::move_leader(std::uint32_t shard, NodeIndex node) {
   bool moved = false;
-  happen([&] { moved = model_->move_leader(shard, node, now()); });
+  apply_event([&] { moved = model_->move_leader(shard, node, now()); });
   return moved;
 }
 
 void Engine::end_streams(NodeIndex index) {
-  happen([&] {
+  apply_event([&] {
     for (auto& [id, request] : nodes_[index].requests) {
       if (auto* stream = dynamic_cast<Stream*>(request.get())) stream->end();
     }
@@ -337,7 +338,7 @@ void Engine::end_streams(NodeIndex index) {
 }
 
 void Engine::falsify_views(NodeIndex index, const std::function<void(ViewFaults&)>& change) {
-  happen([&] {
+  apply_event([&] {
     change(nodes_[index].view_faults);
     ++nodes_[index].view_changes;
   });

@@ -24,21 +24,20 @@
 
 namespace norikv::testing {
 
-/// Names a request.
 enum class RequestId : std::uint64_t {};
 
-/// The model in real time, for many threads: requests wait in here for their commit, for a thaw, for the next view.
+/// Runs the model in real time and makes it thread-safe. Requests wait here for a commit, a thaw or the next view.
 ///
-/// One mutex holds it all, so that what happens to a node (stop, freeze, a moved leader) comes entirely before or after
-/// each step of a request. Answers are given outside of it, by the thread that caused them: one of gRPC's, the user's,
-/// or the timer's. Owned by the cluster.
+/// One mutex guards all state, so node events (stop, freeze, leader change) are atomic with respect to each step of a
+/// request. Callbacks run outside the mutex, on the thread that triggered them: gRPC's, the user's or the timer's.
+/// Owned by the cluster.
 class Engine {
  public:
-  /// [any thread] Called once, unless the request is forgotten or its node is stopped before.
+  /// [any thread] Called once, unless `forget` is called or the node is stopped first.
   template <class T>
   using Done = UniqueFunction<void(Answer<T>)>;
 
-  /// The timer ends first.
+  /// `timer` must be stopped before the engine is destroyed.
   Engine(ModelConfig config, TimePoint now, TimerThread& timer);
   ~Engine();
 
@@ -46,28 +45,28 @@ class Engine {
   RequestId write(NodeIndex node, TimePoint deadline, Write write, Done<Version> done);
   RequestId read(NodeIndex node, std::string key, std::string consistency, Done<std::optional<Entry>> done);
   RequestId snapshot_shard(NodeIndex node, std::uint32_t shard, Done<wire::Shard> done);
-  /// Of the Vector service, which must be there.
+  /// A request to the Vector service. Requires `has_vectors()`.
   template <class Message>
   RequestId vectors(NodeIndex node, TimePoint deadline, Message request, Done<VectorReply<Message>> done);
   [[nodiscard]] bool has_vectors() const noexcept { return vectors_.has_value(); }
-  /// For an answer that only needs a node that is not frozen.
-  RequestId speak(NodeIndex node, Done<void> done);
-  /// A stream of views: after each one it waits for `sent`.
+  /// Calls `done` as soon as the node is not frozen. For answers that do not involve the model.
+  RequestId when_thawed(NodeIndex node, Done<void> done);
+  /// A topology stream. After each view it waits for a call of `sent`.
   using ViewSink = UniqueFunction<void(RequestId, const wire::View&)>;
   RequestId watch(NodeIndex node, ViewSink view, UniqueFunction<void()> ended);
   void sent(RequestId stream);
-  /// The client has abandoned the request. A write that has begun goes on.
+  /// The client has abandoned the request. A write that has begun is not cancelled.
   void forget(RequestId request);
 
-  // What happens to nodes.
+  // Node events.
   void stop(NodeIndex node);
   void restart(NodeIndex node);
   void freeze(NodeIndex node);
   void thaw(NodeIndex node);
   bool move_leader(std::uint32_t shard, NodeIndex node);
-  /// The node's streams end, with OK.
+  /// Ends the node's topology streams with OK.
   void end_streams(NodeIndex node);
-  /// Changes what the node's views say, and pushes one.
+  /// Changes the node's view faults and pushes a new view.
   void falsify_views(NodeIndex node, const std::function<void(ViewFaults&)>& change);
 
   void seed(std::string_view key, std::string_view value);
@@ -94,30 +93,30 @@ class Engine {
     bool running = true;
     bool frozen = false;
     RequestMap requests;
-    std::unordered_set<std::string, StringHash, std::equal_to<>> peers;  ///< Everyone who sent it a request.
+    std::unordered_set<std::string, StringHash, std::equal_to<>> peers;  ///< Addresses that sent it a request.
     ViewFaults view_faults;
-    std::uint64_t view_changes = 0;  ///< Of `view_faults`.
+    std::uint64_t view_changes = 0;  ///< How often `view_faults` has changed.
   };
-  /// Answers that are due; given once the mutex is free.
+  /// Callbacks to run after the mutex is released.
   using Outbox = std::vector<UniqueFunction<void()>>;
 
   RequestId start(NodeIndex node, std::unique_ptr<Request> request);
   template <class T, class Ask>
   RequestId ask(NodeIndex node, Ask question, Done<T> done);
-  /// Lets a request go on, and sees to it that it is looked at again in time. False if it has ended.
-  bool go_on(RequestId id, Request& request, Outbox& outbox);
-  void go_on_all(Outbox& outbox);
+  /// Runs one step of the request and schedules the next. Returns false if the request is complete.
+  bool advance(RequestId id, Request& request, Outbox& outbox);
+  void advance_all(Outbox& outbox);
   void on_time(RequestId id);
-  /// Runs `happening` under the mutex, then lets every request go on.
+  /// Runs `event` under the mutex, then advances all requests.
   template <class F>
-  void happen(F&& happening);
-  static void give_out(Outbox& outbox);
+  void apply_event(F&& event);
+  static void deliver(Outbox& outbox);
 
   TimerThread& timer_;
   std::mutex mutex_;
   std::deque<Node> nodes_;
   std::unique_ptr<ClusterModel> model_;
-  std::optional<VectorModel> vectors_;  ///< None: there is no such service.
+  std::optional<VectorModel> vectors_;  ///< nullopt = the Vector service is disabled.
   Cluster::Counters counters_;
   std::uint64_t last_request_ = 0;
 };

@@ -12,7 +12,7 @@ namespace norikv::testing {
 
 enum class Encoding : std::uint8_t { identity, gzip };
 
-/// The end of a call, as bytes.
+/// The final response of a call, with a serialised body.
 struct RpcReply {
   int status = 0;
   std::string message{};
@@ -22,7 +22,7 @@ struct RpcReply {
   Encoding encoding = Encoding::identity;
 };
 
-/// One call at the server. [any thread] Answers to a call that is over go nowhere.
+/// The server's side of one call. [any thread] Answers to a call that has ended are discarded.
 class Exchange {
  public:
   virtual ~Exchange() = default;
@@ -31,16 +31,16 @@ class Exchange {
   /// "ipv4:127.0.0.1:12345"
   [[nodiscard]] virtual std::string peer() const = 0;
   [[nodiscard]] virtual std::string metadata(const std::string& key) const = 0;
-  /// When the time that the client sent along is over; `TimePoint::max()` = never.
+  /// The deadline that the client sent; `TimePoint::max()` if there is none.
   [[nodiscard]] virtual TimePoint deadline() const = 0;
   /// The bytes of the request's message.
   [[nodiscard]] virtual const std::string& request() const = 0;
 
-  /// Ends the call. Once.
+  /// Ends the call. Call it at most once.
   virtual void answer(RpcReply reply) = 0;
   /// Sends one message of a stream. `sent` is called when there is room for the next one; never if the call ended.
   virtual void send(std::string message, Encoding encoding, UniqueFunction<void()> sent) = 0;
-  /// `over` is called once the call has ended, be it because the client went away; at once if it has.
+  /// Calls `over` when the call ends for any reason, including cancellation; immediately if it has already ended.
   virtual void on_over(UniqueFunction<void()> over) = 0;
 };
 

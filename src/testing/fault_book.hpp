@@ -33,14 +33,14 @@ using FaultEffect = std::variant<DelayRequest, ReadLate, DropConnection, Compres
 
 enum class FaultId : std::uint64_t {};
 
-/// A request, as far as faults look at it. `key` is empty for what has none.
+/// The properties of a request that faults match on. `key` is empty for methods without a key.
 struct RequestInfo {
   NodeIndex node = 0;
   Method method{};
   std::string_view key{};
 };
 
-/// What is to be done to one request.
+/// The combined effect of all faults on one request.
 struct Treatment {
   Duration delay{};
   bool compress = false;
@@ -48,22 +48,22 @@ struct Treatment {
   std::optional<ScriptedReply> reply{};
 };
 
-/// Which fault hits which request: counts, and nothing else. [any thread]
+/// Matches the active faults against requests and counts hits. The caller applies the effects. [any thread]
 ///
-/// Delays add up. Of the faults that decide the answer the oldest one that matches takes the request, so that faults
-/// with a count follow each other. Owned by the cluster.
+/// Delays add up. Of the faults that determine the answer, only the oldest match applies, so faults with a count form a
+/// sequence. Owned by the cluster.
 class FaultBook {
  public:
   using Hits = std::shared_ptr<std::atomic<std::uint64_t>>;
 
-  /// `hits` counts along.
+  /// `hits` is incremented for each affected request.
   FaultId add(Requests requests, FaultEffect effect, Hits hits);
   void remove(FaultId id);
 
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   /// How long the node waits before it reads the request's message. Its key is not known yet.
   [[nodiscard]] Duration read_pause(const RequestInfo& request);
-  /// Everything else.
+  /// All effects other than `read_pause`.
   [[nodiscard]] Treatment treat(const RequestInfo& request);
 
  private:
@@ -73,7 +73,7 @@ class FaultBook {
     FaultEffect effect;
     Hits hits;
   };
-  /// Whether the entry hits; counts if so.
+  /// Returns whether the fault applies to the request, and if so counts a hit.
   static bool hit(Entry& entry, const RequestInfo& request);
 
   std::atomic<std::size_t> size_{0};

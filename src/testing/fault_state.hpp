@@ -7,9 +7,9 @@
 
 namespace norikv::testing {
 
-/// What a fault has to undo, and whom it has hit. It knows its cluster only as long as that is there.
+/// A fault's hit counter and undo action. It holds only a weak reference to its cluster or proxy.
 struct Fault::State {
-  FaultBook::Hits hits;  ///< None for faults that hit no requests.
+  FaultBook::Hits hits;  ///< Null for faults that count no hits.
   UniqueFunction<void()> undo;
 };
 

@@ -68,7 +68,7 @@ bool Listener::silence() {
   return true;
 }
 
-void Listener::hear() {
+void Listener::end_silence() {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(silent_, false)) return;
   if (socket_ >= 0) sockets::take_incoming(socket_);
@@ -77,7 +77,7 @@ void Listener::hear() {
 
 void Listener::wake() const {
   const char byte = 0;
-  // A full pipe wakes as well.
+  // If the pipe is full, a wake-up is already pending.
   [[maybe_unused]] const ssize_t written = ::write(wake_[1], &byte, 1);
 }
 
@@ -97,7 +97,7 @@ void Listener::run() {
       if (stopping_) return;
       waiting.push_back({wake_[0], POLLIN, 0});
       if (socket_ >= 0) waiting.push_back({socket_, POLLIN, 0});
-      // No events: a hang-up is always told, and comes once the server has closed the connection, or we have.
+      // No events are requested: POLLHUP is always reported, once the gRPC server or `cut` has ended the connection.
       for (const Connection& connection : connections_) waiting.push_back({connection.socket, 0, 0});
     }
     if (::poll(waiting.data(), static_cast<nfds_t>(waiting.size()), -1) < 0) continue;

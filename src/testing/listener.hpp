@@ -11,14 +11,13 @@
 
 namespace norikv::testing {
 
-/// Accepts a node's connections and keeps hold of them, so that they can be cut and silenced without the gRPC server
-/// that serves them.
+/// Accepts and tracks a node's connections, so that they can be reset or silenced independently of the gRPC server.
 ///
 /// It holds a second descriptor of each socket until the connection has ended. One thread waits for all of them.
 /// Owned by a node's server; any thread.
 class Listener {
  public:
-  /// [its thread] Gets each accepted socket, which is non-blocking, and closes it.
+  /// [listener's thread] Takes ownership of each accepted, non-blocking socket.
   using Sink = UniqueFunction<void(int socket)>;
 
   Listener(std::uint16_t port, Sink sink);
@@ -35,10 +34,10 @@ class Listener {
   void cut(std::uint16_t peer_port);
   void cut_all();
 
-  /// Drops every packet that comes in, those of new connections among them, until `hear`. False if the system has no
-  /// means for that.
+  /// Drops all incoming packets, including connection attempts, until `end_silence`. Returns false if the operating
+  /// system does not support this.
   bool silence();
-  void hear();
+  void end_silence();
 
  private:
   struct Connection {
@@ -56,7 +55,7 @@ class Listener {
   int wake_[2] = {-1, -1};
   std::mutex mutex_;
   std::condition_variable closed_;
-  int socket_ = -1;  ///< Closed by the thread alone: as long as it polls, the kernel keeps listening.
+  int socket_ = -1;  ///< Only `thread_` closes it: the kernel keeps listening while it is being polled.
   bool closing_ = false;
   bool stopping_ = false;
   bool silent_ = false;

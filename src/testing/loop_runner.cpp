@@ -9,7 +9,7 @@
 namespace norikv::testing {
 namespace {
 
-/// How often a condition is looked at while the loop has nothing to do: it may depend on another thread.
+/// How often the condition is checked while the loop is idle: it may depend on another thread.
 constexpr std::uint64_t idle_check = 2;  // milliseconds
 
 [[noreturn]] void fail(const char* what, int error) {
@@ -30,7 +30,7 @@ std::string describe(const uv_handle_t* handle) {
 
 struct LoopRunner::State {
   uv_loop_t loop;
-  uv_timer_t timer;  ///< Ours: wakes the loop when it is time to look or to give up.
+  uv_timer_t timer;  ///< Wakes the loop to check the condition or the time limit.
   bool closed = false;
 
   void add_timer() {
@@ -43,7 +43,7 @@ struct LoopRunner::State {
         &timer, [](uv_timer_t* self) { uv_stop(self->loop); }, wait > 0 ? static_cast<std::uint64_t>(wait) : 0, repeat);
   }
 
-  /// The handles that are neither closed nor ours.
+  /// Describes all open handles except `timer`.
   std::vector<std::string> leaked() {
     struct Walk {
       const uv_timer_t* ours;
@@ -114,7 +114,7 @@ std::vector<std::string> LoopRunner::close() {
   if (state_->closed) return {};
   auto* const timer = reinterpret_cast<uv_handle_t*>(&state_->timer);
   uv_close(timer, nullptr);
-  // One turn runs the close callbacks, and those may close more.
+  // A close callback may close further handles, so run several iterations.
   for (int turn = 0; turn < 4; ++turn) uv_run(&state_->loop, UV_RUN_NOWAIT);
   if (uv_loop_close(&state_->loop) == 0) {
     state_->closed = true;

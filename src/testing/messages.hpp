@@ -4,7 +4,7 @@
 
 #include "wire/wire.hpp"
 
-// The server's side of the wire, with the generated code: the client has its own (src/wire).
+// Server-side conversions of generated protobuf messages. The client has its own codec (src/wire).
 namespace norikv::testing {
 
 inline Version from_proto(const v1::Version& version) { return {version.term(), version.index()}; }

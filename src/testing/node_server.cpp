@@ -14,8 +14,8 @@
 namespace norikv::testing {
 namespace {
 
-/// When the last gRPC object of a process goes, the thread that destroys it waits up to a second for the threads of
-/// gRPC's event engine. A channel that is never used and never destroyed keeps them.
+/// Destroying the last gRPC object of a process blocks for up to a second while the threads of gRPC's event engine
+/// exit. An unused channel that is never destroyed avoids this.
 std::shared_ptr<grpc::Channel> event_engine_keeper() {
   static auto& keeper =
       *new std::shared_ptr<grpc::Channel>(grpc::CreateChannel("ipv4:127.0.0.1:1", grpc::InsecureChannelCredentials()));
@@ -31,7 +31,7 @@ TimePoint in(Duration time) { return std::chrono::steady_clock::now() + time; }
 
 }  // namespace
 
-/// A call on its way back: what the services answer passes the faults that hit it.
+/// Wraps a call and applies faults to the responses of the services.
 class NodeServer::FaultyExchange final : public Exchange, public std::enable_shared_from_this<FaultyExchange> {
  public:
   FaultyExchange(NodeServer& server, std::shared_ptr<Exchange> call, Treatment treatment)
@@ -48,16 +48,16 @@ class NodeServer::FaultyExchange final : public Exchange, public std::enable_sha
     if (treatment_.drop) return server_.cut(*call_);
     if (treatment_.reply) reply = to_reply(std::move(*treatment_.reply));
     if (treatment_.compress) reply.encoding = Encoding::gzip;
-    server_.when_in_contact([call = call_, reply = std::move(reply)]() mutable { call->answer(std::move(reply)); });
+    server_.when_reachable([call = call_, reply = std::move(reply)]() mutable { call->answer(std::move(reply)); });
   }
 
   void send(std::string message, Encoding encoding, UniqueFunction<void()> sent) override {
     if (treatment_.compress) encoding = Encoding::gzip;
-    // A stream that is to end another way does so behind its first view.
+    // On a stream, a dropped connection or scripted reply takes effect after the first view.
     if (treatment_.drop || treatment_.reply) {
       sent = [self = shared_from_this()] { self->answer({}); };
     }
-    server_.when_in_contact([call = call_, message = std::move(message), encoding, sent = std::move(sent)]() mutable {
+    server_.when_reachable([call = call_, message = std::move(message), encoding, sent = std::move(sent)]() mutable {
       call->send(std::move(message), encoding, std::move(sent));
     });
   }
@@ -130,23 +130,23 @@ void NodeServer::isolate(Isolation how) {
 
 void NodeServer::reconnect(Isolation how) {
   std::vector<UniqueFunction<void()>> held;
-  bool hear = false;
+  bool end_silence = false;
   bool listen = false;
   {
     const std::lock_guard lock(mutex_);
     --(how == Isolation::silent ? silent_ : refused_);
-    hear = silent_ == 0;
+    end_silence = silent_ == 0;
     listen = refused_ == 0 && running_;
     isolated_ = silent_ + refused_ > 0;
     if (!isolated_) held.swap(held_);
   }
-  if (hear) listener_.hear();
-  // Nobody else can have taken the port: the cluster reserves it.
+  if (end_silence) listener_.end_silence();
+  // The port is still available: the cluster reserves it.
   if (listen) running_ = listener_.open();
   for (UniqueFunction<void()>& task : held) task();
 }
 
-void NodeServer::when_in_contact(UniqueFunction<void()> task) {
+void NodeServer::when_reachable(UniqueFunction<void()> task) {
   if (isolated_) {
     const std::lock_guard lock(mutex_);
     if (isolated_) {
@@ -176,7 +176,7 @@ void NodeServer::on_request(std::shared_ptr<Exchange> call) {
   parts_.engine.count_arrival(node_, *method, call->peer());
   if (!parts_.access.admits(*call)) {
     parts_.engine.count_unauthenticated();
-    return when_in_contact([this, call = std::move(call)] { services_.refuse_token(call); });
+    return when_reachable([this, call = std::move(call)] { services_.refuse_token(call); });
   }
   Treatment treatment;
   if (!parts_.faults.empty()) {
@@ -188,7 +188,7 @@ void NodeServer::on_request(std::shared_ptr<Exchange> call) {
     this->carry_out(method, call, std::move(treatment));
   };
   if (delay > Duration{0}) return parts_.timer.at(in(delay), std::move(carry_out));
-  when_in_contact(std::move(carry_out));
+  when_reachable(std::move(carry_out));
 }
 
 void NodeServer::carry_out(Method method, const std::shared_ptr<Exchange>& call, Treatment treatment) {

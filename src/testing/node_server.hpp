@@ -16,7 +16,7 @@
 
 namespace norikv::testing {
 
-/// What the nodes of a cluster share. The cluster's own.
+/// The objects that all nodes share. Owned by the cluster.
 struct NodeParts {
   const AnswerShapes& shapes;
   Engine& engine;
@@ -25,8 +25,8 @@ struct NodeParts {
   const Access& access;
 };
 
-/// One node on 127.0.0.1, from start to kill: connections, calls, and what faults do to them on their way to the
-/// services and back. Owned by the cluster; start and kill from any thread, one at a time.
+/// One node on 127.0.0.1: accepts connections, passes calls to the services, and applies faults to requests and
+/// responses. Owned by the cluster. `start` and `kill` may be called from any thread, but not concurrently.
 class NodeServer final : private RpcServer::Handler {
  public:
   NodeServer(NodeParts parts, NodeIndex node, std::uint16_t port);
@@ -37,12 +37,12 @@ class NodeServer final : private RpcServer::Handler {
   /// False if the port is taken.
   [[nodiscard]] bool start();
   [[nodiscard]] bool running() const noexcept { return running_; }
-  /// Breaks all connections. The engine has stopped the node before, so that nothing is answered any more.
+  /// Resets all connections. Stop the node in the engine first, so that no more requests are answered.
   void kill();
 
-  /// Tells the connections to go away; new ones are served.
+  /// Sends GOAWAY on all open connections. New connections are served normally.
   void go_away();
-  /// Isolations may overlap; refusal is the stronger one.
+  /// Isolations may overlap; `refused` takes precedence over `silent`.
   void isolate(Isolation how);
   void reconnect(Isolation how);
 
@@ -53,8 +53,8 @@ class NodeServer final : private RpcServer::Handler {
   void on_request(std::shared_ptr<Exchange> call) override;
   void carry_out(Method method, const std::shared_ptr<Exchange>& call, Treatment treatment);
   void cut(const Exchange& call);
-  /// Does it now, or once the node is in contact with its clients again.
-  void when_in_contact(UniqueFunction<void()> task);
+  /// Runs `task` now, or when the node's isolation ends.
+  void when_reachable(UniqueFunction<void()> task);
 
   void take_connection(int socket);
 
@@ -67,11 +67,11 @@ class NodeServer final : private RpcServer::Handler {
   std::mutex mutex_;
   std::unique_ptr<RpcServer> server_;
   std::vector<std::unique_ptr<RpcServer>> retired_;
-  int silent_ = 0;  ///< Isolations in effect.
+  int silent_ = 0;  ///< Number of active isolations of each kind.
   int refused_ = 0;
-  std::atomic<bool> isolated_{false};         ///< Any of them; written under the mutex.
-  std::vector<UniqueFunction<void()>> held_;  ///< What waits for contact.
-  Listener listener_;                         ///< Last: its thread uses the rest.
+  std::atomic<bool> isolated_{false};         ///< Whether any is active; written under the mutex.
+  std::vector<UniqueFunction<void()>> held_;  ///< Tasks deferred until the isolation ends.
+  Listener listener_;                         ///< Declared last: its thread uses the other members.
 };
 
 }  // namespace norikv::testing

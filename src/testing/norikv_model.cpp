@@ -20,7 +20,7 @@ void NorikvModel::boot(Node& node, TimePoint now) {
 }
 
 void NorikvModel::create(NorikvShard& shard, TimePoint leads_at) {
-  // Nodes can't reach each other's Raft groups, so that only a node alone elects itself.
+  // Nodes can't reach each other's Raft groups, so only a single-node cluster elects a leader.
   shard.create(nodes_.size() == 1 ? std::optional(leads_at) : std::nullopt, AppendRace{config_.cluster, seeds_.next()});
 }
 
@@ -50,7 +50,7 @@ Answer<WriteStart> NorikvModel::begin_write(NodeIndex index, Write write, TimePo
   const bool conditional = write.if_match && looks;
   if (!shard.leads(now)) return tl::unexpected(conditional ? not_leader_for_condition() : not_leader());
   if (conditional) {
-    // Not atomic with the write: whoever else reads the version before this write commits succeeds too.
+    // Not atomic with the write: another request that checks the version before this write commits also succeeds.
     const Entry* entry = shard.find(write.key, now);
     if (entry == nullptr) return tl::unexpected(condition_on_missing_key());
     if (entry->version != *write.if_match) return tl::unexpected(version_mismatch(*write.if_match, entry->version));
@@ -64,7 +64,7 @@ WriteProgress NorikvModel::poll_write(const WriteTicket& ticket, TimePoint now) 
   Node& node = nodes_[ticket.node];
   Write write;
   WriteProgress progress = node.shards[ticket.shard].poll(ticket.id, now, write);
-  // The server remembers a key only when it answers: not for a request that was given up meanwhile.
+  // The server records an idempotency key only when it answers, so not for an abandoned request.
   if (progress.answer && *progress.answer && !write.idempotency_key.empty()) {
     node.idempotency_keys.insert_or_assign(std::move(write.idempotency_key), **progress.answer);
   }
@@ -81,7 +81,7 @@ Answer<std::optional<Entry>> NorikvModel::read(NodeIndex node, std::string_view 
   if (auto checked = check_consistency(consistency, config_.cluster.shapes.consistency_names); !checked)
     return tl::unexpected(std::move(checked.error()));
   NorikvShard& shard = touch(nodes_[node], shard_of_key(key), now);
-  if (!shard.leads(now)) return tl::unexpected(not_leader());  // Whatever the consistency.
+  if (!shard.leads(now)) return tl::unexpected(not_leader());  // At every consistency level.
   const Entry* entry = shard.find(key, now);
   return entry == nullptr ? std::nullopt : std::optional(*entry);
 }
@@ -92,7 +92,7 @@ wire::View NorikvModel::view(NodeIndex index, TimePoint now) {
   view.epoch = view_epoch(index, now);
   view.nodes.push_back({node_id(index), local_address(config_.ports[index]), "unknown"});
   for (NodeIndex peer = 0; peer < nodes_.size(); ++peer) {
-    // The address of a peer is that of its gossip, and of no use for requests.
+    // Peers are listed with their gossip address, which does not serve requests.
     if (peer != index) view.nodes.push_back({node_id(peer), local_address(config_.ports[peer] + 1000u), "follower"});
   }
   for (const auto& [id, shard] : node.shards) {

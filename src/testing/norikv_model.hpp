@@ -12,8 +12,8 @@
 
 namespace norikv::testing {
 
-/// Profile norikv: servers as the real 0.1.0 is, with its quirks. Each node is on its own; with more than one of them
-/// no shard ever finds a leader. Owner: the engine.
+/// Profile norikv: imitates NoriKV 0.1.0, including its defects. Nodes are independent, and with more than one node no
+/// shard ever elects a leader. Owner: the engine.
 class NorikvModel final : public ClusterModel {
  public:
   NorikvModel(ModelConfig config, TimePoint now);
@@ -36,7 +36,7 @@ class NorikvModel final : public ClusterModel {
 
   void stop(NodeIndex node, TimePoint now) override;
   void restart(NodeIndex node, TimePoint now) override;
-  // Time goes on for a frozen server: what it was about to do is done when it thaws.
+  // Freezing does not stop the model's time: work that became due meanwhile is complete when the node thaws.
   void freeze(NodeIndex, TimePoint) override {}
   void thaw(NodeIndex, TimePoint) override {}
 
@@ -48,19 +48,19 @@ class NorikvModel final : public ClusterModel {
   struct Node {
     bool running = true;
     TimePoint started{};
-    std::unordered_map<std::uint32_t, NorikvShard> shards;  ///< Those that had a request or were seeded.
+    std::unordered_map<std::uint32_t, NorikvShard> shards;  ///< Shards that had a request or were seeded.
     StringMap<Version> idempotency_keys;                    ///< For all keys and both kinds of write; in memory only.
   };
 
   void boot(Node& node, TimePoint now);
   void create(NorikvShard& shard, TimePoint leads_at);
-  /// The shard of a key, created if this is its first request.
+  /// Returns the shard, creating it on its first request.
   NorikvShard& touch(Node& node, std::uint32_t shard, TimePoint now);
   [[nodiscard]] std::uint32_t shard_of_key(std::string_view key) const;
 
   ModelConfig config_;
   std::vector<Node> nodes_;
-  util::Random seeds_;  ///< One for each shard that is created.
+  util::Random seeds_;  ///< Generates a seed for each new shard.
   std::uint64_t last_write_ = 0;
 };
 

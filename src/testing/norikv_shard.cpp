@@ -90,7 +90,8 @@ void NorikvShard::take_snapshot(TimePoint now) {
 void NorikvShard::seed(std::string_view key, std::string_view value) {
   store_.put(std::string(key), {{std::string(value), Version{0, ++sequence_}}, std::nullopt});
   if (!created()) return;
-  // As if it had been written before what is under way: what Put and Get tell of one write stays as far apart.
+  // Insert the value before the pending writes. This keeps the offset between the versions that Put and Get report for
+  // the same write.
   ++last_index_;
   for (Proposal& proposal : proposals_) {
     if (!proposal.done) ++proposal.index;
@@ -99,7 +100,7 @@ void NorikvShard::seed(std::string_view key, std::string_view value) {
 
 void NorikvShard::apply(const Write& write, TimePoint at) {
   ++applied_writes_;
-  ++sequence_;  // A remove takes a number too.
+  ++sequence_;  // A remove also consumes a sequence number.
   if (write.fate) write.fate->took_effect(at);
   replaced_ = Replaced{write.key, store_.take(write.key), at};
   if (write.kind == WriteKind::remove) return;

@@ -22,15 +22,15 @@ namespace norikv::testing {
 /// Owner: NorikvModel.
 class NorikvShard {
  public:
-  /// The group is created by the first request that needs it. `leads_at`: none = it never finds a leader.
+  /// Creates the Raft group, on the shard's first request. If `leads_at` is nullopt, it never elects a leader.
   void create(std::optional<TimePoint> leads_at, const AppendRace& race);
-  /// The process is killed: the log is gone, the data stays, and replaying it forgets what was to expire.
+  /// Simulates a killed process: the Raft log is lost; the data survives, but without TTLs.
   void crash(TimePoint now);
 
   [[nodiscard]] bool created() const noexcept { return race_.has_value(); }
   [[nodiscard]] bool leads(TimePoint now) const noexcept { return created() && leads_at_ && *leads_at_ <= now; }
 
-  /// Applies what is committed by now.
+  /// Applies the writes that are committed by `now`.
   void advance_to(TimePoint now);
 
   void propose(WriteId id, Write write, const ClusterConfig& config, TimePoint now);
@@ -39,9 +39,10 @@ class NorikvShard {
   void abandon(WriteId id, TimePoint now);
 
   [[nodiscard]] const Entry* find(std::string_view key, TimePoint now);
-  /// Cuts off the log what was not applied: the server applies a write some milliseconds after it has acknowledged it.
+  /// Discards the latest write if the real server would not have applied it yet. It applies a write some milliseconds
+  /// after acknowledging it, and a snapshot in between truncates it from the log.
   void take_snapshot(TimePoint now);
-  /// Stores a value past the log, as if it had been on the disk.
+  /// Stores a value directly, bypassing the log, as if it were already on disk.
   void seed(std::string_view key, std::string_view value);
 
   [[nodiscard]] std::uint64_t applied_writes() const noexcept { return applied_writes_; }
@@ -55,7 +56,7 @@ class NorikvShard {
     std::uint64_t index = 0;
     CommitTimes times;
     bool overwritten = false;  ///< A later write took the same index before this one was appended.
-    bool done = false;         ///< Applied, or passed over.
+    bool done = false;         ///< Applied, or skipped because it was overwritten.
     bool abandoned = false;
   };
 
@@ -70,8 +71,8 @@ class NorikvShard {
 
   std::optional<AppendRace> race_;  ///< None = not created.
   std::optional<TimePoint> leads_at_;
-  std::uint64_t last_index_ = 0;  ///< Of the log; starts again with the process.
-  std::uint64_t sequence_ = 0;    ///< Of the store; goes on.
+  std::uint64_t last_index_ = 0;  ///< Last index of the log; reset by a restart.
+  std::uint64_t sequence_ = 0;    ///< Sequence number of the store; survives a restart.
   ShardStore store_;
   std::vector<Proposal> proposals_;  ///< In order of arrival, which is the order of commit.
   std::optional<Replaced> replaced_;

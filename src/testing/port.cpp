@@ -12,7 +12,7 @@ std::optional<ReservedPort> ReservedPort::take(std::uint16_t port) {
   const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
   if (socket < 0) return std::nullopt;
   ::fcntl(socket, F_SETFD, FD_CLOEXEC);
-  // So may the server's own socket be bound to it: neither hinders the other as long as one of them does not listen.
+  // SO_REUSEADDR lets the server's socket bind to the same port, as long as only one of the two listens.
   const int on = 1;
   ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
 

@@ -6,13 +6,13 @@
 
 namespace norikv::testing {
 
-/// A TCP port of 127.0.0.1 that stays ours while no server listens on it: a bound socket that does not listen.
+/// Reserves a TCP port of 127.0.0.1 with a socket that is bound but does not listen.
 ///
-/// Without it a stopped node's port could become the local end of somebody's outgoing connection (even of a client's
-/// attempt to reach that very port, which then talks to itself), and the restart would fail. Owned by the cluster.
+/// Otherwise a stopped node's port could become the local port of an outgoing connection (even of one to that same
+/// port, a TCP self-connect), and the restart would fail. Owned by the cluster.
 class ReservedPort {
  public:
-  /// `port` 0 = any free one. None if somebody else has it.
+  /// `port` 0 = any free port. Returns nullopt if the port is in use.
   [[nodiscard]] static std::optional<ReservedPort> take(std::uint16_t port);
   ReservedPort(ReservedPort&& other) noexcept : socket_(std::exchange(other.socket_, -1)), port_(other.port_) {}
   ReservedPort& operator=(ReservedPort&&) = delete;

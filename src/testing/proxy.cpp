@@ -32,7 +32,7 @@ struct Proxy::Impl {
   Impl(ReservedPort reserved, std::uint16_t server)
       : port(std::move(reserved)), address("127.0.0.1:" + std::to_string(port.number())), loop(port.number(), server) {}
 
-  /// Applies a change now, and its undo when the fault heals.
+  /// Calls `apply` now, and `undo` when the fault is healed.
   template <class Apply, class Undo>
   static Fault fault(const std::shared_ptr<Impl>& self, FaultBook::Hits hits, Apply apply, Undo undo) {
     self->loop.run([&](Relay& relay) { apply(relay); });
@@ -89,7 +89,7 @@ Fault Proxy::cut_after_resets(std::uint64_t streams) {
 Result<void> Proxy::redirect(std::string_view server, Ending ending) {
   return port_of(server).map([&](std::uint16_t port) {
     impl_->loop.run([&](Relay& relay) {
-      relay.lead_to(port);
+      relay.set_server(port);
       relay.cut_all(ending);
     });
   });

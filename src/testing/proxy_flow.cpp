@@ -7,7 +7,7 @@
 namespace norikv::testing {
 namespace {
 
-/// A throttled flow moves in steps: what is allowed in this time goes at once.
+/// A throttled flow sends in bursts, each with the byte allowance of this interval.
 constexpr std::chrono::duration<double> step = std::chrono::milliseconds{10};
 
 double per_step(std::uint64_t bytes_per_second) {
@@ -19,7 +19,7 @@ double per_step(std::uint64_t bytes_per_second) {
 void Flow::take_in(std::string_view bytes, const FlowConditions& conditions, TimePoint now) {
   if (bytes.empty()) return;
   bytes_.insert(bytes_.end(), bytes.begin(), bytes.end());
-  // A delay that was shortened meanwhile does not let later bytes overtake.
+  // Keep the bytes in order even if the delay has been reduced.
   const TimePoint due = now + conditions.delay;
   arrivals_.push_back({arrivals_.empty() ? due : std::max(due, arrivals_.back().due), passed_ + waiting()});
 }

@@ -53,7 +53,7 @@ void Http2Watch::from_server(std::string_view bytes) {
   for (FrameHeaders::Header header; server_.next(bytes, header);) resets_in_a_row_ = 0;
 }
 
-std::string Http2Watch::calming_frame() const {
+std::string Http2Watch::goaway_frame() const {
   std::string frame{0, 0, 8, goaway, 0, 0, 0, 0, 0};
   for (const int shift : {24, 16, 8, 0}) frame += static_cast<char>(last_stream_ >> shift & 0xff);
   return frame.append({0, 0, 0, enhance_your_calm});

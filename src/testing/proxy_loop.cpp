@@ -13,7 +13,7 @@ namespace {
 
 TimePoint now() { return std::chrono::steady_clock::now(); }
 
-/// For poll: rounded up, so that it is not too early.
+/// The timeout for poll, rounded up so that it does not return early.
 int milliseconds_until(TimePoint until) {
   if (until == TimePoint::max()) return -1;
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - now());
@@ -25,7 +25,7 @@ int milliseconds_until(TimePoint until) {
 ProxyLoop::ProxyLoop(std::uint16_t port, std::uint16_t server) : relay_(port, server) {
   sockets::make_pipe(wake_);
   thread_ = std::thread([this] {
-    while (!stopping_) turn_over();
+    while (!stopping_) poll_once();
   });
 }
 
@@ -41,7 +41,7 @@ void ProxyLoop::run(const std::function<void(Relay&)>& task) {
   tasks_.push_back(&task);
   const std::uint64_t number = ++asked_;
   const char byte = 0;
-  // A full pipe wakes as well.
+  // If the pipe is full, a wake-up is already pending.
   [[maybe_unused]] const ssize_t written = ::write(wake_[1], &byte, 1);
   ran_.wait(lock, [&] { return done_ >= number; });
 }
@@ -55,7 +55,7 @@ void ProxyLoop::run_tasks() {
   ran_.notify_all();
 }
 
-void ProxyLoop::turn_over() {
+void ProxyLoop::poll_once() {
   std::vector<pollfd> waiting{{wake_[0], POLLIN, 0}};
   const TimePoint until = relay_.prepare(waiting, now());
   if (::poll(waiting.data(), static_cast<nfds_t>(waiting.size()), milliseconds_until(until)) < 0) return;

@@ -10,8 +10,7 @@
 
 namespace norikv::testing {
 
-/// The thread of a proxy: waits for its sockets and its times, and runs what is done to it in between. Owned by the
-/// proxy.
+/// A proxy's event loop thread: waits for the relay's sockets and timeouts, and runs posted tasks. Owned by the proxy.
 class ProxyLoop {
  public:
   ProxyLoop(std::uint16_t port, std::uint16_t server);
@@ -23,7 +22,7 @@ class ProxyLoop {
   void run(const std::function<void(Relay&)>& task);
 
  private:
-  void turn_over();
+  void poll_once();
   void run_tasks();
 
   Relay relay_;

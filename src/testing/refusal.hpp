@@ -10,12 +10,12 @@
 #include <norikv/testing/cluster.hpp>
 #include <norikv/types.hpp>
 
-// What the server says when it does not do a thing: every status and text of the NoriKV server 0.1.0, to the letter.
+// The error responses of NoriKV 0.1.0, with their exact status codes and texts.
 namespace norikv::testing {
 
 using ConsistencyNames = AnswerShapes::ConsistencyNames;
 
-/// gRPC's numbers, so that the models need none of gRPC's headers.
+/// gRPC's status codes, repeated here so that the models need no gRPC headers.
 enum class StatusCode : int {
   cancelled = 1,
   invalid_argument = 3,
@@ -41,18 +41,18 @@ struct Refusal {
 template <class T>
 using Answer = tl::expected<T, Refusal>;
 
-/// The largest message the server takes in.
+/// The largest message that the server accepts.
 inline constexpr std::size_t max_message_size = 4 * 1024 * 1024;
 
 [[nodiscard]] bool is_not_leader(const Refusal& refusal) noexcept;
 
-// The server's checks that need no state. In its order: key before value, size before consistency.
+// The server's stateless checks. It checks the key before the value, and sizes before the consistency level.
 [[nodiscard]] Answer<void> check_key(std::string_view key);
 [[nodiscard]] Answer<void> check_value(std::string_view value);
 [[nodiscard]] Answer<void> check_consistency(std::string_view text, ConsistencyNames names);
 [[nodiscard]] Answer<void> check_message_size(std::size_t size);
 
-/// Whether a replica that does not lead may answer; `text` has passed `check_consistency`.
+/// Whether a follower may serve this consistency level; `text` has passed `check_consistency`.
 [[nodiscard]] bool allows_followers(std::string_view text) noexcept;
 
 [[nodiscard]] Refusal not_leader(std::string leader_hint = {});
@@ -62,7 +62,7 @@ inline constexpr std::size_t max_message_size = 4 * 1024 * 1024;
 [[nodiscard]] Refusal condition_on_missing_key();
 [[nodiscard]] Refusal timeout_expired();
 [[nodiscard]] Refusal transfer_not_implemented();
-/// The server 0.1.0 asks for no tokens; this is what others say.
+/// NoriKV 0.1.0 has no authentication; this imitates servers that do.
 [[nodiscard]] Refusal token_refused();
 [[nodiscard]] Refusal unknown_shard(std::uint32_t shard);
 /// `leader` is a replica's id such as "node1-shard3"; empty = none.

@@ -17,11 +17,11 @@ namespace {
 #ifdef MSG_NOSIGNAL
 constexpr int no_signal = MSG_NOSIGNAL;
 #else
-constexpr int no_signal = 0;  // The socket has been told (sockets.cpp).
+constexpr int no_signal = 0;  // SO_NOSIGPIPE is set instead (sockets.cpp).
 #endif
 
-/// A connection that was ended in order waits so long for the other sides to do likewise: closing before would reset
-/// it if they still send. One that is to be reset or forgotten waits as long for them to take what was sent.
+/// How long to wait for the peers to close after sending FIN: closing earlier would cause a reset if they still send.
+/// Also how long to wait for sent bytes to arrive before a connection is reset or forgotten.
 constexpr Duration linger_time = std::chrono::seconds{1};
 
 bool would_block() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
@@ -30,9 +30,9 @@ bool would_block() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == 
 
 struct Relay::Side {
   int socket = -1;
-  bool at_end = false;    ///< It sends no more.
-  bool told_end = false;  ///< We send it no more.
-  bool blocked = false;   ///< It takes no more for now.
+  bool at_end = false;    ///< No more bytes are read from this peer.
+  bool fin_sent = false;  ///< The socket is shut down for writing.
+  bool blocked = false;   ///< The send buffer is full.
 
   void close() {
     if (socket >= 0) ::close(std::exchange(socket, -1));
@@ -52,9 +52,9 @@ struct Relay::Connection {
   std::vector<Cut> cuts;
   bool connecting = true;
   std::optional<TimePoint> lingers_until;
-  std::optional<TimePoint> cut_by;  ///< It is cut once what was sent has arrived, or then.
+  std::optional<TimePoint> cut_by;  ///< A cut waits for sent bytes to arrive, at most until this time.
   Http2Watch http2;
-  bool too_many_resets = false;  ///< It ends behind the server's frame under way.
+  bool too_many_resets = false;  ///< End the connection after the server's current frame.
 
   Connection(int accepted, int connected, const std::vector<CutPlan>& plans) {
     client.socket = accepted;
@@ -88,7 +88,7 @@ void Relay::refuse() {
 }
 
 void Relay::accept() {
-  // Nobody else can have taken the port: it is reserved.
+  // The port is still available: it is reserved.
   if (--refusals_ == 0) (void)listen();
 }
 
@@ -109,7 +109,7 @@ void Relay::remove_cut(const FaultBook::Hits& hits) {
   std::erase_if(cuts_, [&](const CutPlan& plan) { return plan.hits == hits; });
   for (Connection& connection : connections_) {
     std::erase_if(connection.cuts, [&](const Connection::Cut& cut) { return cut.plan.hits == hits; });
-    connection.cut_by.reset();  // another one finds out anew
+    connection.cut_by.reset();  // `write` sets it again if another cut is due
   }
 }
 
@@ -138,8 +138,8 @@ Proxy::Counters Relay::counters() const {
 
 TimePoint Relay::prepare(std::vector<pollfd>& waiting, TimePoint now) {
   TimePoint until = TimePoint::max();
-  // A descriptor of -1 is skipped: otherwise a socket that hung up would end each wait, although nothing is wanted of
-  // it.
+  // poll ignores descriptor -1. Without this, a socket that has hung up would end every wait, even with no events
+  // requested.
   const auto add = [&](int socket, int events) {
     waiting.push_back({events != 0 ? socket : -1, static_cast<short>(events), 0});
   };
@@ -193,9 +193,9 @@ void Relay::on_events(Connection& connection, const pollfd* events, TimePoint no
   Side& server = connection.server;
   if (connection.over()) return;
   if (connection.lingers_until) {
-    for (const auto& [side, told] : {std::pair(&client, events[0].revents), std::pair(&server, events[1].revents)}) {
+    for (const auto& [side, revents] : {std::pair(&client, events[0].revents), std::pair(&server, events[1].revents)}) {
       char unread[4096];
-      while (told != 0 && side->socket >= 0) {
+      while (revents != 0 && side->socket >= 0) {
         const ssize_t got = ::recv(side->socket, unread, sizeof unread, 0);
         if (got < 0 && would_block()) break;
         if (got <= 0) side->close();
@@ -222,7 +222,7 @@ void Relay::on_events(Connection& connection, const pollfd* events, TimePoint no
   if (connection.over() || connection.lingers_until || connection.cut_by) return;  // It was cut, or will be.
   pass_end(client, server, connection.to_server);
   pass_end(server, client, connection.to_client);
-  if (client.told_end && server.told_end) end(connection, Ending::fin);
+  if (client.fin_sent && server.fin_sent) end(connection, Ending::fin);
 }
 
 bool Relay::read(Connection& connection, Direction direction, TimePoint now) {
@@ -245,7 +245,7 @@ bool Relay::read(Connection& connection, Direction direction, TimePoint now) {
       check_resets(connection);
     }
     if (!connection.too_many_resets || connection.http2.rest_of_frame() > 0) continue;
-    connection.to_client.take_in(connection.http2.calming_frame(), conditions_, now);
+    connection.to_client.take_in(connection.http2.goaway_frame(), conditions_, now);
     connection.client.at_end = connection.server.at_end = true;
   }
   return true;
@@ -269,7 +269,7 @@ bool Relay::write(Connection& connection, Direction direction, TimePoint now) {
     for (Connection::Cut& cut : connection.cuts) {
       if (cut.plan.direction != direction) continue;
       if (cut.left == 0) {
-        // Both others take back what has not arrived.
+        // `rst` and `forgotten` discard unacknowledged bytes, so wait for those to arrive.
         if (cut.plan.ending != Ending::fin && sockets::under_way(to.socket) > 0) {
           if (!connection.cut_by) connection.cut_by = now + linger_time;
           if (now < *connection.cut_by) return true;
@@ -295,9 +295,9 @@ bool Relay::write(Connection& connection, Direction direction, TimePoint now) {
 }
 
 void Relay::pass_end(Side& from, Side& to, const Flow& flow) {
-  if (!from.at_end || to.told_end || !flow.empty()) return;
+  if (!from.at_end || to.fin_sent || !flow.empty()) return;
   ::shutdown(to.socket, SHUT_WR);
-  to.told_end = true;
+  to.fin_sent = true;
 }
 
 void Relay::end(Connection& connection, Ending ending) {
@@ -312,7 +312,7 @@ void Relay::end(Connection& connection, Ending ending) {
         sockets::close_with_reset(std::exchange(side->socket, -1));
         break;
       case Ending::forgotten:
-        // Where the system can't drop what comes in, it is left unread.
+        // If the system can't drop incoming packets, the data is left unread.
         sockets::drop_incoming(side->socket);
         forgotten_.push_back(std::exchange(side->socket, -1));
         break;

@@ -16,21 +16,21 @@
 
 namespace norikv::testing {
 
-/// Cuts each connection after so many bytes.
+/// Cuts each connection after `bytes` bytes in `direction`.
 struct CutPlan {
   std::uint64_t bytes = 0;
   Direction direction{};
   Ending ending{};
-  FaultBook::Hits hits;  ///< Names the plan, too.
+  FaultBook::Hits hits;  ///< Also identifies the plan.
 };
 
-/// Ends each connection on which the client resets so many streams in a row.
+/// Ends each connection on which the client resets `resets` streams in a row.
 struct ResetLimit {
   std::uint64_t resets = 0;
-  FaultBook::Hits hits;  ///< Names the limit, too.
+  FaultBook::Hits hits;  ///< Also identifies the limit.
 };
 
-/// The sockets of a proxy, and what is done to them. One thread; waits for nothing itself.
+/// Forwards bytes between a proxy's sockets and applies its faults. Single-threaded; never blocks.
 class Relay {
  public:
   Relay(std::uint16_t port, std::uint16_t server);
@@ -43,8 +43,8 @@ class Relay {
   void refuse();
   void accept();
 
-  /// Where new connections go from now on.
-  void lead_to(std::uint16_t server) noexcept { server_ = server; }
+  /// Sets the server port for new connections.
+  void set_server(std::uint16_t server) noexcept { server_ = server; }
   void cut_all(Ending ending);
   void add_cut(const CutPlan& plan);
   void remove_cut(const FaultBook::Hits& hits);
@@ -60,9 +60,9 @@ class Relay {
 
   [[nodiscard]] Proxy::Counters counters() const;
 
-  /// Appends what to wait for, and returns until when at most.
+  /// Appends the descriptors to poll, and returns the deadline of the poll.
   TimePoint prepare(std::vector<pollfd>& waiting, TimePoint now);
-  /// Does what can be done after a wait for what `prepare` appended at `first`.
+  /// Handles the results of the poll. `first` points to the first entry that `prepare` appended.
   void turn(const pollfd* first, TimePoint now);
 
  private:
@@ -88,8 +88,8 @@ class Relay {
   std::vector<CutPlan> cuts_;
   std::vector<ResetLimit> reset_limits_;
   std::list<Connection> connections_;
-  std::vector<int> forgotten_;  ///< Sockets that say nothing any more, and are open for that reason.
-  std::size_t prepared_ = 0;    ///< Connections that `prepare` has seen; the first ones.
+  std::vector<int> forgotten_;  ///< Sockets kept open so that their peers get neither FIN nor RST.
+  std::size_t prepared_ = 0;    ///< How many of the first `connections_` the last `prepare` covered.
   Proxy::Counters counters_;
 };
 

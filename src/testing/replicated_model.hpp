@@ -11,9 +11,9 @@
 
 namespace norikv::testing {
 
-/// Profile replicated: a cluster as it should be. Every node has a replica of every shard and one of them leads; nodes
-/// that do not lead answer reads that allow it and name the leader otherwise. One running node is enough for a shard to
-/// have a leader: quorums are not imitated. Owner: the engine.
+/// Profile replicated: a cluster that works as specified. Every node has a replica of every shard, and one of them
+/// leads. Followers serve reads whose consistency level allows it, and otherwise return a leader hint. Quorums are not
+/// modelled: one running node is enough to elect a leader. Owner: the engine.
 class ReplicatedModel final : public ClusterModel {
  public:
   ReplicatedModel(ModelConfig config, TimePoint now);
@@ -51,16 +51,16 @@ class ReplicatedModel final : public ClusterModel {
     std::uint64_t changes_before = 0;  ///< `changes_` when it started.
   };
 
-  /// Holds the elections that are due. First thing in every call.
+  /// Runs the elections that are due. Call it before reading or changing leaders.
   void advance_to(TimePoint now);
   void hold_elections(TimePoint now);
   [[nodiscard]] std::optional<NodeIndex> successor(const ReplicatedShard& shard) const;
   void start_node(Node& node, TimePoint now);
-  /// A node came back: elections that found no candidate are held again, with it.
+  /// Reschedules elections that had no candidate. Called when a node restarts or thaws.
   void retry_elections(TimePoint now);
 
   [[nodiscard]] std::uint32_t shard_of_key(std::string_view key) const;
-  /// What a node tells of a shard's leader; empty if there is none.
+  /// The leader hint for a shard; empty if it has no leader.
   [[nodiscard]] std::string hint(std::uint32_t shard) const;
   [[nodiscard]] std::string hint_at(std::uint32_t shard, NodeIndex leader) const;
 
@@ -68,7 +68,7 @@ class ReplicatedModel final : public ClusterModel {
   std::vector<Node> nodes_;
   std::vector<ReplicatedShard> shards_;
   std::optional<TimePoint> next_election_;
-  std::uint64_t changes_ = 0;  ///< Of anything that views show.
+  std::uint64_t changes_ = 0;  ///< Counts the changes that are visible in topology views.
   std::uint64_t last_write_ = 0;
 };
 

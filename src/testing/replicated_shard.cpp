@@ -11,7 +11,8 @@ void ReplicatedShard::elect(NodeIndex leader, const std::string& hint, TimePoint
   leader_ = last_leader_ = leader;
   successor_at_.reset();
   suspended_ = false;
-  // The ticks keep their phase: with leaders that move faster than the tick nothing would commit otherwise.
+  // Keep the heartbeat phase across terms: otherwise nothing would commit if the leader changed more often than it
+  // ticks.
   if (term_ == 0) heartbeats_ = now;
   ++term_;
 }
@@ -97,7 +98,7 @@ WriteProgress ReplicatedShard::poll(WriteId id, TimePoint now) {
   const auto found = std::find_if(proposals_.begin(), proposals_.end(), [id](const Proposal& p) { return p.id == id; });
   if (found == proposals_.end()) return {tl::unexpected(not_leader())};
   if (!found->result || found->times.answered > now) {
-    // A suspended write is overdue: it waits for an event, not for a time.
+    // An overdue write is waiting for a thaw or an election, so it has no due time.
     return {std::nullopt, found->times.answered > now ? found->times.answered : now + heartbeat_tick};
   }
   Answer<Version> answer = std::move(*found->result);

@@ -15,21 +15,21 @@
 
 namespace norikv::testing {
 
-/// One shard of profile replicated: a Raft group as it should be.
+/// One shard of profile replicated: a correctly working Raft group.
 ///
-/// What is committed is on every replica, so one store stands for all of them. Conditions and idempotency keys are
-/// decided when a write commits, in log order, which makes them atomic. A write that has not committed when the leader
-/// changes is dropped. Owner: ReplicatedModel, which holds the elections.
+/// Committed data is on every replica, so one store represents all of them. Conditions and idempotency keys are checked
+/// at commit, in log order, which makes them atomic. A leader change drops uncommitted writes. Owner: ReplicatedModel,
+/// which runs the elections.
 class ReplicatedShard {
  public:
-  /// A new leader in a new term, with its hint for those whose write is dropped.
+  /// Starts a new term with this leader. Uncommitted writes fail with NOT_LEADER and `hint`.
   void elect(NodeIndex leader, const std::string& hint, TimePoint now);
   /// The leader is gone; another one is to be elected at `successor_at`.
   void lose_leader(TimePoint successor_at);
   /// The leader is frozen: nothing commits. Unless it resumes before, another one is to be elected at `successor_at`.
   void suspend(TimePoint successor_at, TimePoint now);
   void resume(TimePoint now);
-  /// Puts the coming election off.
+  /// Reschedules the pending election.
   void postpone(TimePoint successor_at) { successor_at_ = successor_at; }
 
   [[nodiscard]] std::optional<NodeIndex> leader() const noexcept { return leader_; }
@@ -40,10 +40,10 @@ class ReplicatedShard {
   [[nodiscard]] WriteProgress poll(WriteId id, TimePoint now);
   void abandon(WriteId id, TimePoint now);
 
-  /// Commits what is due.
+  /// Commits the writes that are due.
   void advance_to(TimePoint now);
   [[nodiscard]] const Entry* find(std::string_view key, TimePoint now);
-  /// Stores a value past the log.
+  /// Stores a value directly, bypassing the log.
   void seed(std::string_view key, std::string_view value, TimePoint now);
 
   [[nodiscard]] std::uint64_t applied_writes() const noexcept { return applied_writes_; }

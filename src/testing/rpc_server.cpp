@@ -15,10 +15,10 @@
 namespace norikv::testing {
 namespace {
 
-/// Calls that may arrive while one is taken in.
+/// The number of outstanding RequestCall operations, so that calls can arrive while another is being accepted.
 constexpr int acceptors = 8;
 
-/// What the completion queue hands back; runs once.
+/// A completion queue tag: a callback that runs once.
 using Step = UniqueFunction<void(bool ok)>;
 void* tag(Step step) {
   auto* const owned = new Step(std::move(step));
@@ -40,8 +40,8 @@ std::string to_string(const grpc::ByteBuffer& buffer) {
   return bytes;
 }
 
-/// gRPC compresses only what gets smaller by it. So the message gets a field that no parser knows and that compresses
-/// well: number 1000, 1 KiB of zeros.
+/// gRPC compresses a message only if that makes it smaller. So append an unknown field that compresses well: number
+/// 1000, 1 KiB of zeros.
 void make_compressible(std::string& message) {
   message += {'\xc2', '\x3e', '\x80', '\x08'};
   message.append(1024, '\0');
@@ -60,11 +60,11 @@ struct RpcServer::Core {
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;
   std::unique_ptr<grpc::Server> server;
   std::thread thread;
-  std::mutex mutex;      ///< Operations are started under it, so that none is after the queue was shut down.
+  std::mutex mutex;      ///< Held while starting an operation, so that none starts after the queue's shutdown.
   bool stopped = false;  ///< Under `mutex`.
 };
 
-/// Each tag in the queue holds the call.
+/// Kept alive by its tags in the completion queue.
 class RpcServer::Call final : public Exchange, public std::enable_shared_from_this<Call> {
  public:
   explicit Call(std::shared_ptr<Core> core) : core_(std::move(core)) {}
@@ -75,7 +75,7 @@ class RpcServer::Call final : public Exchange, public std::enable_shared_from_th
     context_.AsyncNotifyWhenDone(when_over_);
     core_->service.RequestCall(&context_, &stream_, core_->queue.get(), core_->queue.get(), tag(std::move(arrived)));
   }
-  /// gRPC does not hand this tag back for a call that never came.
+  /// Frees the tag of AsyncNotifyWhenDone, which gRPC does not return if no call arrived.
   void never_came() { delete static_cast<Step*>(when_over_); }
 
   void read() {
@@ -117,7 +117,7 @@ class RpcServer::Call final : public Exchange, public std::enable_shared_from_th
     {
       const std::lock_guard lock(core_->mutex);
       if (!over_) {
-        when_over_told_ = std::move(over);
+        end_callback_ = std::move(over);
         return;
       }
     }
@@ -163,13 +163,13 @@ class RpcServer::Call final : public Exchange, public std::enable_shared_from_th
   }
 
   void end() {
-    UniqueFunction<void()> told;
+    UniqueFunction<void()> callback;
     {
       const std::lock_guard lock(core_->mutex);
       over_ = true;
-      told = std::move(when_over_told_);
+      callback = std::move(end_callback_);
     }
-    if (told) told();
+    if (callback) callback();
   }
 
   const std::shared_ptr<Core> core_;
@@ -181,7 +181,7 @@ class RpcServer::Call final : public Exchange, public std::enable_shared_from_th
   // Under the core's mutex.
   std::optional<RpcReply> answer_;
   UniqueFunction<void()> sent_;
-  UniqueFunction<void()> when_over_told_;
+  UniqueFunction<void()> end_callback_;
   bool writing_ = false;
   bool over_ = false;
 };
@@ -203,7 +203,7 @@ RpcServer::~RpcServer() { kill(); }
 
 bool RpcServer::start(const std::shared_ptr<grpc::ServerCredentials>& credentials) {
   grpc::ServerBuilder builder;
-  // The real server's own limit and time-out answer with other statuses than gRPC's (services.cpp, engine.cpp).
+  // Disable gRPC's size and deadline checks: the real server returns different statuses (services.cpp, engine.cpp).
   builder.SetMaxReceiveMessageSize(-1);
 #ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // newer versions always check
   builder.AddChannelArgument(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
@@ -218,13 +218,13 @@ std::optional<int> RpcServer::listen(const std::shared_ptr<grpc::ServerCredentia
   grpc::ServerBuilder builder;
   int port = 0;
   builder.AddListeningPort(address, credentials, &port);
-  // A port that is taken is not shared.
+  // Fail if the port is in use.
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   return run(builder) ? std::optional{port} : std::nullopt;
 }
 
 bool RpcServer::run(grpc::ServerBuilder& builder) {
-  // gRPC from 1.57 on refuses calls that wait for their acceptor, far too few for a burst on a busy machine.
+  // gRPC 1.57 and later limit the calls waiting to be accepted. The default is too low for a burst on a busy machine.
   builder.AddChannelArgument("grpc.server.max_pending_requests", 1 << 20);
   builder.AddChannelArgument("grpc.server.max_pending_requests_hard_limit", 1 << 20);
   builder.RegisterAsyncGenericService(&core_->service);
@@ -246,7 +246,7 @@ bool RpcServer::run(grpc::ServerBuilder& builder) {
 void RpcServer::serve(int socket) {
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.fd = socket;
-  // Newer versions of gRPC ignore a connection that names no listener. They do nothing with the one that is named.
+  // Newer gRPC versions ignore a connection without `listener_fd`, but never use the descriptor.
   connection.listener_fd = socket;
   core_->acceptor->HandleNewConnection(&connection);
 }
@@ -260,8 +260,8 @@ void RpcServer::retire() {
 
 void RpcServer::kill() {
   if (!core_->thread.joinable()) return;
-  // A deadline that has passed: the epoch. (gRPC takes earlier ones for "never".) A retired server ends by itself, its
-  // connections being gone.
+  // A retired server finishes by itself, because its connections are closed. Otherwise shut down with an expired
+  // deadline: the epoch, because gRPC treats earlier times as "never".
   if (drain_.joinable()) {
     drain_.join();
   } else {

@@ -18,11 +18,11 @@ class ServerBuilder;
 
 namespace norikv::testing {
 
-/// A gRPC server that hands out calls as bytes.
+/// A generic gRPC server that passes serialised messages to a handler.
 ///
-/// Driven by a completion queue and one thread, so that a waiting request costs no thread. (A callback server of gRPC
-/// up to 1.70 answers up to 100 ms late after a second of silence.) Owned by a node's server; any thread, one at a time
-/// unless said otherwise.
+/// Driven by a completion queue and one thread, so that a waiting request needs no thread. (Up to gRPC 1.70, a callback
+/// server answers up to 100 ms late after a second of idleness.) Owned by a NodeServer. Callable from any thread, but
+/// not concurrently unless noted.
 class RpcServer {
  public:
   /// [server's thread, or the timer's]
@@ -37,24 +37,24 @@ class RpcServer {
     ~Handler() = default;
   };
 
-  /// The handler outlives the server.
+  /// `handler` must outlive the server.
   explicit RpcServer(Handler& handler);
   ~RpcServer();
   RpcServer(const RpcServer&) = delete;
   RpcServer& operator=(const RpcServer&) = delete;
 
-  /// Without a port: it is handed connections.
+  /// Starts without listening; pass connections to `serve`.
   [[nodiscard]] bool start(const std::shared_ptr<grpc::ServerCredentials>& credentials);
-  /// Listens itself, at an address of gRPC's: "127.0.0.1:0", say. The port; none if that is impossible.
+  /// Starts and listens on a gRPC address such as "127.0.0.1:0". Returns the port, or nullopt on failure.
   [[nodiscard]] std::optional<int> listen(const std::shared_ptr<grpc::ServerCredentials>& credentials,
                                           const std::string& address);
-  /// After `start`: serves an accepted, non-blocking socket, and closes it.
+  /// Takes ownership of an accepted, non-blocking socket and serves it. Requires `start`.
   void serve(int socket);
-  /// Tells all connections to go away (GOAWAY) and serves them until their calls have ended.
+  /// Sends GOAWAY on all connections and serves them until their calls have ended.
   void retire();
   /// The server was retired and has nothing left to do.
   [[nodiscard]] bool drained() const noexcept { return drained_; }
-  /// Ends it all. Calls that wait are over. Connections that it was handed have to be cut before.
+  /// Shuts down and cancels pending calls. Connections passed to `serve` must be cut first.
   void kill();
 
  private:

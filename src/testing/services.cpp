@@ -65,7 +65,7 @@ void Services::serve(Method method, const std::shared_ptr<Exchange>& call) {
 }
 
 void Services::answer(const std::shared_ptr<Exchange>& call, RpcReply reply) {
-  until_over(*call, engine_.speak(node_, [call, reply = std::move(reply)](Answer<void>) mutable {
+  forget_on_end(*call, engine_.when_thawed(node_, [call, reply = std::move(reply)](Answer<void>) mutable {
     call->answer(std::move(reply));
   }));
 }
@@ -87,12 +87,12 @@ void Services::refuse(const std::shared_ptr<Exchange>& call, const Refusal& refu
   answer(call, to_reply(refusal));
 }
 
-void Services::until_over(Exchange& call, RequestId request) {
+void Services::forget_on_end(Exchange& call, RequestId request) {
   call.on_over([this, request] { engine_.forget(request); });
 }
 
 template <class Message>
-std::optional<Message> Services::take_in(const std::shared_ptr<Exchange>& call) {
+std::optional<Message> Services::parse_request(const std::shared_ptr<Exchange>& call) {
   const std::string& bytes = call->request();
   if (auto checked = check_message_size(bytes.size()); !checked) {
     refuse(call, checked.error());
@@ -105,12 +105,12 @@ std::optional<Message> Services::take_in(const std::shared_ptr<Exchange>& call) 
 }
 
 void Services::put(const std::shared_ptr<Exchange>& call) {
-  auto request = take_in<v1::PutRequest>(call);
+  auto request = parse_request<v1::PutRequest>(call);
   if (!request) return;
   Write write{WriteKind::put, std::move(*request->mutable_key()), std::move(*request->mutable_value()),
               ttl(request->ttl_ms()), std::move(*request->mutable_idempotency_key())};
   if (request->has_if_match()) write.if_match = from_proto(request->if_match());
-  until_over(*call, engine_.write(node_, call->deadline(), std::move(write), [this, call](Answer<Version> written) {
+  forget_on_end(*call, engine_.write(node_, call->deadline(), std::move(write), [this, call](Answer<Version> written) {
     if (!written) return call->answer(to_reply(written.error()));
     v1::PutResponse response;
     to_proto(*written, *response.mutable_version());
@@ -119,30 +119,31 @@ void Services::put(const std::shared_ptr<Exchange>& call) {
 }
 
 void Services::get(const std::shared_ptr<Exchange>& call) {
-  auto request = take_in<v1::GetRequest>(call);
+  auto request = parse_request<v1::GetRequest>(call);
   if (!request) return;
-  until_over(*call, engine_.read(node_, std::move(*request->mutable_key()), std::move(*request->mutable_consistency()),
-                                 [this, call](Answer<std::optional<Entry>> found) {
-                                   if (!found) return call->answer(to_reply(found.error()));
-                                   if (!*found && shapes_.missing == AnswerShapes::MissingKey::not_found) {
-                                     return call->answer(to_reply({StatusCode::not_found, "Key not found"}));
-                                   }
-                                   v1::GetResponse response;  // A missing key is an answer without a version.
-                                   if (*found) {
-                                     response.set_value(std::move((*found)->value));
-                                     to_proto((*found)->version, *response.mutable_version());
-                                   }
-                                   call->answer(ok(response));
-                                 }));
+  forget_on_end(*call,
+                engine_.read(node_, std::move(*request->mutable_key()), std::move(*request->mutable_consistency()),
+                             [this, call](Answer<std::optional<Entry>> found) {
+                               if (!found) return call->answer(to_reply(found.error()));
+                               if (!*found && shapes_.missing == AnswerShapes::MissingKey::not_found) {
+                                 return call->answer(to_reply({StatusCode::not_found, "Key not found"}));
+                               }
+                               v1::GetResponse response;  // A missing key is an answer without a version.
+                               if (*found) {
+                                 response.set_value(std::move((*found)->value));
+                                 to_proto((*found)->version, *response.mutable_version());
+                               }
+                               call->answer(ok(response));
+                             }));
 }
 
 void Services::remove(const std::shared_ptr<Exchange>& call) {
-  auto request = take_in<v1::DeleteRequest>(call);
+  auto request = parse_request<v1::DeleteRequest>(call);
   if (!request) return;
   Write write{
       WriteKind::remove, std::move(*request->mutable_key()), {}, {}, std::move(*request->mutable_idempotency_key())};
   if (request->has_if_match()) write.if_match = from_proto(request->if_match());
-  until_over(*call, engine_.write(node_, call->deadline(), std::move(write), [this, call](Answer<Version> removed) {
+  forget_on_end(*call, engine_.write(node_, call->deadline(), std::move(write), [this, call](Answer<Version> removed) {
     if (!removed) return call->answer(to_reply(removed.error()));
     v1::DeleteResponse response;
     response.set_tombstoned(true);  // Whether or not the key was there.
@@ -155,7 +156,7 @@ void Services::watch(const std::shared_ptr<Exchange>& call) {
   auto view = [this, call](RequestId id, const wire::View& seen) {
     call->send(to_proto(seen).SerializeAsString(), Encoding::identity, [this, id] { engine_.sent(id); });
   };
-  until_over(*call, engine_.watch(node_, std::move(view), [call] { call->answer({}); }));
+  forget_on_end(*call, engine_.watch(node_, std::move(view), [call] { call->answer({}); }));
 }
 
 void Services::vectors(const std::shared_ptr<Exchange>& call) {
@@ -176,18 +177,18 @@ void Services::vectors(const std::shared_ptr<Exchange>& call) {
 
 template <class Message>
 void Services::vectors_of(const std::shared_ptr<Exchange>& call) {
-  auto request = take_in<Message>(call);
+  auto request = parse_request<Message>(call);
   if (!request) return;
   auto done = [this, call](Answer<VectorReply<Message>> answer) {
     call->answer(answer ? ok(*answer) : to_reply(answer.error()));
   };
-  until_over(*call, engine_.vectors<Message>(node_, call->deadline(), std::move(*request), std::move(done)));
+  forget_on_end(*call, engine_.vectors<Message>(node_, call->deadline(), std::move(*request), std::move(done)));
 }
 
 void Services::snapshot_shard(const std::shared_ptr<Exchange>& call) {
-  const auto request = take_in<v1::ShardInfo>(call);
+  const auto request = parse_request<v1::ShardInfo>(call);
   if (!request) return;
-  until_over(*call, engine_.snapshot_shard(node_, request->id(), [this, call](Answer<wire::Shard> shard) {
+  forget_on_end(*call, engine_.snapshot_shard(node_, request->id(), [this, call](Answer<wire::Shard> shard) {
     if (!shard) return call->answer(to_reply(shard.error()));
     v1::ShardInfo response;
     to_proto(*shard, response);

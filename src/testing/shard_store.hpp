@@ -19,7 +19,7 @@ struct StringHash {
 template <class T>
 using StringMap = std::unordered_map<std::string, T, StringHash, std::equal_to<>>;
 
-/// The data of one shard: what was applied. Owned by a model; time is passed in.
+/// The applied state of one shard. Owned by a model, which passes in the time.
 class ShardStore {
  public:
   struct Stored {
@@ -27,14 +27,14 @@ class ShardStore {
     std::optional<TimePoint> expires;  ///< None = never.
   };
 
-  /// What is stored under `key` and has not expired; lives until the next change. Null if there is nothing.
+  /// Returns null if the key is missing or expired. The pointer is valid until the store is modified.
   [[nodiscard]] const Entry* find(std::string_view key, TimePoint now) const;
 
   void put(std::string key, Stored stored);
-  /// Takes out what is stored, expired or not.
+  /// Removes and returns the entry, even if it has expired.
   std::optional<Stored> take(std::string_view key);
 
-  /// What the server's log replay does: entries come back without their expiry, also those that had expired.
+  /// Imitates the server's log replay: all entries lose their TTL, and expired ones reappear.
   void forget_expiries();
 
  private:

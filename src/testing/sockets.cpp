@@ -35,7 +35,7 @@ int tcp_socket() {
   return created;
 }
 
-/// Of sockets that carry bytes: each is sent at once, and a connection that is gone is an error and no signal.
+/// Disables Nagle's algorithm and, where there is a socket option for it, SIGPIPE.
 void prepare(int socket) {
   const int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -116,7 +116,7 @@ void drain(int pipe) {
 
 void reset(int socket) {
 #ifdef __linux__
-  // Dissolves the association, which in an open connection sends RST.
+  // Connecting to AF_UNSPEC disconnects the socket, which sends RST if the connection is open.
   sockaddr nowhere{};
   nowhere.sa_family = AF_UNSPEC;
   if (::connect(socket, &nowhere, sizeof nowhere) == 0) return;

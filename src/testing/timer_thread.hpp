@@ -10,8 +10,8 @@
 
 namespace norikv::testing {
 
-/// A thread that runs tasks at their times, one after the other. Owned by the cluster; `at` from any thread, a task's
-/// own among them.
+/// A thread that runs scheduled tasks one at a time. Owned by the cluster. `at` may be called from any thread, also
+/// from a task.
 class TimerThread {
  public:
   TimerThread();
@@ -19,7 +19,7 @@ class TimerThread {
   TimerThread(const TimerThread&) = delete;
   TimerThread& operator=(const TimerThread&) = delete;
 
-  /// Tasks that have not run are forgotten, and so are those to come.
+  /// Discards pending tasks, and any that are scheduled later.
   void stop();
   void at(TimePoint due, UniqueFunction<void()> task);
 

@@ -17,7 +17,7 @@ std::vector<float> to_vector(const Numbers& numbers) {
   return {numbers.begin(), numbers.end()};
 }
 
-/// None if the request names no distance that there is.
+/// Returns nullopt if the distance function is unspecified or unknown.
 std::optional<Distance> to_distance(v1::DistanceFunction distance) {
   if (distance < v1::DISTANCE_FUNCTION_EUCLIDEAN || distance > v1::DISTANCE_FUNCTION_INNER_PRODUCT) return std::nullopt;
   return static_cast<Distance>(distance - 1);
@@ -50,7 +50,7 @@ Answer<bool> VectorModel::write(const Arrival& arrival, const std::string& idemp
   }
   if (arrival.leader != arrival.node) return tl::unexpected(vector_write_not_leader(hint(arrival)));
   Answer<bool> done = apply(server);
-  if (!done && done.error().code == StatusCode::invalid_argument) return done;  // not even proposed
+  if (!done && done.error().code == StatusCode::invalid_argument) return done;  // rejected before it reaches the log
   if (done && arrival.fate != nullptr) arrival.fate->took_effect(arrival.time);
 
   ++server.log_index;
@@ -127,7 +127,7 @@ Answer<v1::VectorInsertResponse> VectorModel::handle(const Arrival& arrival, con
       .map([&](bool inserted) {
         v1::VectorInsertResponse response;
         response.set_inserted(inserted);
-        // Where the log stands now, also for a repeated idempotency key.
+        // The current log index, even for a repeated idempotency key.
         response.mutable_version()->set_index(server(arrival.node).log_index);
         return response;
       });

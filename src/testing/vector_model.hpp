@@ -18,19 +18,20 @@
 
 namespace norikv::testing {
 
-/// The Vector service of a cluster without a network, a thread or a clock. It lives in shard 0: the leader of that
-/// shard answers everything, the others what allows it. Its texts, and the order of its checks, are those of the
-/// server's code (which the server 0.1.0 has, and does not register). Owner: the engine, which serialises all calls.
+/// Models the Vector service, without a network, thread or clock. Vectors are stored in shard 0: its leader serves all
+/// requests, followers only reads whose consistency level allows it. Error texts and the order of checks follow the
+/// code of NoriKV 0.1.0, which contains the service but does not register it. Owner: the engine, which serialises all
+/// calls.
 ///
-/// A write takes effect when it arrives; when it is answered is up to `answer_due`, as for keys.
+/// A write takes effect on arrival. Its answer is delayed like that of a key-value write; see `answer_due`.
 class VectorModel {
  public:
-  /// A request's circumstances: where and when it arrived, and which node leads shard 0 at that moment.
+  /// Where and when a request arrived, and which node leads shard 0 at that moment.
   struct Arrival {
     NodeIndex node = 0;
     std::optional<NodeIndex> leader;
     TimePoint time{};
-    WriteFate* fate = nullptr;  ///< Where a test reads what became of a write; null = not recorded.
+    WriteFate* fate = nullptr;  ///< Records the outcome of a write for a test; may be null.
   };
 
   VectorModel(const ClusterConfig& config, TimePoint now);
@@ -42,30 +43,28 @@ class VectorModel {
   Answer<v1::VectorSearchResponse> handle(const Arrival& arrival, const v1::VectorSearchRequest& request);
   Answer<v1::VectorGetResponse> handle(const Arrival& arrival, const v1::VectorGetRequest& request);
 
-  /// When the request that was handled last is to be answered: when it arrived, or, for a write that was carried out,
-  /// when it is committed.
+  /// When to answer the last handled request: after the commit for a write that reached the log, otherwise on arrival.
   [[nodiscard]] TimePoint answer_due() const noexcept { return answer_due_; }
 
-  /// A node starts again. Profile norikv: what it stored stays, its log starts again at 1, idempotency keys are
-  /// forgotten.
+  /// In profile norikv a restart keeps the vectors, starts the log at 1 again and clears the idempotency keys.
   void restart(NodeIndex node);
 
-  /// The most writes that were under way at one moment.
+  /// The highest number of concurrently pending writes.
   [[nodiscard]] std::uint32_t max_overlapping_writes() const noexcept { return max_overlapping_; }
 
  private:
-  /// What one server holds; in profile replicated one stands for all.
+  /// The state of one server. In profile replicated all nodes share one.
   struct Server {
     VectorStore store;
-    StringMap<bool> idempotency_keys;  ///< Apart from those of keys.
+    StringMap<bool> idempotency_keys;  ///< Separate from those of the Kv service.
     std::uint64_t log_index = 0;
   };
 
-  /// Makes a write: a repeated idempotency key is answered from memory, then only the leader goes on. `apply` returns
-  /// an `Answer<bool>`.
+  /// Executes a write. Any node answers a repeated idempotency key with the recorded result; otherwise only the leader
+  /// calls `apply`, which returns an `Answer<bool>`.
   template <class Apply>
   Answer<bool> write(const Arrival& arrival, const std::string& idempotency_key, Apply apply);
-  /// What becomes of a write that the storage did or did not take.
+  /// Converts the store's result to an answer; `failure` is the prefix of the error text.
   [[nodiscard]] Answer<bool> applied(VectorStore::Stored<bool> stored, const char* failure) const;
   /// Whether this node may answer a read of this consistency.
   [[nodiscard]] Answer<void> admit_read(const Arrival& arrival, const std::string& consistency) const;
@@ -75,10 +74,10 @@ class VectorModel {
 
   ClusterConfig config_;
   TimePoint heartbeats_;
-  AppendRace race_;  ///< No write of vectors is lost in it, but each takes as long.
+  AppendRace race_;  ///< Used only for timing: vector writes are never lost.
   std::vector<Server> servers_;
   TimePoint answer_due_{};
-  std::vector<TimePoint> under_way_;  ///< When each of the writes is answered that were not, last time.
+  std::vector<TimePoint> under_way_;  ///< Answer times of the writes that were pending at the latest write.
   std::uint32_t max_overlapping_ = 0;
 };
 

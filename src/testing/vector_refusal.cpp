@@ -7,7 +7,7 @@
 namespace norikv::testing {
 namespace {
 
-// The name under which this service, unlike that of keys, names the leader.
+// The Vector service sends leader hints under a different metadata key than the Kv service.
 constexpr std::string_view hint_key = "x-norikv-leader";
 
 Answer<void> refuse(std::string text) { return tl::unexpected(Refusal{StatusCode::invalid_argument, std::move(text)}); }

@@ -34,7 +34,7 @@ double cosine(const std::vector<float>& a, const std::vector<float>& b) {
   return lengths == 0 ? 1 : 1 - inner_product(a, b) / lengths;
 }
 
-// What is not a number is the farthest.
+// NaN sorts last.
 bool nearer(const VectorMatch& a, const VectorMatch& b) {
   if (std::isnan(a.distance) != std::isnan(b.distance)) return std::isnan(b.distance);
   if (a.distance < b.distance) return true;

@@ -16,18 +16,18 @@ namespace norikv::testing {
 /// the result is exact. Owned by a vector model; requests have been checked before.
 class VectorStore {
  public:
-  /// A result, or the storage's words for why there is none.
+  /// A result, or the storage layer's error message.
   template <class T>
   using Stored = tl::expected<T, std::string>;
 
   Stored<bool> create_index(std::string_view name, const VectorIndex& index);
   Stored<bool> drop_index(std::string_view name);
   Stored<bool> insert(std::string_view name, std::string_view id, std::vector<float> vector);
-  /// Whether there was a vector.
+  /// Returns whether the vector existed.
   Stored<bool> remove(std::string_view name, std::string_view id);
 
-  /// The `k` nearest, nearest first; vectors of one distance in the order of their ids.
   enum class Vectors : std::uint8_t { omitted, included };
+  /// The `k` nearest vectors, nearest first; ties are ordered by id.
   [[nodiscard]] Stored<std::vector<VectorMatch>> search(std::string_view name, const std::vector<float>& query,
                                                         std::size_t k, Vectors vectors) const;
   [[nodiscard]] Stored<std::optional<std::vector<float>>> get(std::string_view name, std::string_view id) const;
@@ -43,9 +43,8 @@ class VectorStore {
   std::map<std::string, Index, std::less<>> indexes_;
 };
 
-/// How far apart two vectors of one length are; the less, the nearer.
-/// Euclidean: the length of the difference. Cosine: 1 less the cosine of the angle, and 1 if a vector has no direction.
-/// Inner product: its negative.
+/// The distance between two vectors of equal dimension; smaller is nearer. Euclidean: the length of the difference.
+/// Cosine: 1 minus the cosine of the angle, or 1 for a zero vector. Inner product: the negated product.
 [[nodiscard]] float distance_of(Distance distance, const std::vector<float>& a, const std::vector<float>& b);
 
 }  // namespace norikv::testing

@@ -10,15 +10,15 @@ namespace norikv::testing {
 
 /// How a node's view is falsified.
 struct ViewFault {
-  std::uint64_t epoch_back = 0;  ///< It says an epoch that is so much lower; 0 at least.
-  std::string own_id{};          ///< What the node is called ...
-  std::string claimed_id{};      ///< ... and what it calls itself; empty = its own id.
+  std::uint64_t epoch_back = 0;  ///< Subtracted from the epoch, which is clamped at 0.
+  std::string own_id{};          ///< The node's real id.
+  std::string claimed_id{};      ///< The id that it reports instead; empty = unchanged.
 
   friend bool operator==(const ViewFault&, const ViewFault&) = default;
 };
 using ViewFaults = std::vector<ViewFault>;
 
-/// The view as the node tells it. Epochs add up; of the ids the latest claim counts.
+/// Applies the faults to a view. Epoch offsets add up; the latest claimed id wins.
 [[nodiscard]] wire::View falsified(wire::View view, const ViewFaults& faults);
 
 }  // namespace norikv::testing

@@ -4,7 +4,7 @@
 
 namespace norikv::access_test {
 
-// Clusters that show certificates and ask for certificates and tokens.
+// Clusters with TLS, client certificates and tokens.
 using namespace cluster_tests;
 using norikv::test::certificates;
 using norikv::test::Identity;
@@ -51,7 +51,7 @@ const std::string refused = "16 and 16";
 
 }  // namespace
 
-TEST_CASE("A cluster with certificates speaks TLS, and to nobody else") {
+TEST_CASE("A cluster with certificates accepts only TLS") {
   Cluster cluster = Cluster::start(secured(shown(certificates().server))).value();
   CHECK(code_of_put(cluster, trusting(certificates().ca)) == grpc::OK);
   CHECK(code_of_put(cluster, trusting(certificates().other_ca)) == grpc::UNAVAILABLE);
@@ -77,7 +77,7 @@ TEST_CASE("A node takes new certificates when it is started again") {
   CHECK(code_of_put(cluster, trusting(certificates().other_ca)) == grpc::OK);
 }
 
-TEST_CASE("Certificates that can't be right are refused by the name of their field") {
+TEST_CASE("Invalid certificates are rejected, and the error names the field") {
   const std::vector<std::pair<ServerTls, std::string>> table = {
       {{"", certificates().server.key}, "ServerTls::certificate"},
       {{certificates().server.certificate, ""}, "ServerTls::key"},
@@ -138,12 +138,12 @@ TEST_CASE("A refused write is not applied") {
   CHECK_FALSE(fixture.cluster.stored("key").has_value());
 }
 
-TEST_CASE("A frozen node refuses nobody before it thaws") {
+TEST_CASE("A frozen node rejects no token until it thaws") {
   ClusterConfig config = instant();
   config.tokens = RequiredTokens{{"abc"}};
   Fixture fixture(config);
   fixture.cluster.freeze(0);
-  CHECK(fixture.node().get("key", "", 100ms).code == grpc::DEADLINE_EXCEEDED);  // real time: that nothing comes
+  CHECK(fixture.node().get("key", "", 100ms).code == grpc::DEADLINE_EXCEEDED);  // real time: no answer may come
   fixture.cluster.thaw(0);
   CHECK(fixture.node().get("key").code == grpc::UNAUTHENTICATED);
 }

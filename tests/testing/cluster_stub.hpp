@@ -22,7 +22,7 @@ using namespace norikv;
 using namespace norikv::testing;
 using Clock = std::chrono::steady_clock;
 
-/// What a call brought: gRPC's own words, nothing interpreted.
+/// The raw gRPC result of a call.
 template <class Response>
 struct Reply {
   int code = 0;
@@ -34,7 +34,7 @@ struct Reply {
   [[nodiscard]] bool ok() const { return code == 0; }
 };
 
-/// A connection of its own to one node, with the generated stubs: full control, and nothing of the client under test.
+/// A separate connection to one node through the generated stubs, independent of the client under test.
 class Stub {
  public:
   explicit Stub(const std::string& address,
@@ -43,7 +43,7 @@ class Stub {
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
     arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 20);
-    // In truth the time a connection attempt is given; a busy machine may need some.
+    // Despite its name, this is the connect timeout; a busy machine needs a generous one.
     arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 5000);
     arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 50);
     arguments.SetMaxSendMessageSize(-1);
@@ -125,7 +125,7 @@ class Watch {
     }
     (void)reader_->Finish();
   }
-  /// The next view; none when the stream is over.
+  /// The next view; nullopt when the stream has ended.
   std::optional<v1::ClusterView> next() {
     v1::ClusterView view;
     return reader_->Read(&view) ? std::optional(view) : std::nullopt;

@@ -20,7 +20,7 @@ std::uint16_t port_of(const std::string& address) {
 
 }  // namespace
 
-TEST_CASE("A configuration that can't be is refused by the name of its field") {
+TEST_CASE("An invalid configuration is rejected, and the error names the field") {
   ClusterConfig config;
   config.nodes = 0;
   CHECK(refusal(config).find("ClusterConfig::nodes is 0") == 0);
@@ -46,7 +46,7 @@ TEST_CASE("A configuration that can't be is refused by the name of its field") {
 }
 
 TEST_CASE("Nodes get consecutive ports when the first one is given") {
-  // Ports that were free a moment ago: another process may take one, so look again then.
+  // Another process may take a port that was free a moment ago; retry in that case.
   for (int tries = 0;; ++tries) {
     ClusterConfig config;
     config.nodes = 2;
@@ -79,7 +79,7 @@ TEST_CASE("A restart fails while somebody else listens on the port, and works af
     ClusterConfig config = instant();
     config.port = port_of(cluster.addresses()[0]);
     auto thief = Cluster::start(config);
-    REQUIRE(thief);  // A stopped node's port is free for whoever names it.
+    REQUIRE(thief);  // A stopped node's port can still be bound explicitly.
     CHECK_FALSE(cluster.restart(0));
     CHECK(cluster.leader(0) == std::nullopt);
   }

@@ -1,4 +1,4 @@
-// What was confirmed by talking to the real server, said again by ours over the wire, to the letter.
+// Checks over gRPC that the test cluster exactly reproduces the responses observed from the real server.
 #include <algorithm>
 
 #include "support/catch.hpp"
@@ -193,7 +193,7 @@ TEST_CASE("A request that outlives the time it was sent with is CANCELLED by the
   for (int tries = 0; tries < 20 && fastest > 45ms; ++tries) {
     REQUIRE(on.node().put(key, "before").ok());  // The next one then takes the whole tick.
     grpc::ClientContext context;
-    context.AddMetadata("grpc-timeout", "20m");  // Told to the server alone: the client's own timer would win.
+    context.AddMetadata("grpc-timeout", "20m");  // For the server only: a client deadline would fire first.
     const auto start = Clock::now();
     const auto reply = Stub::call_in<v1::PutResponse>(
         context, [&](auto* call, auto* response) { return on.node().kv->Put(call, request, response); });
@@ -212,7 +212,7 @@ TEST_CASE("A write whose client gave up is applied") {
   const std::string key = on.key_of(0);
   REQUIRE(on.node().put(key, "before").ok());
   const auto reply = on.node().put(key, "after", 20ms);
-  CHECK((reply.code == grpc::DEADLINE_EXCEEDED || reply.text == "Timeout expired"));  // Whose timer wins is open.
+  CHECK((reply.code == grpc::DEADLINE_EXCEEDED || reply.text == "Timeout expired"));  // Either timer may win.
   CHECK(eventually([&] { return on.cluster.stored(key) == "after"; }));
 }
 
@@ -242,7 +242,7 @@ TEST_CASE("Admin says what the real server says") {
   CHECK(snapshot(1).text == "Shard 1 is not leader on this node. Leader: None");
 }
 
-TEST_CASE("The vector service is not there, without a word") {
+TEST_CASE("The vector service returns UNIMPLEMENTED without a message") {
   Fixture on;
   const auto reply = Stub::call<v1::VectorSearchResponse>([&](auto* context, auto* response) {
     return on.node().vector->Search(context, v1::VectorSearchRequest(), response);

@@ -58,7 +58,7 @@ TEST_CASE("A fault may be for one node, one method and one key") {
   CHECK(*hits == 1);
 }
 
-TEST_CASE("A fault for topology streams names them") {
+TEST_CASE("A fault hits topology streams only if it names their method") {
   Book on;
   const auto hits = on.add({.method = Method::watch}, replies::unavailable());
   CHECK(on.treat(0, Method::watch, "").reply->status == 14);

@@ -52,7 +52,7 @@ TEST_CASE("A request that arrived before the isolation is carried out, and its a
   CHECK(under_way.get().ok());
 }
 
-TEST_CASE("An isolated node keeps its shards, and the others know no better") {
+TEST_CASE("An isolated node keeps its shards, and the other nodes do not notice") {
   Fixture on(quiet());
   const Fault fault = on.cluster.isolate(1);
   CHECK(on.cluster.leader(1) == 1u);
@@ -61,7 +61,7 @@ TEST_CASE("An isolated node keeps its shards, and the others know no better") {
   CHECK(reply.hint == on.cluster.addresses()[1]);
 }
 
-TEST_CASE("A stream of an isolated node says nothing, and goes on when it heals") {
+TEST_CASE("A stream of an isolated node is silent, and resumes when the isolation ends") {
   Fixture on(quiet());
   Watch watch(on.node(0));
   REQUIRE(watch.next());

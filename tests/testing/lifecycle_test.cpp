@@ -146,14 +146,14 @@ TEST_CASE("A node that froze after a write arrived does not answer it before it 
   CHECK(held.get().ok());
 }
 
-TEST_CASE("A frozen node does not even tell that a request's time is over") {
+TEST_CASE("A frozen node does not report an expired deadline") {
 #ifndef GRPC_ARG_ENABLE_DEADLINE_CHECKS
   return test::skip("this gRPC's server always ends a call at its deadline: docs/compatibility.md");
 #endif
   Fixture on(instant());
   on.cluster.freeze(0);
   grpc::ClientContext context;
-  context.AddMetadata("grpc-timeout", "20m");  // Told to the server alone: the client itself waits.
+  context.AddMetadata("grpc-timeout", "20m");  // For the server only: the client keeps waiting.
   auto held = std::async(std::launch::async, [&] {
     return Stub::call_in<v1::GetResponse>(
         context, [&](auto* call, auto* response) { return on.node().kv->Get(call, v1::GetRequest(), response); });
@@ -163,7 +163,7 @@ TEST_CASE("A frozen node does not even tell that a request's time is over") {
   CHECK(held.get().code == grpc::CANCELLED);
 }
 
-TEST_CASE("What a client gave up on while the node was frozen is not carried out") {
+TEST_CASE("A request that was cancelled while the node was frozen is not executed") {
   Fixture on(instant());
   on.cluster.freeze(0);
   CHECK(on.node().put("abandoned", "v", 50ms).code == grpc::DEADLINE_EXCEEDED);
@@ -182,7 +182,7 @@ TEST_CASE("A frozen node's stream is silent and goes on after the thaw") {
   Watch watch(on.node());
   std::uint64_t last = watch.next().value().epoch();
   on.cluster.freeze(0);
-  std::this_thread::sleep_for(200ms);  // Real time: ten views long nothing is sent, which the epochs tell afterwards.
+  std::this_thread::sleep_for(200ms);  // Real time: ten view intervals, visible as a gap in the epochs.
   on.cluster.thaw(0);
   // A few views may have been on their way, and the first after the thaw has skipped the others.
   std::uint64_t widest = 0;

@@ -17,8 +17,8 @@ namespace {
 
 struct Outcome {
   int acknowledged = 0;
-  std::set<std::string> refusals;  ///< What the others were told.
-  int missing = 0;                 ///< Acknowledged, and not there.
+  std::set<std::string> refusals;  ///< The errors of the failed puts.
+  int missing = 0;                 ///< Acknowledged but not stored.
   int versions_in_common = 0;      ///< Acknowledged with a version that another write of the shard got too.
 };
 
@@ -54,7 +54,7 @@ void warm_up(Fixture& on) {
   }
 }
 
-/// Gets that are under way all at once, on one connection.
+/// Concurrent gets on one connection.
 class Flood {
  public:
   Flood(Stub& stub, const std::string& key, int count) : left_(count) {
@@ -66,7 +66,7 @@ class Flood {
       call.reader->Finish(&call.response, &call.status, &call);
     }
   }
-  /// How many are answered OK, once all are.
+  /// Waits for all answers and returns how many are OK.
   int answered() {
     int good = 0;
     void* got = nullptr;

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 using namespace norikv;
 using namespace norikv::testing;
 
-/// A model and a clock that stands still until it is told to go on.
+/// A model with a manually advanced clock.
 class World {
  public:
   explicit World(ClusterConfig config) : config_(config), now_(start) {
@@ -41,7 +41,7 @@ class World {
   /// The answer if it is due, else nothing.
   std::optional<Answer<Version>> poll(const WriteTicket& ticket) { return model_->poll_write(ticket, now_).answer; }
 
-  /// A write from its arrival to its answer; the clock goes on meanwhile.
+  /// Runs a write to completion, advancing the clock as needed.
   Answer<Version> write(NodeIndex node, Write write) {
     Answer<WriteStart> started = model_->begin_write(node, std::move(write), now_);
     if (!started) return tl::unexpected(started.error());

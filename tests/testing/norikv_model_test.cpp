@@ -376,7 +376,7 @@ TEST_CASE("A seeded key is there as from an earlier process, and its shard is st
   CHECK(world.value(world.key_of(1)) == "v");
 }
 
-TEST_CASE("The versions that Put and Get tell of one write are as far apart after keys were seeded") {
+TEST_CASE("Seeding keys keeps the offset between the versions that Put and Get report") {
   World world(slow_node());
   const auto read_version = [&world](int n) { return world.read(world.key_of(0, n)).value()->version; };
   const Version first = world.put(world.key_of(0), "v").value();

@@ -52,10 +52,10 @@ TEST_CASE("A frame of the server ends a row of resets as soon as its header is t
   CHECK(watch.rest_of_frame() == 0);
 }
 
-TEST_CASE("The frame that calms a client names the last of its streams") {
+TEST_CASE("The GOAWAY frame names the client's last stream") {
   Http2Watch watch;
   watch.from_client(std::string(preface) + frame(1, 9, "headers") + reset);
-  CHECK(watch.calming_frame() == frame(7, 0, {"\0\0\0\x09\0\0\0\x0b", 8}));
+  CHECK(watch.goaway_frame() == frame(7, 0, {"\0\0\0\x09\0\0\0\x0b", 8}));
 }
 
 }  // namespace norikv::proxy_http2_test

@@ -61,8 +61,8 @@ class Peer {
     ::ioctl(socket_, TIOCOUTQ, &bytes);
     return bytes;
   }
-  /// What comes up to so many bytes, the end of the connection or the limit. `error`: 0 = an end in order; untouched
-  /// if nothing came.
+  /// Reads until the byte count, the end of the connection or the time limit is reached. `error` is 0 after an orderly
+  /// close, and unchanged after a timeout.
   std::string read(std::size_t count, Duration limit = 10s, int* error = nullptr) const {
     std::string bytes;
     const auto end = Clock::now() + limit;
@@ -248,7 +248,7 @@ TEST_CASE("A forgotten connection gets no answer and no reset, and new ones work
   CHECK(on.client.read(1, 50ms, &error).empty());
   CHECK(on.server.read(1, 50ms, &error).empty());
   CHECK(error == -1);
-  CHECK(on.client.under_way() == 8);  // The system got no answer either.
+  CHECK(on.client.under_way() == 8);  // Not even TCP acknowledged the bytes.
   CHECK(on.proxy.counters().cut == 1);
   CHECK(on.proxy.counters().open == 0);
 
@@ -296,13 +296,13 @@ TEST_CASE("A proxy is redirected to an address of 127.0.0.1 and no other") {
   CHECK(on.server.read(1) == "x");
 }
 
-TEST_CASE("A client that resets too many streams gets GOAWAY behind the server's frame under way, and the end") {
+TEST_CASE("A client that resets too many streams gets GOAWAY after the server's current frame, and is disconnected") {
   Pair on;
   const Fault fault = on.proxy.cut_after_resets(3);
   const std::string reset = frame(3, 5, "code");
   REQUIRE(on.client.send(std::string(preface) + reset + reset));
   REQUIRE(on.server.read(preface.size() + 2 * reset.size()).ends_with(reset));
-  // A frame of the server: the count begins anew.
+  // A frame from the server resets the count.
   const std::string answer = frame(0, 5, "0123456789");
   REQUIRE(on.server.send(answer + answer.substr(0, 12)));
   REQUIRE(on.client.read(answer.size() + 12).size() == answer.size() + 12);

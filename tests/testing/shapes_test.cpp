@@ -14,7 +14,7 @@ struct Told {
   std::string trailing;
 };
 
-/// What a node that does not lead the key's shard says, and where it says who does.
+/// A follower's response, and the location of its leader hint.
 Told ask_follower(Fixture& on, const std::string& key, const std::string& hint_key) {
   const std::uint32_t leader = on.cluster.leader(shard_of(key, on.cluster.config().total_shards)).value();
   grpc::ClientContext context;

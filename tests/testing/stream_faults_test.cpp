@@ -218,7 +218,7 @@ TEST_CASE("GOAWAY lets requests and streams under way end, and sends new ones to
   CHECK(watch.next());
 }
 
-TEST_CASE("A node goes away again and again, and stops without delay with a stream on each connection") {
+TEST_CASE("A node sends GOAWAY repeatedly, and stops without delay with a stream on each connection") {
   Fixture on(quiet());
   std::vector<std::unique_ptr<Stub>> stubs;
   std::vector<std::unique_ptr<Watch>> watches;

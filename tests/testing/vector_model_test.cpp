@@ -113,9 +113,7 @@ TEST_CASE("The distances are exact") {
   CHECK(distance_of(Distance::cosine, {2, 0}, {-1, 0}) == 2.0f);
 }
 
-TEST_CASE("A vector without a direction has the cosine distance of a right angle") {
-  CHECK(distance_of(Distance::cosine, {0, 0}, {1, 0}) == 1.0f);
-}
+TEST_CASE("A zero vector has cosine distance 1") { CHECK(distance_of(Distance::cosine, {0, 0}, {1, 0}) == 1.0f); }
 
 TEST_CASE("A search gives the k nearest, nearest first, and those of one distance by id") {
   Service service;
@@ -140,7 +138,7 @@ TEST_CASE("Each index measures by its own distance") {
   CHECK(ids(service.search("product", {2}, 1).value()) == Strings{"large"});
 }
 
-TEST_CASE("What is not a number is the farthest") {
+TEST_CASE("A distance of NaN sorts last") {
   Service service;
   REQUIRE(service.create("ns", 1));
   REQUIRE(service.insert("ns", "a", {std::nanf("")}));
@@ -195,7 +193,7 @@ TEST_CASE("Versions of inserts count the writes of the service") {
   CHECK(service.insert("ns", "b", {1})->version().term() == 0);
 }
 
-TEST_CASE("What the storage does not take is an internal error") {
+TEST_CASE("A storage failure is an internal error") {
   Service service;
   REQUIRE(service.create("ns", 2));
   const auto internal = [](std::string text) { return Refusal{StatusCode::internal, std::move(text)}; };

@@ -7,14 +7,14 @@
 
 namespace norikv::write_loss_test {
 
-// The writes that profile norikv loses with WriteLoss::measured, beside what the real server was seen to lose.
+// Compares the losses of profile norikv under WriteLoss::measured with those observed on the real server.
 using namespace model_tests;
 
 namespace {
 
 ClusterConfig measured(std::uint64_t seed = 1) { return {.write_loss = WriteLoss::measured, .random_seed = seed}; }
 
-/// Writes to different keys of shard 0, so far apart: which of them are acknowledged and gone.
+/// Writes different keys of shard 0 at a fixed interval, and returns which writes were acknowledged but lost.
 std::vector<int> lost_of_stream(const ClusterConfig& config, int count, Duration distance) {
   World world(config);
   std::vector<WriteTicket> tickets;
@@ -54,7 +54,7 @@ TEST_CASE("Of many writes to one shard as many are lost as on the real server, b
     double least;
     double most;
   };
-  // Measured: 1, 1, 0.3, 2 and 9 of 100; all but a few of a crowd.
+  // Measured loss rates: 1, 1, 0.3, 2 and 9 %; in a burst, all but a few writes.
   for (const Row& row : {Row{11ms, 0, 0.01}, Row{6100us, 0, 0.03}, Row{3700us, 0, 0.02}, Row{2470us, 0.01, 0.05},
                          Row{1550us, 0.06, 0.15}, Row{50us, 0.9, 0.99}}) {
     const double lost = static_cast<double>(lost_of_stream(measured(), 5000, row.distance).size()) / 5000;
