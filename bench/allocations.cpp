@@ -16,7 +16,7 @@ std::atomic<std::uint64_t> allocations{0};
 std::atomic<bool> summing{false};
 std::atomic<std::int64_t> held{0};
 
-// Off while times are measured: a counter that threads share has its price.
+// Counting is off during timing, because a counter shared between threads is slow.
 void note() {
   if (counting.load(std::memory_order_relaxed)) allocations.fetch_add(1, std::memory_order_relaxed);
 }

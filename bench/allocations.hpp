@@ -2,16 +2,15 @@
 
 #include <cstdint>
 
-// The program's own malloc: it is the C library's, and counts while it is told to. `operator new` ends there too, as do
-// the libraries' own allocators.
+// Wraps the C library's malloc to count allocations on demand. This also covers `operator new` and the allocators of
+// other libraries.
 namespace norikv::bench {
 
 void start_counting_allocations();
-/// Stops, and how many there were in all threads since.
+/// Returns the number of allocations in all threads since counting started.
 [[nodiscard]] std::uint64_t stop_counting_allocations();
 
-/// From now on it also sums up what is allocated and not freed, for `bytes_held`: to be told at the
-/// program's begin, so that nothing is freed that was not counted.
+/// Starts tracking live heap bytes for `bytes_held`. Call it at program start, so that no uncounted memory is freed.
 void start_summing_memory();
 [[nodiscard]] std::int64_t bytes_held();
 

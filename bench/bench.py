@@ -23,7 +23,7 @@ BASELINE = "raw-callback-stub"
 PROGRAMS = ["norikv-grpc", "norikv-h2", BASELINE, "raw-sync-stub"]
 SHARDS = 64
 FIGURES = ["ops_per_s", "cpu_us_per_op", "p50_us", "p99_us", "p999_us", "allocs_per_op", "server_cpu_us_per_op", "server_core"]
-# What a contestant is left out of, and why.
+# Limits above which raw-sync-stub (threads) or a whole workload (bytes in flight) is skipped.
 MOST_THREADS = 256
 MOST_BYTES = 64 * 1024 * 1024
 MIB = 1024 * 1024
@@ -39,7 +39,7 @@ class Workload:
     rate: float = 0  # arrivals per second of an open loop; 0 = closed
     shards: int = SHARDS
     nodes: int = 1
-    sent: int = 0  # requests that this client has on their way to a node at most; 0 = all
+    sent: int = 0  # this client's limit of requests in flight per node; 0 = no limit
 
     def __str__(self):
         size = {100: "100 B", 10 * 1024: "10 KiB", MIB: "1 MiB"}.get(self.value_bytes, f"{self.value_bytes} B")
@@ -63,7 +63,7 @@ class Servers:
 
 
 def run(command, timeout):
-    """What a program says, and the processor time it took in seconds. It does not outlive the time-out."""
+    """Returns the program's stdout and its CPU time in seconds. Kills it after the timeout."""
     with tempfile.TemporaryFile("w+") as errors:
         program = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, text=True)
         alarm = threading.Timer(timeout, program.kill)
@@ -83,7 +83,7 @@ def run(command, timeout):
 
 @contextlib.contextmanager
 def servers(build, value_bytes, shards=SHARDS, nodes=1, mode=""):
-    """They end with their standard input, so also with this program."""
+    """Starts the reply servers. They exit when their stdin closes, so they never outlive this program."""
     programs = []
     try:
         for node in range(nodes):
@@ -103,7 +103,7 @@ def servers(build, value_bytes, shards=SHARDS, nodes=1, mode=""):
 
 
 def processor_time(pid):
-    """Of the server, which is one thread, in seconds; None where the kernel does not say."""
+    """CPU time of the single-threaded server in seconds; None if the kernel does not report it."""
     try:
         return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
     except (OSError, ValueError, IndexError):
@@ -120,7 +120,7 @@ def varint(number):
 
 
 def request(workload):
-    """A request as gRPC frames it: always of the same key."""
+    """A request with gRPC framing. The key is always the same."""
     key = b"key-100000"
     message = b"\x0a" + varint(len(key)) + key
     if workload.op == "put":
@@ -129,8 +129,8 @@ def request(workload):
 
 
 class H2load:
-    """It takes a number of requests, not a time: as many as the round before had time for. Its processor time has its start in it,
-    which is taken out by way of a run with few."""
+    """Runs h2load with a request count that is estimated from the previous round's rate. A second, short run is
+    subtracted to remove the CPU time of startup."""
 
     def __init__(self, folder):
         self.folder = Path(folder)
@@ -174,10 +174,10 @@ class Bench:
         self.h2load = H2load(folder) if shutil.which("h2load") else None
 
     def contestants(self, workload):
-        if workload.rate:  # the others have no arrivals
+        if workload.rate:  # the others have no open-loop mode
             return [name for name in PROGRAMS if name != "raw-sync-stub"] + self.more
         names = [name for name in PROGRAMS if name != "raw-sync-stub" or workload.in_flight <= MOST_THREADS]
-        return names + self.more + (["h2load"] if self.h2load and workload.nodes == 1 else [])  # it knows one node
+        return names + self.more + (["h2load"] if self.h2load and workload.nodes == 1 else [])  # h2load gets one node only
 
     def measure(self, name, workload, where):
         if name == "h2load":
@@ -188,13 +188,13 @@ class Bench:
         return json.loads(output)
 
     def half_rate(self, op, value_bytes, nodes):
-        """Half of what the baseline does at most: at this rate nobody has to queue."""
+        """Half of the baseline's maximum throughput: at this rate no contestant builds up a queue."""
         workload = Workload(op, 64, value_bytes, nodes=nodes)
         with servers(self.build, value_bytes, nodes=nodes) as where:
             return median([self.measure(BASELINE, workload, where)["ops_per_s"] for _ in range(self.rounds)]) / 2
 
     def compare(self, workload):
-        """All contestants in turn, round after round, so that a machine that slows down slows all of them down."""
+        """Interleaves the contestants in each round, so that a slowdown of the machine affects all of them."""
         names = self.contestants(workload)
         rounds = []
         with servers(self.build, workload.value_bytes, workload.shards, workload.nodes) as where:
@@ -204,8 +204,8 @@ class Bench:
         return [row(name, workload, rounds) for name in names]
 
     def depth(self):
-        """Many operations in flight against few, side by side: rows of the many, each with its ratio to the few. This client both
-        sends them all and, as it does by default, lets most of them wait for the node."""
+        """Returns rows for MANY operations in flight, each with its ratio to FEW. This client runs twice: sending all
+        requests at once, and with its default limit per node, which queues most of them."""
         few, many, waiting = Workload("get", FEW, 100), Workload("get", MANY, 100), Workload("get", MANY, 100, sent=SENT)
         tasks = {name: (name, many) for name in PROGRAMS if name != "raw-sync-stub"}
         tasks |= {f"{name}, {SENT:,} sent": (name, waiting) for name in ["norikv-grpc", "norikv-h2"]}
@@ -226,7 +226,7 @@ def median(values):
 
 
 def ratio(name, figure, rounds, to=BASELINE):
-    """To the baseline of the same round, or to another contestant if it is there; then the median."""
+    """The median of the per-round ratios to contestant `to`; None if that one did not run."""
     pairs = [(one[name][figure], one[to][figure]) if to in one else (None, None) for one in rounds]
     return median([figure / base if figure and base else None for figure, base in pairs])
 
@@ -307,7 +307,7 @@ def arguments(words):
 
 
 def micro(build, seconds, rounds, file):
-    """Its table is google-benchmark's."""
+    """Runs the microbenchmarks; google-benchmark prints the table."""
     program = build / "micro"
     if not program.exists():
         print("skipped: google-benchmark was not there when this was built (package libbenchmark-dev)")

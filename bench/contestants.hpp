@@ -4,10 +4,10 @@
 
 #include "meter.hpp"
 
-// Each runs a workload until its meter says stop, and returns when everything has ended.
+// Each function runs a workload until the meter stops it, and returns when all operations have completed.
 namespace norikv::bench {
 
-/// This library, on a borrowed loop that is this thread's.
+/// This library, on a borrowed loop that runs on the calling thread.
 void run_norikv(const Workload& workload, Meter& meter, TransportKind transport);
 /// Generated code, callback API: the next call starts inside the completion of the one before.
 void run_callback_stub(const Workload& workload, Meter& meter);

@@ -8,8 +8,8 @@
 
 namespace norikv::bench {
 
-/// Counts durations in buckets that are at most 1/128 of their value wide. A value: each thread fills its own, and they
-/// are added up at the end.
+/// Counts durations in buckets that are at most 1/128 of their value wide. Not thread-safe: each thread fills its own
+/// histogram, and they are merged at the end.
 class Histogram {
  public:
   void add(std::chrono::nanoseconds duration) {
@@ -25,7 +25,7 @@ class Histogram {
 
   [[nodiscard]] std::uint64_t count() const { return count_; }
 
-  /// The duration below which this share of all durations is, in microseconds; 0 of none.
+  /// The quantile for `share` (0 to 1) in microseconds; 0 if there are no samples.
   [[nodiscard]] double quantile(double share) const {
     const double wanted = share * static_cast<double>(count_);
     std::uint64_t seen = 0;
@@ -37,7 +37,7 @@ class Histogram {
   }
 
  private:
-  static constexpr unsigned bits = 7;  // of a value that tell its bucket, behind the leading one
+  static constexpr unsigned bits = 7;  // the bits after a value's leading one that select its bucket
 
   static std::size_t bucket_of(std::uint64_t value) {
     if (value < (1U << bits)) return value;

@@ -1,18 +1,18 @@
 # `./dev bench` builds the target `bench` and runs bench.py; docs/performance.md says how it measures.
 bench_server = executable('reply_server', 'reply_server.cpp', build_by_default: false,
   dependencies: [uv_dep, nghttp2_dep, proto_dep])
-# The client as users have it, and the generated stubs beside it.
+# Compares the public library with the generated stubs.
 bench_contestant = executable('contestant',
   files('allocations.cpp', 'main.cpp', 'meter.cpp', 'norikv_contestant.cpp', 'stub_contestants.cpp'),
   build_by_default: false, dependencies: [norikv_dep, uv_dep, proto_grpc_dep, grpc_dep, threads_dep])
 bench_programs = [bench_server, bench_contestant]
-# `./dev bench --micro`: parts of the library, so linked to its layers.
+# `./dev bench --micro` measures internals, so it links to the internal libraries.
 benchmark_dep = dependency('benchmark', required: false, allow_fallback: false)
 if benchmark_dep.found()
   bench_programs += executable('micro', files('allocations.cpp', 'micro.cpp', 'micro_coro.cpp'), build_by_default: false,
     dependencies: [norikv_client_dep, proto_dep, benchmark_dep, uv_dep, threads_dep])
 endif
-# `./dev bench --scale`: parts of the library again, and the client around them.
+# `./dev bench --scale` measures both internals and the whole client.
 bench_programs += executable('scale', files('allocations.cpp', 'scale.cpp'), build_by_default: false,
   dependencies: [norikv_client_dep, proto_dep, uv_dep, threads_dep])
 alias_target('bench', bench_programs)

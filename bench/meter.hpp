@@ -18,17 +18,17 @@ using Clock = std::chrono::steady_clock;
 
 enum class Op { get, put };
 
-/// A closed loop: so many operations in flight, and each that ends starts the next one. With a rate an open one: they
-/// arrive at that rate, whether the ones before have ended or not.
+/// By default a closed loop: `in_flight` operations, and each completion starts the next. With `rate` an open loop:
+/// operations start at that rate, regardless of completions.
 struct Workload {
   Op op = Op::get;
   std::uint32_t in_flight = 1;
   std::size_t value_bytes = 100;
   double rate = 0;                // per second; 0 = closed loop
-  std::size_t sent_per_node = 0;  // requests on their way to a node at most, where a client has such a limit; 0 = all
-  std::uint32_t connections = 1;  // to each node, where a client can have several
+  std::size_t sent_per_node = 0;  // limit of requests in flight per node, if the client has one; 0 = no limit
+  std::uint32_t connections = 1;  // per node, if the client supports several
   std::uint32_t shards = 64;
-  std::vector<std::string> addresses;  // the nodes; shards are dealt out among them in turn
+  std::vector<std::string> addresses;  // the nodes; shards are assigned round robin
   std::vector<int> server_pids;
   std::chrono::duration<double> warm_up{0.3};
   std::chrono::duration<double> measured{1.0};
@@ -37,11 +37,11 @@ struct Workload {
 /// The node that leads the key's shard.
 [[nodiscard]] std::size_t node_of(const Workload& workload, std::string_view key);
 
-/// Keys in turn, the same for every contestant.
+/// Cycles through a fixed set of keys, the same for every contestant.
 [[nodiscard]] const std::string& next_key(std::size_t& turn);
 
-/// When operations of an open loop are due. Whoever asks once a millisecond starts those that are, and counts their
-/// latency from when they were.
+/// The schedule of an open loop. The caller polls it every millisecond, starts the operations that are due, and
+/// measures their latency from the due time.
 class Arrivals {
  public:
   explicit Arrivals(double rate) : interval_(1e9 / rate) {}
@@ -58,13 +58,13 @@ class Arrivals {
   double count_ = 0;
 };
 
-/// What a contestant is measured with. A thread of its own lets time pass from the first operation's end on: warm up,
+/// Measures a contestant. After the first completed operation, a separate thread steps through the phases: warm up,
 /// measure, count allocations, stop.
 class Meter {
  public:
   explicit Meter(const Workload& workload) : workload_(workload) {}
 
-  /// An operation ended well. [any thread] Whether its slot starts another.
+  /// Records a successful operation. Returns whether the caller should start another. [any thread]
   [[nodiscard]] bool on_end(Clock::time_point started, Clock::time_point now) {
     const Phase phase = phase_.load(std::memory_order_acquire);
     if (phase == Phase::connect) begin();
@@ -73,9 +73,9 @@ class Meter {
     return phase != Phase::stop;
   }
 
-  /// Lets time pass. Returns when contestants begin to stop.
+  /// Steps through the phases. Returns when the stop phase begins.
   void run();
-  /// The figures as one JSON object; when every operation has ended.
+  /// Prints the results as one JSON object. Call it after all operations have completed.
   void print() const;
 
  private:
@@ -93,7 +93,7 @@ class Meter {
   double elapsed_ = 0, cpu_ = 0, server_cpu_ = 0, allocations_per_op_ = 0;
 };
 
-/// An operation failed: there is nothing to measure.
+/// Exits with an error: a failed operation invalidates the measurement.
 [[noreturn]] void give_up(std::string_view why);
 
 }  // namespace norikv::bench

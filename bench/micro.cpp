@@ -1,5 +1,5 @@
-// What the parts cost, with google-benchmark: finding a key's shard beside a plain textbook implementation, and one
-// whole operation through the session with a transport that answers at once.
+// Microbenchmarks with google-benchmark: mapping a key to its shard, compared with a textbook implementation, and one
+// whole operation through the session with a transport that answers immediately.
 #include <benchmark/benchmark.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ namespace {
 
 using namespace norikv;
 
-/// XXH64 and jump hash as their descriptions have them, one step after the other. What `shard_of` is compared with.
+/// Straightforward implementations of XXH64 and jump hash: the baseline for `shard_of`.
 namespace textbook {
 
 constexpr std::array<std::uint64_t, 5> primes{0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9,
@@ -79,7 +79,7 @@ std::uint32_t shard_of(std::string_view key, std::uint32_t shards) { return jump
 
 }  // namespace textbook
 
-/// Keys of the size that the argument says, all different: a few that come again would be learned by the processor.
+/// Generates distinct keys of a given size. The branch predictor would learn a small repeating set.
 class Keys {
  public:
   explicit Keys(std::size_t size) : key_(size, 'k') {}
@@ -127,7 +127,7 @@ void shard_of_textbook(benchmark::State& state) {
 BENCHMARK(shard_of_ours)->Arg(8)->Arg(32);
 BENCHMARK(shard_of_textbook)->Arg(8)->Arg(32);
 
-/// From a key to the number of the node that is asked.
+/// Maps a key to the index of its leader node.
 void route(benchmark::State& state) {
   core::ClusterState cluster({"10.0.0.1:7447", "10.0.0.2:7447", "10.0.0.3:7447"}, 1024, {});
   const TimePoint now{std::chrono::hours{1}};
@@ -137,7 +137,7 @@ void route(benchmark::State& state) {
 }
 BENCHMARK(route);
 
-/// One operation after the other, at 10,000 per second of the session's time. The reply's bytes are the benchmark's.
+/// Sequential operations, at 10,000 per second of simulated time. The benchmark supplies the reply's bytes.
 template <class MadeCallback>
 void through_session(benchmark::State& state, wire::Method method, const std::string& request, const std::string& reply,
                      MadeCallback made_callback) {
@@ -167,7 +167,7 @@ void session_get(benchmark::State& state) {
 }
 BENCHMARK(session_get);
 
-/// Which of so many nodes a search asks next.
+/// The state that a leader search needs to choose the next node.
 struct Choice {
   explicit Choice(std::size_t nodes) : cluster(bench::addresses(nodes), 1024), rounds(cluster, breakers) {}
   core::ClusterState cluster;
@@ -192,7 +192,7 @@ void view_decode(benchmark::State& state) {
 }
 BENCHMARK(view_decode)->Unit(benchmark::kMicrosecond);
 
-/// Every `view_apply` takes in a whole view, slice by slice; with the argument 1 all of its leaders have changed.
+/// Each iteration applies a whole view, slice by slice. With argument 1, every leader changes.
 void view_apply(benchmark::State& state) {
   core::ClusterState cluster{bench::addresses(3), many_shards};
   std::array views{wire::decode_leaders(bench::view_bytes(many_shards, 3, 1, 0)).value(),
@@ -212,7 +212,7 @@ void view_apply(benchmark::State& state) {
 }
 BENCHMARK(view_apply)->Arg(0)->Arg(1)->Unit(benchmark::kMicrosecond);
 
-/// One leader moves, and there is a new snapshot. So many shards.
+/// Moves one leader and publishes a snapshot. The argument is the number of shards.
 void leader_change(benchmark::State& state) {
   core::ClusterState cluster{bench::addresses(3), static_cast<std::uint32_t>(state.range(0))};
   TimePoint now = bench::begin;

@@ -1,5 +1,5 @@
-// What `co_await` costs beside a callback: gets of one client over h2, 64 in flight. google-benchmark measures the
-// processor time of this thread, which runs the loop. bench.py runs the server.
+// Compares `co_await` with callbacks: gets of one client over h2, 64 in flight. google-benchmark measures the CPU time
+// of this thread, which runs the loop. bench.py runs the server.
 #include <benchmark/benchmark.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ using namespace norikv;
 constexpr int in_flight = 64;
 constexpr int gets_per_round = 100 * in_flight;
 
-/// A client, and how many gets are to be started and how many of the chains of gets are under way.
+/// A client that runs concurrent chains of sequential gets.
 class Gets {
  public:
   explicit Gets(std::string node) {

@@ -86,11 +86,11 @@ ClientOptions options_for(const Workload& workload, TransportKind transport) {
   options.total_shards = workload.shards;
   options.connection.transport = transport;
   options.connection.per_node = workload.connections;
-  // One write per shard at a time would measure the lanes. The reply server loses nothing.
+  // A per-shard write limit would dominate the measurement, and the reply server loses no writes.
   options.writes.in_flight_per_shard = 0;
   options.writes.confirm = Confirm::never;
   options.limits.entry_bytes = max_key_size + max_value_size;
-  // An open loop takes what comes.
+  // An open loop does not bound the number of pending operations.
   options.limits.operations = workload.rate > 0 ? 100'000 : 2 * std::size_t{workload.in_flight};
   options.limits.in_flight_per_node = workload.sent_per_node > 0 ? workload.sent_per_node : options.limits.operations;
   options.limits.queued_per_node = options.limits.operations;

@@ -1,10 +1,9 @@
-// A node that does nothing but reply, so that a benchmark measures its client: one connection loop on libuv and
-// nghttp2, no store. Get is answered with a value of a fixed size, Put with the next version, and a WatchCluster stream
-// tells once a second, as the real server does, who leads each shard: NODES of these deal the shards out in turn, and
-// this one is the NODE-th. A `restless` server lets all shards move from view to view, a `silent` one answers no Get.
+// A minimal server, so that a benchmark measures the client: one loop on libuv and nghttp2, no store. Get returns a
+// value of a fixed size, Put the next version. Like the real server, WatchCluster reports the leaders once a second.
+// Shards are assigned round robin to NODES servers, and this one has index NODE. A `restless` server changes every
+// leader in each view; a `silent` one never answers a Get.
 //
-// usage: reply_server VALUE-BYTES SHARDS [NODE NODES [restless|silent]]. Prints its port; ends when its standard input
-// does.
+// usage: reply_server VALUE-BYTES SHARDS [NODE NODES [restless|silent]]. Prints its port; exits when stdin closes.
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
@@ -32,7 +31,7 @@ constexpr std::size_t write_at_most = 1024 * 1024;
   std::exit(1);
 }
 
-/// gRPC's prefix: not compressed, the length.
+/// Adds gRPC's message prefix: the compression flag (0) and the length.
 std::string framed(const std::string& message) {
   const auto size = static_cast<std::uint32_t>(message.size());
   std::string bytes{'\0'};
@@ -40,9 +39,9 @@ std::string framed(const std::string& message) {
   return bytes + message;
 }
 
-/// What all connections serve.
+/// The replies that all connections share.
 struct Replies {
-  std::string get;  // empty = none
+  std::string get;  // empty = do not answer
   norikv::v1::ClusterView view;
   std::uint64_t version = 0;
 
@@ -66,7 +65,7 @@ Method method_of(std::string_view path) {
 struct Stream {
   std::int32_t id = 0;
   Method method = Method::unknown;
-  std::string own;        // what only this stream says
+  std::string own;        // storage for a reply that is not shared
   std::string_view left;  // what is still to be sent
 };
 
@@ -231,7 +230,7 @@ class Connection {
     write();
   }
 
-  /// One write at a time: what came up in the meantime goes with the next one.
+  /// One write at a time: output produced meanwhile is batched into the next one.
   void write() {
     while (!writing_) {
       output_.clear();
@@ -285,7 +284,7 @@ struct Part {
 
 std::string id_of(std::uint32_t node) { return "bench" + std::to_string(node); }
 
-/// Each shard has up to three replicas: its leader and the nodes behind it.
+/// Each shard has up to three replicas: its leader and the following nodes.
 void make_view(const Part& part, std::uint64_t epoch) {
   replies.view.set_epoch(epoch);
   replies.view.clear_shards();
@@ -355,7 +354,7 @@ int main(int argc, char** argv) {
   };
   uv_timer_start(&second, tick, 1000, 1000);
 
-  // Whoever started it holds the other end: it does not outlive a harness that dies.
+  // The parent holds the other end of stdin, so the server exits if the harness dies.
   uv_pipe_t parent;
   uv_pipe_init(loop, &parent, 0);
   if (uv_pipe_open(&parent, 0) != 0) die("standard input has to be a pipe");

@@ -42,11 +42,11 @@ double seconds_of(clockid_t clock) {
   clock_gettime(clock, &time);
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }
-/// Of this thread: what others of the machine do does not count.
+/// CPU time of this thread, which excludes other load on the machine.
 double thread_cpu() { return seconds_of(CLOCK_THREAD_CPUTIME_ID); }
 double process_cpu() { return seconds_of(CLOCK_PROCESS_CPUTIME_ID); }
 
-/// Nanoseconds of processor time that one call takes: the smallest of several runs, which others disturbed least.
+/// CPU nanoseconds per call: the minimum of several runs, to reduce noise.
 double cost_of(std::size_t calls, const std::function<void()>& one) {
   double least = 1e9;
   for (int run = 0; run < 7; ++run) {
@@ -72,11 +72,11 @@ std::string get_reply() {
   return reply.SerializeAsString();
 }
 
-/// Gets through a session that knows every leader.
+/// Creates a driver for gets whose session knows every leader.
 std::unique_ptr<bench::SessionDriver> driver_of(std::uint32_t shards, std::size_t nodes) {
   auto driver = std::make_unique<bench::SessionDriver>(options_for(bench::addresses(nodes), shards), wire::Method::get,
                                                        wire::encode_get("key-100000"), get_reply());
-  // Each node tells its name, and the first one tells all.
+  // Each node reports its id; node 0 also reports all shards.
   core::Session& session = driver->session();
   for (std::size_t node = nodes; node-- > 0;)
     session.on_view(core::WatchId{node + 1},
@@ -105,7 +105,7 @@ void session(std::size_t in_flight, std::uint32_t shards, std::size_t nodes) {
   std::printf("{\"cpu_ns\": %.1f, \"allocs\": %.2f}\n", cost, allocations);
 }
 
-/// A node tells of one shard, which has moved: a new snapshot, an event, and requests to look after.
+/// Measures a view in which one leader has changed: a new snapshot, an event, and a check of the requests in flight.
 void change(std::uint32_t shards, std::size_t nodes, std::size_t in_flight) {
   const auto driver = driver_of(shards, nodes);
   for (std::size_t i = 0; i < in_flight; ++i) driver->submit(GetCallback{[](auto) {}});
@@ -123,7 +123,7 @@ void change(std::uint32_t shards, std::size_t nodes, std::size_t in_flight) {
   std::printf("{\"cpu_ns\": %.1f}\n", cost_of(2'000, one));
 }
 
-/// Runs a client on a loop of its own until `work` has closed it.
+/// Runs `work` with a client on a new loop, then closes both.
 void with_client(ClientOptions options, const std::function<void(Client&, uv_loop_t&)>& work) {
   uv_loop_t loop;
   uv_loop_init(&loop);
@@ -139,7 +139,7 @@ void with_client(ClientOptions options, const std::function<void(Client&, uv_loo
   if (uv_loop_close(&loop) != 0) give_up("something is left on the loop");
 }
 
-/// Events by way of a client that fills up and has room again.
+/// Measures event delivery, with the load events of a client that repeatedly reaches its limit and recovers.
 void subscribers(std::size_t count) {
   ClientOptions options = options_for({"127.0.0.1:1"}, 16);
   options.connection.watch_topology = false;
@@ -196,7 +196,7 @@ struct LongestTurn final : Observer {
   void on_turn(const LoopTurn& turn) override { longest = std::max(longest, turn.took); }
 };
 
-/// Runs the loop for a while, iteration by iteration, and how long the longest one was at work.
+/// Runs the loop for `duration` seconds and returns the CPU time of the longest iteration.
 double longest_iteration(uv_loop_t& loop, double duration) {
   double longest = 0;
   const double end = seconds_of(CLOCK_MONOTONIC) + duration;
@@ -205,7 +205,7 @@ double longest_iteration(uv_loop_t& loop, double duration) {
   uv_timer_start(
       &tick, [](uv_timer_t*) {}, 5, 5);
   while (seconds_of(CLOCK_MONOTONIC) < end) {
-    const double before = thread_cpu();  // waiting costs none
+    const double before = thread_cpu();  // CPU time excludes waiting
     uv_run(&loop, UV_RUN_ONCE);
     longest = std::max(longest, thread_cpu() - before);
   }
@@ -220,7 +220,7 @@ void views(TransportKind transport, std::uint32_t shards, double duration, std::
   options.connection.transport = transport;
   options.observer = observer;
   with_client(std::move(options), [&](Client& client, uv_loop_t& loop) {
-    // The first view, which tells everything, is measured apart.
+    // The first view, in which every leader is new, is measured separately.
     const double first = longest_iteration(loop, 0.9);
     const auto first_turn = std::exchange(observer->longest, {});
     const std::uint64_t before = client.stats().views;
@@ -244,14 +244,14 @@ double resident() {
   return pages * static_cast<double>(sysconf(_SC_PAGESIZE));
 }
 
-/// Of a client whose nodes are connected, and of gets that nobody answers.
+/// Measures the memory of a client, of each connected node and of each get in flight.
 void memory(TransportKind transport, std::size_t operations, std::string_view ports) {
   const auto run = [](uv_loop_t& loop, double duration) { static_cast<void>(longest_iteration(loop, duration)); };
   const std::vector<std::string> nodes = nodes_of(ports);
   ClientOptions options = options_for({nodes.front()}, 1024);
   options.connection.transport = transport;
   options.timeout = 60s;
-  // What the libraries keep for all clients is there before.
+  // Warm up, to exclude the libraries' one-time allocations.
   with_client(options, [&](Client&, uv_loop_t& loop) { run(loop, 0.3); });
   const auto none = bench::bytes_held();
   const double resident_before = resident();
@@ -282,7 +282,7 @@ void memory(TransportKind transport, std::size_t operations, std::string_view po
   });
 }
 
-/// Of a client that is connected and has nothing to do: how often threads of the process wake up, and what they take.
+/// Measures the thread wake-ups and CPU time of a connected, idle client.
 void idle(TransportKind transport, double duration, std::string_view ports) {
   ClientOptions options = options_for(nodes_of(ports), 1024);
   options.connection.transport = transport;

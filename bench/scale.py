@@ -12,7 +12,7 @@ MANY_SHARDS = 65536
 
 
 def least(runs):
-    """Of several runs, taken in turn, the smallest figures: others of the machine only add to them."""
+    """The minimum of each figure over several runs: other load on the machine can only increase them."""
     return {key: min(one[key] for one in runs) for key in runs[0]}
 
 
@@ -21,7 +21,7 @@ class Scale:
         self.bench, self.small, self.rows = bench, small, []
 
     def points(self, values):
-        """The first and the last one have to do in a test."""
+        """The smoke test uses only the first and the middle value."""
         return [values[0], values[len(values) // 2]] if self.small else values
 
     def program(self, *words):
@@ -32,7 +32,8 @@ class Scale:
         return [least([one[i] for one in rounds]) for i in range(len(points))]
 
     def clients(self, points):
-        """The whole client on both transports: points are (in flight, shards, nodes); medians of rounds in turn."""
+        """Measures the whole client on both transports. Points are (in flight, shards, nodes). Returns medians of
+        interleaved rounds."""
         rounds = [{name: [] for name in ("norikv-h2", "norikv-grpc")} for _ in range(1 if self.small else self.bench.rounds)]
         for one in rounds:
             for in_flight, shards, nodes in points:
@@ -51,7 +52,7 @@ class Scale:
             print("  ".join(show(row).rjust(width) for (_, show), width in zip(columns, widths)), flush=True)
 
     def operations(self, title, label, values, of):
-        """One table of gets: alone through the session, and through the whole client."""
+        """Prints one table of gets: through the session only, and through the whole client."""
         points = [of(value) for value in values]
         alone = self.parts([("session", *point) for point in points])
         whole = self.clients(points)
@@ -74,7 +75,7 @@ class Scale:
         self.operations("get, by nodes (16 in flight at each, 1024 shards)", "nodes", self.points(NODES), lambda n: (16 * n, 1024, n))
 
     def changes(self):
-        """(shards, nodes, calls in flight), one of which grows."""
+        """Measures a leader change, varying one of shards, nodes and calls in flight at a time."""
         values = [(shards, 3, 0) for shards in self.points(SHARDS)] + [(1024, nodes, 0) for nodes in self.points([3, 16, 64])]
         values += [(1024, 3, in_flight) for in_flight in self.points([100, 1000, 10000])]
         rows = [{"shards": value[0], "nodes": value[1], "calls": value[2], **row}

@@ -11,7 +11,7 @@
 #include "core/session.hpp"
 #include "norikv.pb.h"
 
-// Parts of the library without a network around them.
+// Helpers that drive the library's core without a network.
 namespace norikv::bench {
 
 inline constexpr TimePoint begin{std::chrono::hours{1}};
@@ -24,8 +24,8 @@ inline std::vector<std::string> addresses(std::size_t nodes) {
 
 inline std::string node_id(std::size_t node) { return "bench" + std::to_string(node); }
 
-/// What node `self` of `nodes` says of so many shards with up to three replicas. The leaders of a round are those of
-/// the round before, one node further.
+/// The serialised view of node `self`, with up to three replicas per shard. Each `round` moves every leader to the next
+/// node.
 inline std::string view_bytes(std::uint32_t shards, std::size_t nodes, std::uint64_t epoch, std::size_t round,
                               std::size_t self = 0) {
   v1::ClusterView view;
@@ -43,13 +43,13 @@ inline std::string view_bytes(std::uint32_t shards, std::size_t nodes, std::uint
   return view.SerializeAsString();
 }
 
-/// A whole view, slice by slice; a snapshot after each.
+/// Applies a whole view slice by slice, publishing a snapshot after each slice.
 inline void take_view(core::ClusterState& cluster, std::size_t node, wire::LeaderView view) {
   cluster.publish(cluster.on_view(node, std::move(view), begin));
   while (cluster.amid_view(node)) cluster.publish(cluster.on_next_slice(node));
 }
 
-/// A session with a transport that answers when it is told to, 10,000 operations per second of the session's time.
+/// A session with a fake transport that answers on demand. Runs 10,000 operations per second of simulated time.
 class SessionDriver {
  public:
   SessionDriver(const ClientOptions& options, wire::Method method, const std::string& request, std::string reply)
@@ -69,7 +69,7 @@ class SessionDriver {
     request.id = core::OpId{++id_};
     request.method = method_;
     request.shard =
-        static_cast<std::uint32_t>((id_ * 0x9E3779B97F4A7C15) >> 32) % shards_;  // one that was not just used
+        static_cast<std::uint32_t>((id_ * 0x9E3779B97F4A7C15) >> 32) % shards_;  // avoids recently used shards
     request.payload = payload_;
     request.submitted = now_;
     request.deadline = now_ + std::chrono::seconds{5};
@@ -77,7 +77,7 @@ class SessionDriver {
     session_.advance_to(now_);
     take_calls();
   }
-  /// Answers the oldest request; each answer is the benchmark's own copy.
+  /// Answers the oldest request with a copy of the reply.
   void answer_one() {
     core::Reply reply;
     reply.id = on_wire_.front();
@@ -90,7 +90,7 @@ class SessionDriver {
     while (!on_wire_.empty()) answer_one();
   }
   [[nodiscard]] std::size_t on_wire() const { return on_wire_.size(); }
-  /// Drops what is for users; whether all of it was good.
+  /// Discards the pending callbacks and events. Returns false if an operation failed.
   [[nodiscard]] bool deliver() {
     bool good = true;
     while (!session_.deliveries().empty()) {

@@ -46,11 +46,11 @@ class Smoke(unittest.TestCase):
         text, rows = run("--quick")
         self.check(rows)
         self.assertIn("norikv-h2", text)
-        self.assertIn("h2load", text)  # or the word that it is skipped
+        self.assertIn("h2load", text)  # possibly in the note that it is skipped
         self.assertEqual([row["ops_ratio"] for row in rows if row["name"] == bench.BASELINE], [1.0])
 
     def test_put(self):
-        """every contestant puts, and the table says that the lanes are lifted"""
+        """every contestant puts, and the table says that the write limits are disabled"""
         text, rows = run("--op", "put", "--in-flight", "4", "--value-bytes", "10240")
         self.check(rows)
         self.assertIn("write lanes lifted", text)
@@ -96,20 +96,20 @@ class Smoke(unittest.TestCase):
             self.assertLess(row["ops_per_s"], 1000, row)
 
     def test_micro(self):
-        """the parts are measured, and find the shards that the textbook finds"""
+        """the microbenchmarks run, and shard_of agrees with the textbook implementation"""
         if not (Path(build) / "micro").exists():
             self.skipTest("it was built without google-benchmark")
         self.assertEqual(bench.main([build, "--micro", "--seconds", "0.01", "--rounds", "1"]), 0)
 
     def test_left_out(self):
-        """what a contestant is left out of is said"""
+        """workloads and contestants above the limits are skipped"""
         self.assertEqual([str(one) for one in bench.workloads(bench.arguments(["x", "--in-flight", "4096", "--value-bytes", "1048576"]))], [])
         names = bench.Bench(Path(build), "x", 1, 1, 1).contestants(bench.Workload("get", 4096, 100))
         self.assertNotIn("raw-sync-stub", names)
         self.assertEqual("h2load" in names, shutil.which("h2load") is not None)
 
     def test_failure(self):
-        """a contestant that fails ends the benchmark with its words"""
+        """a contestant that fails ends the benchmark with its error message"""
         nobody = bench.Servers(pids=[1], ports=[1])
         with self.assertRaisesRegex(RuntimeError, "an operation failed"):
             bench.Bench(Path(build), "x", 0.1, 0.1, 1).measure(bench.BASELINE, bench.Workload("get", 1, 100), nobody)

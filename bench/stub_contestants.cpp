@@ -67,7 +67,7 @@ class Pool {
   std::vector<Slot*> spare_;
 };
 
-/// One operation in flight. Messages are kept from call to call.
+/// One operation in flight. Messages are reused between calls.
 class Slot {
  public:
   Slot(const Workload& workload, Meter& meter, Stubs& stubs, std::atomic<std::uint32_t>& running, std::size_t turn,
@@ -150,7 +150,7 @@ void call_and_wait(const Workload& workload, Meter& meter, Stubs& stubs, std::si
   }
 }
 
-/// `running` becomes 0 when the meter says stop.
+/// `running` becomes 0 when the meter reaches its stop phase.
 void run_open_loop(const Workload& workload, Meter& meter, Stubs& stubs) {
   std::atomic<std::uint32_t> running{1};
   Pool pool;
@@ -179,7 +179,7 @@ void run_callback_stub(const Workload& workload, Meter& meter) {
   }
   for (const auto& slot : slots) slot->start(Clock::now());
   for (std::uint32_t left = running; left != 0; left = running) running.wait(left);
-  // The last completion may still be on its way out of its slot.
+  // The last callback may still be using its slot.
   std::this_thread::sleep_for(std::chrono::milliseconds{20});
 }
 

@@ -23,7 +23,7 @@ async function grpcJs() {
 
 const client = await (name === 'norikv' ? norikv() : grpcJs());
 
-/** Keeps `inFlight` gets under way until `isOver`, which is told how many have ended. */
+/** Keeps `inFlight` gets in flight until `isOver(completedCount)` returns true. */
 async function read(inFlight, isOver) {
   let count = 0;
   const start = performance.now();
