@@ -10,21 +10,20 @@
 
 namespace norikv::simulation {
 
-/// May throw: what is wrong ends the world.
+/// May throw a `Violation`, which ends the run.
 using Step = std::function<void()>;
 
-/// The clock of a simulated world and everything that is going to happen in it, in order; what is due at one moment
-/// happens in the order in which it was put down.
+/// The virtual clock and event queue of a run. Events with the same time run in the order in which they were scheduled.
 class Agenda {
  public:
   [[nodiscard]] TimePoint now() const { return now_; }
-  /// Grows with everything that happens: an order also of what happens at one moment. Between any two is room for one
-  /// more place.
+  /// Returns the next sequence number, which also orders events with the same time. The numbers are even, so that
+  /// `place_of` can return one between any two.
   [[nodiscard]] std::uint64_t stamp() {
     stamped_.push_back(now_);
     return 2 * stamped_.size();
   }
-  /// A moment's place: behind all stamps of earlier moments, before those of this one.
+  /// The sequence number of a point in time: after all stamps of earlier times, before those of this one.
   [[nodiscard]] std::uint64_t place_of(TimePoint moment) const {
     const auto first = std::lower_bound(stamped_.begin(), stamped_.end(), moment);
     return 2 * static_cast<std::uint64_t>(first - stamped_.begin()) + 1;
@@ -37,7 +36,7 @@ class Agenda {
   }
   void after(Duration delay, Step step) { at(now_ + delay, std::move(step)); }
 
-  /// Lets the next thing happen, if there is one until `end`; else time passes until then.
+  /// Runs the next event if one is due by `end`. Otherwise advances the clock to `end` and returns false.
   bool advance(TimePoint end) {
     if (entries_.empty() || entries_.front().when > end) {
       now_ = std::max(now_, end);
@@ -62,7 +61,7 @@ class Agenda {
 
   TimePoint now_{std::chrono::hours{1}};
   std::uint64_t order_ = 0;
-  std::vector<TimePoint> stamped_;  // when each stamp was given
+  std::vector<TimePoint> stamped_;  // the time of each stamp
   std::uint64_t steps_ = 0;
   std::vector<Entry> entries_;
 };

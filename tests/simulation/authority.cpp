@@ -4,7 +4,7 @@
 
 namespace norikv::simulation {
 
-// No two begin alike: a part of one tells which it is.
+// Each token has a unique prefix, so a truncated token can be identified.
 Token Authority::issue(std::optional<Duration> lifetime) {
   Token token;
   token.text = fmt::format("{:016x}.secret", ++count_ * 0x9e3779b97f4a7c15);

@@ -13,12 +13,12 @@
 
 namespace norikv::simulation {
 
-/// Gives tokens to the clients' sources, and tells the servers which ones are good.
+/// Issues tokens to the clients' token sources, and validates them for the servers.
 class Authority {
  public:
   explicit Authority(const Agenda& agenda) : agenda_(agenda) {}
 
-  /// `lifetime`: none = it does not end by itself.
+  /// Without a `lifetime` the token never expires.
   [[nodiscard]] Token issue(std::optional<Duration> lifetime);
   [[nodiscard]] bool is_good(const std::string& token) const;
   void revoke(const std::string& token) { issued_.erase(token); }
@@ -26,7 +26,7 @@ class Authority {
 
  private:
   const Agenda& agenda_;
-  std::map<std::string, TimePoint> issued_;  // with their ends
+  std::map<std::string, TimePoint> issued_;  // expiry time by token
   std::uint64_t count_ = 0;
 };
 

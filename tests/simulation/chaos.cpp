@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Clients that hear of no restart from a topology stream count on this: then they know a write by its version.
+// Minimum downtime. A client that sees no restart on a topology stream relies on it to identify a write by its version.
 constexpr Duration least_restart = 500ms;
 
 }  // namespace
@@ -24,15 +24,15 @@ void Chaos::start() {
   every(faults.reset, [this] { some_host().network().reset(some_node()); });
   every(faults.move, [this] {
     if (servers_.move_leader(static_cast<std::uint32_t>(dice_.below(scenario_.cluster.total_shards)), some_node()))
-      news();
+      publish_views();
   });
   every(faults.stream_end, [this] {
     some_host().network().end_stream(some_node(), dice_.chance(0.7) ? 0 : dice_.chance(0.5) ? 14 : 12);
   });
   every(faults.stale_view, [this] { some_host().network().show_stale_view(some_node()); });
-  every(faults.renaming, [this] { rename(); });
+  every(faults.node_change, [this] { change_nodes(); });
   every(scenario_.tokens.revocation, [this] { servers_.authority().revoke_all(); });
-  every(faults.stall, [this] { some_host().oversleep(dice_.up_to(dice_.chance(0.2) ? 3s : 200ms)); });
+  every(faults.stall, [this] { some_host().block_loop(dice_.up_to(dice_.chance(0.2) ? 3s : 200ms)); });
 }
 
 void Chaos::every(Duration mean, std::function<void()> event) {
@@ -55,7 +55,7 @@ void Chaos::break_node() {
   } else {
     servers_.freeze(node);
   }
-  news();
+  publish_views();
   agenda_.after(time, [this, node] { heal_node(node); });
 }
 
@@ -67,7 +67,7 @@ void Chaos::heal_node(std::size_t node) {
   } else {
     return;
   }
-  news();
+  publish_views();
 }
 
 void Chaos::cut_link() {
@@ -79,8 +79,8 @@ void Chaos::cut_link() {
   agenda_.after(dice_.up_to(2s), [&host, node] { host.network().heal(node); });
 }
 
-// Any nodes, at least one.
-void Chaos::rename() {
+// Calls `set_nodes` with a random non-empty subset of the nodes.
+void Chaos::change_nodes() {
   const std::size_t certain = some_node();
   std::vector<std::size_t> nodes;
   for (std::size_t node = 0; node < scenario_.cluster.nodes; ++node) {
@@ -94,19 +94,19 @@ void Chaos::end() {
   std::vector<std::size_t> all;
   for (std::size_t node = 0; node < scenario_.cluster.nodes; ++node) all.push_back(node);
   for (const std::unique_ptr<Host>& host : hosts_) host->set_nodes(all);
-  servers_.behave();
+  servers_.stop_faults();
   for (std::size_t node = 0; node < scenario_.cluster.nodes; ++node) {
-    if (servers_.running(node)) heal_node(node);  // the others start in their own time
+    if (servers_.running(node)) heal_node(node);  // stopped nodes restart as scheduled
   }
   for (const std::unique_ptr<Host>& host : hosts_) {
-    host->network().behave();
-    host->source_behaves();
+    host->network().stop_faults();
+    host->stop_source_faults();
     for (std::size_t node = 0; node < scenario_.cluster.nodes; ++node) host->network().heal(node);
   }
 }
 
-void Chaos::news() {
-  for (const std::unique_ptr<Host>& host : hosts_) host->network().news();
+void Chaos::publish_views() {
+  for (const std::unique_ptr<Host>& host : hosts_) host->network().publish_views();
 }
 
 }  // namespace norikv::simulation

@@ -8,13 +8,13 @@
 
 namespace norikv::simulation {
 
-/// What goes wrong by itself: nodes, links, leaders, streams, loops. It heals what it broke.
+/// Injects random faults into nodes, links, leaders, streams and loops, and repairs them later.
 class Chaos {
  public:
   Chaos(const Scenario& scenario, Agenda& agenda, Servers& servers, std::vector<std::unique_ptr<Host>>& hosts);
 
   void start();
-  /// Everything is well from now on.
+  /// Stops injecting faults and repairs the current ones.
   void end();
 
  private:
@@ -22,8 +22,8 @@ class Chaos {
   void break_node();
   void heal_node(std::size_t node);
   void cut_link();
-  void rename();
-  void news();
+  void change_nodes();
+  void publish_views();
   [[nodiscard]] std::size_t some_node() { return dice_.below(scenario_.cluster.nodes); }
   [[nodiscard]] Host& some_host() { return *hosts_[dice_.below(hosts_.size())]; }
 

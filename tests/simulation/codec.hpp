@@ -24,15 +24,15 @@ inline constexpr std::string_view vectors_name = "vectors";
 /// A request as a server reads it.
 struct ServerRequest {
   wire::Method method{};
-  testing::Write write;     ///< Of a put or remove, of a key or a vector; its key is set for gets too.
+  testing::Write write;     ///< For a put or remove of a key or vector. Its key is set for gets too.
   std::string consistency;  ///< Of a get.
   std::uint32_t shard = 0;  ///< Of a snapshot.
 };
 
-/// A value as it is stored, and back; text that nobody wrote is a value that nobody wrote.
+/// Converts between a value and its stored text. Invalid text yields a value that is never written.
 [[nodiscard]] std::string text_of(Value value);
 [[nodiscard]] Value value_of(std::string_view text);
-/// What a reader saw.
+/// The value of a get's result, or `missing`.
 [[nodiscard]] Value value_of(const std::optional<Entry>& entry);
 
 /// The same for vectors, which have one dimension here.
@@ -43,7 +43,7 @@ struct ServerRequest {
 [[nodiscard]] std::string trace_of(std::uint64_t operation);
 [[nodiscard]] std::optional<std::uint64_t> traced_in(const core::Metadata& metadata);
 
-/// How long a server keeps what its user gave this time to live: the wire has whole milliseconds, and 0 is for ever.
+/// The time to live as the server applies it: rounded up to whole milliseconds, because 0 means no expiry.
 [[nodiscard]] std::chrono::milliseconds kept_for(Duration ttl);
 
 /// None if it does not parse.
@@ -53,11 +53,11 @@ struct ServerRequest {
 [[nodiscard]] std::string encode_remove_response(Version version);
 [[nodiscard]] std::string encode_get_response(const std::optional<Entry>& entry);
 [[nodiscard]] std::string encode_snapshot_response(const wire::Shard& shard);
-/// What the model of the Vector service answers to a request, encoded.
+/// Returns the encoded reply of the Vector service's model.
 [[nodiscard]] testing::Answer<std::string> ask_vectors(testing::VectorModel& model,
                                                        const testing::VectorModel::Arrival& arrival,
                                                        wire::Method method, std::string_view request);
-/// As it comes out at the other end: encoded and decoded again.
+/// Returns the view after encoding and decoding it.
 [[nodiscard]] wire::View through_wire(const wire::View& view);
 
 }  // namespace norikv::simulation

@@ -9,21 +9,21 @@
 
 namespace norikv::simulation {
 
-/// Which writes the servers applied to each key, in their order, over all clients: the truth that what users were told
-/// is compared with.
+/// The writes of all clients that the servers applied to each key, in order. The results that users received are
+/// checked against it.
 class Effects {
  public:
-  /// Tells each write that was applied whether somebody can have seen it (`ServerRecord::unseen`). A server commits
-  /// several writes of one key at the same moment, and only the last one of them is there behind it.
+  /// Sets `ServerRecord::unseen` for each applied write: if a server commits several writes of one key at the same
+  /// time, only the last one becomes visible.
   explicit Effects(const std::vector<const std::deque<OperationRecord>*>& clients);
 
-  /// Whether another operation's write was applied to its key within [after, before]. One whose user was told that it
-  /// was not does not count: nobody saw it.
+  /// Whether another operation's write was applied to the same key within [after, before]. Writes that were reported as
+  /// not applied are ignored: they were never visible.
   [[nodiscard]] bool between(const OperationRecord& operation, TimePoint after, TimePoint before) const;
-  /// Whether another operation on its key succeeded in that time whose write was lost: its user was told that others
-  /// have written over it.
+  /// Whether another operation on the key succeeded in that interval although its write was lost, because the client
+  /// considered it overwritten.
   [[nodiscard]] bool lost_between(const OperationRecord& operation, TimePoint after, TimePoint before) const;
-  /// Whether the value of its key has a time to live: a server that was started again may have brought it back.
+  /// Whether `value` was written to the key with a time to live, so that a server restart may have restored it.
   [[nodiscard]] bool may_come_back(const OperationRecord& operation, Value value) const;
 
  private:

@@ -13,8 +13,8 @@ bool asks_leader(const OperationRecord& operation) {
          operation.consistency == Consistency::linearizable;
 }
 
-// The requests that wrote what the operation wrote last: of an update those of its last round, and none that is known
-// to be lost.
+// Whether the attempt writes the operation's final value (for an update, that of its last round) and is not known to be
+// lost.
 bool writes_last(const OperationRecord& operation, const AttemptRecord& attempt) {
   return attempt.is_write() && attempt.value == operation.value && !attempt.refuted();
 }
@@ -24,7 +24,7 @@ const char* name_of(Access::Kind kind) {
   return texts[static_cast<std::size_t>(kind)];
 }
 
-// What was there when the operation looked, or when its user did; none = it writes over anything.
+// The value that the operation or its user read before the write; none for an unconditional write.
 std::optional<Value> expected_of(const OperationRecord& operation) {
   return operation.looks == Looks::update ? operation.rounds.back().seen : operation.expected;
 }
@@ -38,7 +38,7 @@ Access read(Value value, std::uint64_t begin, std::uint64_t end) {
 void Histories::add(const OperationRecord& operation) {
   if (operation.is_snapshot()) return;  // it changes no key
   operations_.push_back(&operation);
-  if (operation.ttl) mortal_.insert(operation.value);
+  if (operation.ttl) expiring_.insert(operation.value);
 }
 
 void Histories::tell(const OperationRecord& operation) {
@@ -60,14 +60,13 @@ void Histories::tell(const OperationRecord& operation) {
   if (happened && operation.applied() == 1)
     histories_[operation.register_name()].known.back().place = operation.place();
   for (const Access& repeat : repeats) tell(operation, repeat, true);
-  // The server did compare, only not in one step with the write.
+  // The server did check the condition, but not atomically with the write.
   if (operation.succeeded() && operation.looks != Looks::unchanged && may_expire_unnoticed(operation))
     tell(operation, read(*expected_of(operation), access->begin, access->end), true);
 }
 
-// A real server may carry out a repeated write twice, with a key that it has forgotten, or did not know yet: what was
-// written is there again, or gone again. What has a time to live goes when that is over, which begins when the server
-// applies it: as exactly as its clock.
+// NoriKV 0.1.0 may apply a retried write twice if it has forgotten the idempotency key or not stored it yet. Returns
+// the additional applications. Also sets expiry times: a time to live starts exactly when the server applies the write.
 std::vector<Access> Histories::repeats_of(const OperationRecord& operation, Access& first) const {
   std::vector<Access> repeats;
   std::vector<const AttemptRecord*> applied;
@@ -89,7 +88,7 @@ std::vector<Access> Histories::repeats_of(const OperationRecord& operation, Acce
   return repeats;
 }
 
-// A real server forgets times to live when it stops: what had expired may come back.
+// NoriKV 0.1.0 loses times to live when it stops, so expired values may reappear.
 void Histories::tell_kills(History& history) const {
   for (const std::uint64_t kill : kills_) {
     const Access revived{Access::Kind::revive, missing, missing, kill, kill};
@@ -107,8 +106,7 @@ void Histories::tell(const OperationRecord& operation, const Access& access, boo
                                std::to_string(operation.number));
 }
 
-// Each read of its key that belongs to a write is one of the history, and a round that was answered with a mismatch one
-// more.
+// Adds the reads that belong to a write to the history, and each update round that ended with a version mismatch.
 void Histories::tell_reads(const OperationRecord& operation) {
   const auto saw = [&](const Access& access) { tell(operation, access, true); };
   const bool last_is_open = may_be_open(operation);
@@ -127,15 +125,14 @@ void Histories::tell_reads(const OperationRecord& operation) {
   }
 }
 
-// What an operation wrote, or may have written; none if it says nothing about the register.
+// The write that an operation made or may have made; none if its result says nothing about the register.
 std::optional<Access> Histories::write_of(const OperationRecord& operation) const {
   if (operation.succeeded() && !operation.wrote()) return std::nullopt;
   const bool lost = operation.succeeded() && operation.applied() == 0;
-  // It was taken for another write with its key; or the server has lost it, and does not let its user read that; or it
-  // would have ended by now.
+  // The server deduplicated it by its idempotency key, or lost it and denied the read-back, or it would have expired.
   if (lost && (operation.shares_key || operation.unreadable() || operation.ttl)) return std::nullopt;
   if (operation.error && !may_be_open(operation)) {
-    // A real server that carries out a repeated write twice changes the version, and not the value.
+    // If NoriKV 0.1.0 applies a retried write twice, the version changes but the value does not.
     const bool mismatch = operation.error->code == ErrorCode::precondition_failed && operation.error->mismatch &&
                           operation.expected && !operation.attempts.empty() && operation.attempts.back().is_write();
     if (!mismatch || scenario_.cluster.profile == testing::Profile::norikv) return std::nullopt;
@@ -147,23 +144,23 @@ std::optional<Access> Histories::write_of(const OperationRecord& operation) cons
   access.expected = expected_of(operation).value_or(missing);
   access.begin = operation.begin;
   access.end = may_be_open(operation) ? Access::never : operation.end;
-  if (lost) {  // another write came right behind it, or the key was missing anyway
+  if (lost) {  // it was overwritten immediately, or the key was missing anyway
     access.kind = operation.method == wire::Method::remove ? Access::Kind::remove : Access::Kind::put;
     return access;
   }
   bool sent = false;
   for (const AttemptRecord& attempt : operation.attempts) {
     if (!writes_last(operation, attempt)) continue;
-    // It takes effect on a server, so not before a request of it was sent.
+    // A write cannot take effect before its first request is sent.
     if (!std::exchange(sent, true)) access.begin = attempt.sent;
     if (operation.succeeded() && attempt.succeeded()) access.end = std::min(access.end, attempt.answered);
   }
   return access;
 }
 
-// A condition holds until the write is committed if the server compares then, or if nobody else writes the key between
-// the comparison and that. Where somebody does, both succeed, and it is a write without condition: the documentation of
-// `at`, `absent` and `update` says so.
+// A conditional write is atomic if the server compares at commit time, or if no other write of the key falls between
+// comparison and commit. Otherwise both succeed and it counts as unconditional, as documented for `at`, `absent` and
+// `update`.
 Access::Kind Histories::kind_of(const OperationRecord& operation) const {
   using Kind = Access::Kind;
   const bool compared = !may_be_overtaken(operation) && !may_expire_unnoticed(operation);
@@ -183,14 +180,14 @@ Access::Kind Histories::kind_of(const OperationRecord& operation) const {
   return operation.expected && compared ? Kind::replace : Kind::put;
 }
 
-// Whether another write of the key took effect between the last comparison with the key and this one.
+// Whether another write of the key took effect between this operation's last comparison and its write.
 bool Histories::may_be_overtaken(const OperationRecord& operation) const {
   const AttemptRecord* write = nullptr;
   for (const AttemptRecord& attempt : operation.attempts) {
     if (writes_last(operation, attempt) && attempt.server->applied > 0) write = &attempt;
   }
   if (write == nullptr) return false;
-  // The server looks at the version that a write names; a real one does that when the write arrives.
+  // The server checks a write's expected version; NoriKV 0.1.0 does so on arrival.
   const bool names_version =
       operation.looks == Looks::update ? operation.rounds.back().version.has_value() : operation.wanted.has_value();
   if (names_version && scenario_.cluster.profile == testing::Profile::replicated) return false;
@@ -202,22 +199,22 @@ bool Histories::may_be_overtaken(const OperationRecord& operation) const {
          effects_.lost_between(operation, compared, write->server->at);
 }
 
-// A real server compares when a write arrives, and writes when it is committed. A lane keeps other writes away in
-// between, and not the end of a time to live: a read can find the key missing, and the write comes after that.
+// NoriKV 0.1.0 compares on arrival and writes on commit. The lane excludes other writes in between, but the value can
+// still expire: a read can find the key missing before the write is applied.
 bool Histories::may_expire_unnoticed(const OperationRecord& operation) const {
   const std::optional<Value> expected = expected_of(operation);
-  return scenario_.cluster.profile == testing::Profile::norikv && expected && mortal_.count(*expected) > 0;
+  return scenario_.cluster.profile == testing::Profile::norikv && expected && expiring_.count(*expected) > 0;
 }
 
-// Between the look at a key that is missing and the write a real server was killed, and brought back what had expired.
+// Whether a server was killed between the read of a missing key and the write, which may restore an expired value.
 bool Histories::may_come_back(const OperationRecord& operation) const {
   const AttemptRecord* const look = operation.look_answered();
-  return look != nullptr && !mortal_.empty() &&
+  return look != nullptr && !expiring_.empty() &&
          std::ranges::any_of(kills_, [&](std::uint64_t kill) { return look->sent < kill && kill < operation.end; });
 }
 
-// The answer with which a history can't be explained any more: what people look for in it first.
-std::size_t Histories::culprit(const std::vector<Access>& history) {
+// Returns the first access whose completion makes the history non-linearizable: the place to start debugging.
+std::size_t Histories::first_violation(const std::vector<Access>& history) {
   std::vector<std::size_t> order;
   for (std::size_t i = 0; i < history.size(); ++i) {
     if (history[i].end != Access::never) order.push_back(i);
@@ -242,7 +239,7 @@ std::size_t Histories::culprit(const std::vector<Access>& history) {
 void Histories::check(Trace& trace) {
   for (const OperationRecord* operation : operations_) tell(*operation);
   for (auto& [key, history] : histories_) {
-    if (!mortal_.empty()) tell_kills(history);
+    if (!expiring_.empty()) tell_kills(history);
     Linearizability result = check_register(history.told);
     if (result == Linearizability::undecided && check_register(history.known) == Linearizability::yes)
       result = Linearizability::yes;
@@ -256,7 +253,7 @@ void Histories::check(Trace& trace) {
     }
     if (result == Linearizability::no)
       throw Violation{"linearizable", "no order of the operations on key " + key + " explains what users saw up to " +
-                                          history.operations[culprit(history.told)]};
+                                          history.operations[first_violation(history.told)]};
   }
 }
 

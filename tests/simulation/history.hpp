@@ -15,29 +15,29 @@
 
 namespace norikv::simulation {
 
-/// What happened to each key, put together from what the users of all clients were told.
+/// The history of each key, built from the results of all clients' operations.
 class Histories {
  public:
-  /// `kills`: when servers died that forget what was to expire.
+  /// `kills`: when servers were killed that lose their times to live on restart.
   Histories(const Scenario& scenario, const Agenda& agenda, const std::vector<std::uint64_t>& kills,
             const Effects& effects)
       : scenario_(scenario), agenda_(agenda), kills_(kills), effects_(effects) {}
 
   void add(const OperationRecord& operation);
-  /// Throws if there is a key whose history no register explains; then `trace` tells it.
+  /// Throws if the history of a key is not linearizable, and writes that history to `trace`.
   void check(Trace& trace);
 
  private:
   struct History {
-    std::vector<Access> told;             // by what users were told
-    std::vector<Access> known;            // as the servers know: which writes took effect, and in which order
-    std::vector<std::string> operations;  // behind `told`
+    std::vector<Access> told;             // according to the results that users received
+    std::vector<Access> known;            // according to the servers: the writes that took effect, in order
+    std::vector<std::string> operations;  // a description of each entry of `told`
   };
   void tell(const OperationRecord& operation);
   void tell(const OperationRecord& operation, const Access& access, bool happened);
   void tell_reads(const OperationRecord& operation);
   void tell_kills(History& history) const;
-  [[nodiscard]] static std::size_t culprit(const std::vector<Access>& history);
+  [[nodiscard]] static std::size_t first_violation(const std::vector<Access>& history);
   [[nodiscard]] std::optional<Access> write_of(const OperationRecord& operation) const;
   [[nodiscard]] Access::Kind kind_of(const OperationRecord& operation) const;
   [[nodiscard]] bool may_be_overtaken(const OperationRecord& operation) const;
@@ -50,7 +50,7 @@ class Histories {
   const std::vector<std::uint64_t>& kills_;
   const Effects& effects_;
   std::vector<const OperationRecord*> operations_;
-  std::set<Value> mortal_;  // values with a time to live
+  std::set<Value> expiring_;  // values with a time to live
   std::map<std::string, History> histories_;
 };
 

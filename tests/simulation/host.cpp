@@ -42,8 +42,7 @@ void Host::start() {
   post([this] { session_.start(agenda_.now()); });
 }
 
-// -- The loop
-// ----------------------------------------------------------------------------------------------------------
+// -- The loop --------------------------------------------------------------------------------------------------------
 
 void Host::on_reply(core::Reply reply) {
   post([this, reply = std::move(reply)]() mutable {
@@ -64,7 +63,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
     const std::shared_ptr<const ClusterView> before = session_.cluster();
     session_.on_view(id, std::move(told), agenda_.now());
     if (replaced_.count(id) != 0) {
-      if (session_.cluster() != before) judge_.fail("incarnation", "a stream that was given up has still a say");
+      if (session_.cluster() != before) judge_.fail("incarnation", "a cancelled stream changed the cluster view");
       return;
     }
     if (find_node(*before, streams_.at(id)) == nullptr) return;  // it was removed meanwhile
@@ -75,15 +74,15 @@ void Host::on_view(core::WatchId id, wire::View view) {
 
 void Host::on_stream_end(core::StreamEnd end) {
   post([this, end = std::move(end)] {
-    // The end of one that was given up tells nothing.
+    // The status of a cancelled stream is ignored.
     if (end.status == 16 && replaced_.count(end.id) == 0) judge_.stream_refused(end.id);
     session_.on_stream_end(end, agenda_.now());
   });
 }
 
-// A call on the loop's thread starts directly, unless it would overtake something.
+// A call on the loop's thread runs immediately, unless it would overtake queued inputs.
 void Host::enter(std::function<void()> change) {
-  if (!in_turn_ && (agenda_.now() < asleep_until_ || !inbox_.empty())) return post(std::move(change));
+  if (!in_turn_ && (agenda_.now() < blocked_until_ || !inbox_.empty())) return post(std::move(change));
   input(change);
   if (in_turn_) return;
   carry_out();
@@ -96,7 +95,7 @@ void Host::post(std::function<void()> change) {
   wake(agenda_.now());
 }
 
-// Actions are judged after each input, when it is still known what the client believed, and carried out later.
+// Actions are checked after each input, while the cluster view that caused them is known, and executed later.
 void Host::input(const std::function<void()>& change) {
   const std::shared_ptr<const ClusterView> before = session_.cluster();
   const std::size_t delivered = session_.deliveries().size();
@@ -134,7 +133,7 @@ void Host::trace_beliefs(const ClusterView& before, const ClusterView& after) {
 }
 
 void Host::wake(TimePoint at) {
-  at = std::max({at, agenda_.now(), asleep_until_});
+  at = std::max({at, agenda_.now(), blocked_until_});
   if (turn_at_ && *turn_at_ <= at) return;
   turn_at_ = at;
   agenda_.at(at, [this, turn_number = ++turn_number_] {
@@ -142,10 +141,10 @@ void Host::wake(TimePoint at) {
   });
 }
 
-void Host::oversleep(Duration time) {
-  trace_("client {}: its loop stands still", index_);
-  asleep_until_ = agenda_.now() + time;
-  if (std::exchange(turn_at_, std::nullopt)) wake(asleep_until_);
+void Host::block_loop(Duration time) {
+  trace_("client {}: its loop is blocked", index_);
+  blocked_until_ = agenda_.now() + time;
+  if (std::exchange(turn_at_, std::nullopt)) wake(blocked_until_);
 }
 
 void Host::turn() {
@@ -224,7 +223,7 @@ void Host::deliver(core::Completion& completion) {
 void Host::deliver(core::Decide& decide) {
   if (session_.undecided(decide.operation) == nullptr) return;
   Result<Change> change = decide.update(decide.found);
-  if (caught_) return;                                                // what it does not keep is thrown behind it
+  if (caught_) return;                                                // `deliver_some` rethrows it
   core::Ticket* const ticket = session_.undecided(decide.operation);  // the function may have cancelled it
   if (ticket != nullptr && change->value()) admission_.grow(*ticket, change->value()->size());
   const std::string key =
@@ -263,22 +262,21 @@ tl::expected<Token, std::string> Host::some_token() {
   return token;
 }
 
-// -- The end
-// -----------------------------------------------------------------------------------------------------------
+// -- The end ---------------------------------------------------------------------------------------------------------
 
-void Host::check_given_back() {
+void Host::check_released() {
   const core::Session::Held held = session_.held();
   const auto nothing = [this](std::size_t left, const char* what) {
     if (left > 0) judge_.fail("left-behind", std::to_string(left) + " " + what + " are left after the close");
   };
-  if (!session_.closed()) judge_.fail("left-behind", "it does not come to an end");
+  if (!session_.closed()) judge_.fail("left-behind", "the close does not complete");
   nothing(held.operations, "operations");
   nothing(held.calls, "calls");
   nothing(held.searches, "searches");
   nothing(held.timers, "timers");
   nothing(held.queued, "operations in queues of nodes");
   nothing(network_.open(), "calls and streams of the network");
-  nothing(admission_.operations(), "places of operations");
+  nothing(admission_.operations(), "admitted operations");
   nothing(admission_.bytes(), "admitted bytes");
   for (const Called& called : called_) {
     if (called.times == 0) judge_.fail("callback-missing", called.what + " was never called back");

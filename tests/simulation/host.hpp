@@ -22,8 +22,8 @@
 
 namespace norikv::simulation {
 
-/// One client without its real loop and transport: what `ClientCore` is in the library. It takes inputs in turns,
-/// carries the session's actions out, delivers a bounded number of callbacks per turn, and may oversleep.
+/// One client without a real loop or transport; the counterpart of `ClientCore`. In each turn it processes inputs,
+/// executes the session's actions and delivers a bounded number of callbacks. Its loop can be stalled.
 class Host final : private NetworkSink {
  public:
   Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& trace, Servers& servers,
@@ -33,13 +33,13 @@ class Host final : private NetworkSink {
 
   void start();
 
-  /// What a user asks for. `then` runs in the operation's callback.
+  /// Runs in the operation's callback.
   using Then = std::function<void(const OperationRecord&)>;
   struct Stored {
     Value value = missing;
     std::optional<Duration> ttl;
   };
-  /// What an update makes of what it has seen (the last one of the record's rounds); none = it keeps that.
+  /// An update function: returns what to store, given the record's last round; none keeps the current value.
   using Decision = std::function<std::optional<Stored>(const OperationRecord&)>;
   struct Ask {
     wire::Method method{};
@@ -52,8 +52,8 @@ class Host final : private NetworkSink {
     std::uint32_t max_rounds = 0;  ///< Of an update ...
     Decision decide{};             ///< ... whose function this is.
     bool idempotent = false;
-    bool users_key = false;               ///< The user chooses the key ...
-    std::optional<std::uint64_t> key_of;  ///< ... that of this operation, once more.
+    bool users_key = false;               ///< The user chooses the idempotency key.
+    std::optional<std::uint64_t> key_of;  ///< Reuses the idempotency key of this operation.
     Consistency consistency = Consistency::lease;
     Duration timeout{};
     Then then;
@@ -65,13 +65,13 @@ class Host final : private NetworkSink {
   void subscribe();
   void set_nodes(const std::vector<std::size_t>& nodes);
   void close(Duration grace);
-  /// From now on the token source gives good tokens, and soon.
-  void source_behaves() { source_misbehaves_ = false; }
-  /// The loop does not turn for so long.
-  void oversleep(Duration time);
+  /// From now on the token source returns valid tokens promptly.
+  void stop_source_faults() { source_misbehaves_ = false; }
+  /// Blocks the loop for `time`.
+  void block_loop(Duration time);
 
-  /// Nothing is left that could still happen; throws if the client kept something.
-  void check_given_back();
+  /// Call at the end of a run. Throws if the client has not released everything.
+  void check_released();
   [[nodiscard]] std::size_t index() const { return index_; }
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool closed() { return closing_ && session_.closed() && session_.deliveries().empty(); }
@@ -107,9 +107,9 @@ class Host final : private NetworkSink {
   template <class Result, class Keep>
   void tell(OperationRecord& operation, const Then& then, Result& result, Keep keep);
 
-  /// Runs what a callback does. An exception can't leave a callback: it is thrown behind it, by `deliver_some`.
+  /// Runs the body of a callback. Callbacks must not throw, so a violation is stored and rethrown by `deliver_some`.
   void in_callback(const std::function<void()>& run);
-  /// Something that is called back once without a result.
+  /// Counts the calls of a callback that must run exactly once.
   struct Called {
     std::string what;
     int times = 0;
@@ -135,19 +135,19 @@ class Host final : private NetworkSink {
 
   std::deque<std::function<void()>> inbox_;
   std::vector<Started> actions_;
-  std::map<core::WatchId, std::size_t> streams_;  // to which node
+  std::map<core::WatchId, std::size_t> streams_;  // the node of each stream
   std::map<core::WatchId, bool> spoken_;
-  std::set<core::WatchId> replaced_;  // streams in whose place there are others, or none
+  std::set<core::WatchId> replaced_;  // streams that the session has cancelled
   std::deque<Called> called_;
   std::optional<TimePoint> turn_at_;
   std::uint64_t turn_number_ = 0;
-  TimePoint asleep_until_{};
+  TimePoint blocked_until_{};
   std::optional<Violation> caught_;
   bool in_turn_ = false;
-  bool closing_ = false;          // by its user ...
-  bool session_closing_ = false;  // ... which the session hears in a turn of its loop
+  bool closing_ = false;          // the user has called `close`
+  bool session_closing_ = false;  // the session has received that call
   std::uint64_t next_id_ = 1;
-  std::uint64_t keys_drawn_ = 0;  // for what updates store
+  std::uint64_t keys_drawn_ = 0;  // idempotency keys generated for updates
 };
 
 }  // namespace norikv::simulation

@@ -7,7 +7,7 @@
 #include "util/text.hpp"
 #include "wire/vectors.hpp"
 
-// What users do with a client, and what they are told.
+// The user-facing part of `Host`: API calls and their callbacks.
 namespace norikv::simulation {
 namespace {
 
@@ -90,7 +90,7 @@ void Host::encode(const Ask& ask, OperationRecord& record) {
                                         : "client " + std::to_string(index_) + " operation " + std::to_string(next_id_);
   }
   const std::string& token = record.idempotency_key;
-  std::string bytes;  // an update's are known when it is decided
+  std::string bytes;  // empty for an update, which is encoded after its function has run
   if (ask.method == wire::Method::snapshot_shard) {
     bytes = wire::encode(wire::ShardRequest{record.shard});
   } else if (ask.method == wire::Method::vector_get) {
@@ -248,15 +248,15 @@ Host::Called& Host::expect_call(std::string what) {
 
 void Host::drain() {
   Called* const called = &expect_call("drain");
-  // A barrier comes behind everything that was submitted before it.
+  // A drain completes after all operations that were submitted before it.
   const std::vector<std::uint64_t> before = judge_.pending_operations();
   enter([this, called, before] {
     session_.drain([this, called, before] {
       in_callback([&] {
-        if (++called->times > 1) judge_.fail("callback-twice", "a barrier was called back twice");
+        if (++called->times > 1) judge_.fail("callback-twice", "a drain was called back twice");
         for (const std::uint64_t operation : before) {
           if (judge_.operation(operation).pending() && !judge_.operation(operation).refused)
-            judge_.fail("drain", judge_.operation(operation), "a barrier overtook it");
+            judge_.fail("drain", judge_.operation(operation), "a drain overtook it");
         }
       });
     });
@@ -277,7 +277,7 @@ void Host::wait_ready(Need need, Duration timeout) {
   });
 }
 
-// What a subscriber sees first is the state at its place among the events.
+// A subscriber first receives the state at its position in the sequence of events.
 void Host::subscribe() {
   Called* const called = &expect_call("subscribe");
   enter([this, called] {

@@ -32,7 +32,7 @@ OperationRecord& Judge::submitted(OperationRecord record) {
   return operation;
 }
 
-// What was taken in and has not been called back is bounded, for the client and for each node.
+// The number of pending operations is bounded, for the client and for each node.
 void Judge::check_room(const OperationRecord& latest) const {
   const LimitOptions& limits = scenario_.options.limits;
   std::size_t of_client = 0, of_node = 0;
@@ -42,12 +42,12 @@ void Judge::check_room(const OperationRecord& latest) const {
     if (!operation.ticket.beyond) ++of_client;
     if (latest.ticket.node >= 0 && operation.ticket.node == latest.ticket.node) ++of_node;
   }
-  if (of_client > limits.operations) fail("admission", latest, "a client that is full takes one more");
+  if (of_client > limits.operations) fail("admission", latest, "a client that is full accepts another operation");
   if (of_node > limits.in_flight_per_node + limits.queued_per_node)
-    fail("admission", latest, "it is taken in for a node that has its share");
+    fail("admission", latest, "it is accepted for a node that is at its limit");
 }
 
-// Of a shard's writes one is under way, and so many may wait.
+// Each shard has at most one write in flight and `queued_per_shard` waiting.
 void Judge::check_queues() const {
   const WriteOptions& writes = scenario_.options.writes;
   if (writes.in_flight_per_shard != 1) return;
@@ -56,7 +56,7 @@ void Judge::check_queues() const {
     const OperationRecord& operation = operations_[number];
     if (operation.refused || !operation.is_write() || operation.submitted == agenda_.now()) continue;
     if (++held[operation.lane()] > writes.queued_per_shard + 1)
-      fail("admission", operation, "more writes wait for its shard than may");
+      fail("admission", operation, "more writes wait for its shard than queued_per_shard allows");
   }
 }
 
@@ -87,7 +87,7 @@ void Judge::topology(const TopologyEvent& event) {
   };
   if (told(event.nodes_added) != differ(*event.after, *event.before) ||
       told(event.nodes_removed) != differ(*event.before, *event.after))
-    fail("topology-chain", "an event does not tell which nodes came and went");
+    fail("topology-chain", "an event lists the wrong added or removed nodes");
   for (const std::string& address : event.nodes_removed) removed_[address] = agenda_.now();
   for (const LeaderChange& change : event.leaders_changed) {
     std::string& leader = leaders_[change.shard];
@@ -99,7 +99,7 @@ void Judge::topology(const TopologyEvent& event) {
     if ((leads == nullptr ? std::string{} : leads->address) != leader)
       fail("topology-chain", shard + ": the event and its state name different leaders");
   }
-  // What did not change in the event did not change in the state.
+  // Leaders that the event does not list must be unchanged.
   for (std::uint32_t shard = 0; shard < event.after->shards.size(); ++shard) {
     const NodeView* leads = event.after->leader_of(shard);
     if ((leads == nullptr ? std::string{} : leads->address) != leaders_[shard])
@@ -110,10 +110,10 @@ void Judge::topology(const TopologyEvent& event) {
 // A new subscriber's first event: the state in which its next event begins.
 void Judge::replay(const ClusterView& view) {
   if (view.generation != generation_.value_or(0))
-    fail("topology-chain", "a replay does not tell the state between two events");
+    fail("topology-chain", "a replay does not contain the state between two events");
 }
 
-// Whether another node's view says that the node leads the shard: that may be why it is believed.
+// Whether another node's view names `node` as the shard's leader, which would justify the client's view.
 bool Judge::claimed_elsewhere(std::size_t node, std::uint32_t shard) const {
   for (const auto& [teller, view] : last_views_) {
     if (teller == node) continue;
@@ -130,7 +130,7 @@ bool Judge::claimed_elsewhere(std::size_t node, std::uint32_t shard) const {
 
 void Judge::view_shown(std::size_t node, bool first_of_stream, const wire::View& view, const ClusterView& before,
                        const ClusterView& after) {
-  if (find_node(after, node) == nullptr) return;  // it told of others, and went with what told of it
+  if (find_node(after, node) == nullptr) return;  // this view caused the node's own removal
   const NodeView& was = *find_node(before, node);
   const NodeView& is = *find_node(after, node);
   const bool older = !first_of_stream && view.epoch < was.epoch;
@@ -142,10 +142,10 @@ void Judge::view_shown(std::size_t node, bool first_of_stream, const wire::View&
   if (is.incarnation != was.incarnation + (first_of_stream ? 1 : 0))
     fail("incarnation", "the incarnation of " + is.address + " went from " + std::to_string(was.incarnation) + " to " +
                             std::to_string(is.incarnation));
-  if (!older && is.health != NodeHealth::up) fail("incarnation", is.address + " spoke and is not up");
+  if (!older && is.health != NodeHealth::up) fail("incarnation", is.address + " sent a view but is not marked as up");
   if (!older) last_views_[node] = view;
   if (!first_of_stream) return;
-  // What the node itself had claimed on a stream that ended, and does not claim again, is void.
+  // Leadership that the node claimed on a previous stream is invalid unless it is claimed again.
   for (std::uint32_t shard = 0; shard < before.shards.size(); ++shard) {
     const ShardView& believed = before.shards[shard];
     const auto index = static_cast<std::int32_t>(node);
@@ -157,12 +157,12 @@ void Judge::view_shown(std::size_t node, bool first_of_stream, const wire::View&
                                                    [](const wire::Replica& replica) { return replica.leader; });
     if (!claimed && !claimed_elsewhere(node, shard) && believed_leader(after, shard) == index) {
       fail("incarnation", "shard " + std::to_string(shard) + " is still believed to be led by " + is.address +
-                              ", on the word of a stream that ended");
+                              ", based on a stream that ended");
     }
   }
 }
 
-// Those that a user names are there, those that one of these tells and the client can dial, and no others.
+// The view contains exactly the configured nodes, and those that a member reports and the client can dial.
 void Judge::check_members(const ClusterView& view) const {
   std::set<std::size_t> expected = named_;
   std::set<std::size_t> present;
@@ -179,8 +179,8 @@ void Judge::check_members(const ClusterView& view) const {
     }
   }
   if (present == expected) return;
-  fail("members", std::to_string(present.size()) + " nodes are there, and it should be " +
-                      std::to_string(expected.size()) + ", or others");
+  fail("members", std::to_string(present.size()) + " nodes are in the view, which differ from the expected " +
+                      std::to_string(expected.size()));
 }
 
 void Judge::watches(std::size_t node, const ClusterView& view) const {
@@ -189,13 +189,13 @@ void Judge::watches(std::size_t node, const ClusterView& view) const {
 }
 
 void Judge::retains(std::vector<std::string> addresses, const ClusterView& view) {
-  // A node that comes back is a new one.
+  // A node that is added again starts without state.
   std::erase_if(refusing_streams_, [&](const auto& each) { return std::ranges::count(addresses, each.first) == 0; });
   std::vector<std::string> present;
   for (const NodeView& node : view.nodes) present.push_back(node.address);
   std::sort(present.begin(), present.end());
   std::sort(addresses.begin(), addresses.end());
-  if (addresses != present) fail("members", "connections are kept to other nodes than those that are there");
+  if (addresses != present) fail("members", "the retained connections differ from the nodes in the view");
 }
 
 void Judge::warning(const WarningEvent& event) {
@@ -212,10 +212,11 @@ void Judge::after_turn(core::Session& session) {
   check_queues();
   for (const std::uint64_t number : pending_) {
     const OperationRecord& operation = operations_[number];
-    if (operation.deadline <= agenda_.now()) fail("late", operation, "its deadline is over and it was not called back");
+    if (operation.deadline <= agenda_.now())
+      fail("late", operation, "its deadline has passed and it was not called back");
     if (operation.cancelled) fail("late", operation, "it was cancelled and not called back");
     if (closes_at_ && *closes_at_ <= agenda_.now())
-      fail("late", operation, "the grace of the close is over and it was not called back");
+      fail("late", operation, "the grace period of close has expired and it was not called back");
   }
 }
 

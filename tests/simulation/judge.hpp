@@ -17,8 +17,8 @@
 
 namespace norikv::simulation {
 
-/// Watches one client from outside, as its users, its servers and its wire see it, and throws a `Violation` at the
-/// first broken promise. It shares no decision with the client: what it demands is written down a second time here.
+/// Observes one client from outside (API, network and servers) and throws a `Violation` at the first broken guarantee.
+/// It shares no logic with the client: the rules are implemented a second time here.
 class Judge {
  public:
   Judge(const Scenario& scenario, Agenda& agenda, std::size_t client)
@@ -30,38 +30,38 @@ class Judge {
   OperationRecord& submitted(OperationRecord record);
   void told(OperationRecord& operation, std::optional<Error> error);
   void cancelled(OperationRecord& operation) { operation.cancelled = true; }
-  /// An update's function is asked, and what it said.
+  /// Record the call of an update function, and its result.
   void asked(OperationRecord& operation, const std::optional<Entry>& found) const;
   void decided(OperationRecord& operation, std::optional<Value> stored, std::optional<Duration> ttl);
-  /// The nodes that a user names from now on.
+  /// Records a call of `set_nodes`.
   void named(const std::vector<std::size_t>& nodes) { named_ = std::set(nodes.begin(), nodes.end()); }
   void closing(TimePoint at) { closes_at_ = closes_at_ ? std::min(*closes_at_, at) : at; }
 
-  // The wire. `started` returns the operation that the call belongs to; none for a probe of the client's own.
-  /// `before` and `after`: what the client believed around the input that made it start the call.
+  // The wire. `started` returns the operation that the call belongs to; null for a leader probe.
+  /// `before` and `after`: the client's cluster view around the input that started the call.
   OperationRecord* started(const core::Call& call, std::size_t node, const ClusterView& before,
                            const ClusterView& after);
   void given_up(core::CallId call);
-  /// What the client believed before and after an input. A search is over when its leader is known, and what changes
-  /// is counted, so that users are told.
+  /// Checks the client's cluster view before and after an input. A known leader ends the search for it, and a leader
+  /// change must produce a new generation, so that subscribers are notified.
   void believes(const ClusterView& before, const ClusterView& after);
-  /// A topology stream is opened, and connections are kept.
+  /// Check the actions `StartWatch` and `Retain`.
   void watches(std::size_t node, const ClusterView& view) const;
   void retains(std::vector<std::string> addresses, const ClusterView& view);
-  /// Where the server notes what it does with a request; none for a probe.
+  /// The record in which the server notes how it handled the request; null for a probe.
   [[nodiscard]] std::shared_ptr<ServerRecord> server_record_of(core::CallId call) const;
-  /// Returns the operation that is answered; none for a probe.
-  /// `due`: when the client wanted its next turn. An answer that it gets later may have come at that time.
+  /// Returns the operation that the reply belongs to; null for a probe.
+  /// `due`: when the client's next turn was due. A reply that it processes later may have arrived at that time.
   const OperationRecord* replied(const core::Reply& reply, std::optional<TimePoint> due);
 
-  // Tokens: the source is needed, and says something; who carries which one.
+  // Tokens: requests to the source, its answers, and the token of each stream.
   void source_needed(const core::TokenCache::Ask& ask);
   void source_answers(core::AskId id, const tl::expected<Token, std::string>& answer);
   void stream_opens(const core::StartWatch& stream);
   void stream_speaks(core::WatchId id);
   void stream_refused(core::WatchId id);
 
-  // What the client says by itself.
+  // Events from the client.
   void topology(const TopologyEvent& event);
   void replay(const ClusterView& view);
   void warning(const WarningEvent& event);
@@ -70,7 +70,7 @@ class Judge {
 
   /// After each turn of the client's loop.
   void after_turn(core::Session& session);
-  /// Nothing can happen any more.
+  /// Runs the final checks of a run.
   void at_end(const Effects& effects);
 
   [[nodiscard]] const std::deque<OperationRecord>& operations() const { return operations_; }
@@ -85,26 +85,26 @@ class Judge {
 
  private:
   struct OnWire {
-    OperationRecord* operation = nullptr;  // none: a probe of the client's own
+    OperationRecord* operation = nullptr;  // null for a leader probe
     std::size_t attempt = 0;
     wire::Method method{};
     std::size_t node = 0;
     std::uint32_t shard = 0;
-    bool searches = false;  // for a leader that is not known
+    bool searches = false;  // part of a leader search
     bool given_up = false;
-    bool trial = false;  // sent although its node does not answer
+    bool trial = false;  // sent to an unresponsive node
     std::size_t token = 0;
     TimePoint started{};
     std::optional<TimePoint> moved;  // since when another node is known to lead the shard ...
     std::int32_t leader = -1;        // ... which is this one
   };
 
-  // judge_wire.cpp: what a call that starts must keep
+  // judge_wire.cpp: checks on each request that starts
   struct Belief {
     std::int32_t before = -1, after = -1;
     LeaderSource source = LeaderSource::none;
     bool down_before = false, down_after = false;  // the leader's node
-    /// A leader that is only hinted at, or whose node is down, is tried by the search and by those who got the hint.
+    /// False if the leader is only a hint or its node is down: then only the search and the hint's recipients try it.
     [[nodiscard]] bool known() const {
       return (before >= 0 || after >= 0) && source != LeaderSource::hint && !(down_before && down_after);
     }
@@ -115,7 +115,7 @@ class Judge {
   void check_budget(const OperationRecord& operation, const core::Call& call) const;
   void check_repeat(const OperationRecord& operation, std::size_t node) const;
   void check_known_key(const OperationRecord& operation, std::size_t node, const ClusterView& view) const;
-  void check_beside(const OperationRecord& operation, std::size_t node) const;
+  void check_hedge(const OperationRecord& operation, std::size_t node) const;
   void check_settled(const OperationRecord& operation) const;
   void check_spacing(const OperationRecord& operation) const;
   void check_lane(const OperationRecord& operation);
@@ -132,7 +132,7 @@ class Judge {
   [[nodiscard]] bool follows_hint(const OperationRecord& operation, std::size_t node) const;
   [[nodiscard]] bool needs_leader(const OperationRecord& operation) const;
 
-  // judge_look.cpp: what a write that looks first must keep
+  // judge_look.cpp: checks on writes that read their key first
   void check_step(const OperationRecord& operation, const core::Call& call, const ServerRequest& request) const;
   void check_look(const OperationRecord& operation) const;
   void check_write(const OperationRecord& operation, const ServerRequest& request) const;
@@ -142,7 +142,7 @@ class Judge {
   [[nodiscard]] bool will_write(const OperationRecord& operation) const;
   [[nodiscard]] bool judged_by_client(const OperationRecord& operation) const;
 
-  // judge_confirm.cpp: what a write that is confirmed must keep
+  // judge_confirm.cpp: checks on write confirmation
   [[nodiscard]] static Stage stage_of(const OperationRecord& operation, wire::Method method);
   [[nodiscard]] bool reads_anew(const OperationRecord& operation) const;
   [[nodiscard]] Confirmation doubt(const OperationRecord& operation) const;
@@ -179,16 +179,16 @@ class Judge {
   [[nodiscard]] bool second_token_refused(const OperationRecord& operation) const;
   void check_secrets(const OperationRecord& operation) const;
 
-  // Requests that look for one shard's leader at once: one, and one beside it.
+  // Concurrent requests of one shard's leader search: the first one and a hedge.
   static constexpr std::ptrdiff_t max_searches = 2;
 
-  // judge_end.cpp: what an operation that ends must keep
+  // judge_end.cpp: checks on the result of an operation
   void check_end(const OperationRecord& operation) const;
   void check_result(const OperationRecord& operation) const;
   void check_code(const OperationRecord& operation) const;
   void check_attempts(const OperationRecord& operation) const;
   void check_maybe_applied(const OperationRecord& operation) const;
-  void check_patience(const OperationRecord& operation) const;
+  void check_retried(const OperationRecord& operation) const;
   void check_not_found(const OperationRecord& operation) const;
   void check_truth(const OperationRecord& operation, const Effects& effects) const;
   [[nodiscard]] static bool makes_no_difference(const OperationRecord& operation, const Effects& effects);
@@ -196,11 +196,11 @@ class Judge {
   void check_collisions() const;
   [[nodiscard]] bool claimed_elsewhere(std::size_t node, std::uint32_t shard) const;
 
-  // judge_retries.cpp: how soon, and how often, what failed is tried again
-  // A retry that has to wait takes from the retry budget, each success gives back.
+  // judge_retries.cpp: checks on the timing and rate of retries
+  // A retry with back-off takes a token from the retry budget; each success returns one.
   struct BudgetStep {
     TimePoint at{};
-    const OperationRecord* retried = nullptr;  // none: a success
+    const OperationRecord* retried = nullptr;  // null for a success
     std::uint64_t answered = 0;
   };
   void check_trials(OnWire& latest, bool repeatable) const;
@@ -221,22 +221,22 @@ class Judge {
     std::size_t attempt = 0;
   };
   struct Lane {
-    std::vector<WriteOnServer> writes;  // those that may still be under way
+    std::vector<WriteOnServer> writes;  // writes that the server may still apply
     TimePoint last_sent{};
   };
   std::map<std::uint32_t, Lane> lanes_;
   std::map<std::uint32_t, std::string> leaders_;
   std::set<std::size_t> reachable_;  // nodes that are not believed to be down
   std::optional<std::uint64_t> generation_;
-  std::map<std::string, TimePoint> removed_;      // when it was last; it may be back
+  std::map<std::string, TimePoint> removed_;      // by node: its latest removal; it may have been added again
   std::map<std::size_t, wire::View> last_views_;  // by node
   std::vector<WarningEvent> collisions_;
   std::set<std::size_t> named_;
-  std::map<std::size_t, std::uint32_t> silent_;  // by node: its failures in a row, if the last request had no answer
+  std::map<std::size_t, std::uint32_t> silent_;  // by node: consecutive requests without an answer
   std::vector<BudgetStep> budget_steps_;
   std::optional<TimePoint> closes_at_;
   TimePoint last_turn_{};                        // of the client's loop, before this one
-  std::optional<Duration> usual_write_;          // how long those took that were confirmed
+  std::optional<Duration> usual_write_;          // typical duration of a confirmed write
   std::map<std::size_t, Duration> round_trips_;  // by node: of the quickest read that belonged to a write
   struct AskedSource {
     core::AskId id{};
@@ -244,9 +244,9 @@ class Judge {
   };
   std::optional<AskedSource> asked_source_;
   std::vector<KnownToken> tokens_;   // that the source gave
-  std::uint64_t source_failed_ = 0;  // the last time
+  std::uint64_t source_failed_ = 0;  // stamp of the latest failure
   std::map<core::WatchId, StreamToken> stream_tokens_;
-  std::map<std::string, std::size_t> refusing_streams_;  // by address: the last token that one was refused
+  std::map<std::string, std::size_t> refusing_streams_;  // by address: the token that was last rejected on a stream
 };
 
 }  // namespace norikv::simulation

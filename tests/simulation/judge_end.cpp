@@ -4,7 +4,7 @@
 #include "simulation/judge.hpp"
 #include "util/text.hpp"
 
-// What an operation that ended must keep.
+// Checks on the result of an operation.
 namespace norikv::simulation {
 namespace {
 
@@ -14,8 +14,8 @@ bool ended_by_attempt(const OperationRecord& operation) {
   return !operation.attempts.empty() && operation.attempts.back().ended;
 }
 
-// The attempts that an error has to count: of a write not the requests that did what they were for, nor reads beside
-// them.
+// The attempts that an error must count. For a write this excludes successful requests, and reads that are abandoned or
+// still in flight.
 std::size_t attempts_that_failed(const OperationRecord& operation) {
   if (!operation.is_write()) return operation.attempts.size();
   return static_cast<std::size_t>(
@@ -36,7 +36,7 @@ void Judge::check_end(const OperationRecord& operation) const {
           const bool there = attempt.succeeded() || attempt.confirmation == Confirmation::kept;
           return there && attempt.method == last && !attempt.refuted();
         });
-    if (!answered) fail("wrong-end", operation, "a success that no server told");
+    if (!answered) fail("wrong-end", operation, "a success without a successful reply");
     if (operation.wrote() && !operation.is_vector()) return check_confirmed(operation);
     return check_result(operation);
   }
@@ -44,13 +44,13 @@ void Judge::check_end(const OperationRecord& operation) const {
   check_code(operation);
   check_attempts(operation);
   check_maybe_applied(operation);
-  check_patience(operation);
+  check_retried(operation);
 }
 
-// What a user is told was told by a server.
+// The result must match a reply from a server.
 void Judge::check_result(const OperationRecord& operation) const {
   if (operation.is_snapshot() && operation.seen != operation.shard)
-    fail("wrong-end", operation, "it tells of shard " + std::to_string(operation.seen));
+    fail("wrong-end", operation, "it returns shard " + std::to_string(operation.seen));
   const bool told =
       std::any_of(operation.attempts.begin(), operation.attempts.end(), [&operation](const AttemptRecord& attempt) {
         if (!attempt.succeeded() || attempt.flag != operation.flag) return false;
@@ -58,7 +58,7 @@ void Judge::check_result(const OperationRecord& operation) const {
           return attempt.version.value_or(Version{}) == operation.version;
         return attempt.value == operation.seen && attempt.version.value_or(Version{}) == operation.version;
       });
-  if (!told) fail("wrong-end", operation, "it ends with what no server told");
+  if (!told) fail("wrong-end", operation, "its result matches no reply");
 }
 
 void Judge::check_code(const OperationRecord& operation) const {
@@ -71,19 +71,19 @@ void Judge::check_code(const OperationRecord& operation) const {
       });
   switch (error.code) {
     case ErrorCode::cancelled:
-      if (!operation.cancelled) fail("wrong-end", operation, "nobody cancelled it");
+      if (!operation.cancelled) fail("wrong-end", operation, "it ends with cancelled but was not cancelled");
       return;
     case ErrorCode::closed:
-      if (!closes_at_) fail("wrong-end", operation, "nobody closed the client");
+      if (!closes_at_) fail("wrong-end", operation, "it ends with closed but the client is open");
       return;
     case ErrorCode::overloaded:
       if (!operation.attempts.empty()) fail("wrong-end", operation, "overloaded after it was sent");
       return;
     case ErrorCode::deadline_exceeded:
-      if (now < operation.deadline && !told_by_server) fail("wrong-end", operation, "its time is not over");
+      if (now < operation.deadline && !told_by_server) fail("wrong-end", operation, "it timed out before its deadline");
       return;
     case ErrorCode::unavailable:
-      // Its time was over while others looked for the leader, and they met nobody.
+      // It timed out while waiting for a leader search that reached no node.
       if (now >= operation.deadline && !error.attempts.empty() &&
           std::ranges::all_of(error.attempts,
                               [](const Attempt& each) { return each.outcome == ErrorCode::unavailable; }))
@@ -93,10 +93,10 @@ void Judge::check_code(const OperationRecord& operation) const {
       if (error.code == ErrorCode::unauthenticated && source_failed(operation)) return;  // it waited for a token
       if (judged_by_client(operation)) return check_judged(operation);
       if (judged_by_read(operation)) return check_refuted(operation);
-      // Some node has the shard, whatever the last one said.
+      // Some node has the shard, even if the last reply was NOT_FOUND.
       if (operation.is_snapshot() && error.code == ErrorCode::not_leader && told_by_server) return;
       if (!ended_by_attempt(operation)) fail("wrong-end", operation, code + " without an answer");
-      // A read that can't tell what became of a write leaves it with its own error.
+      // After an inconclusive read-back, a failed write keeps its own error.
       const AttemptRecord* last = &operation.last_answered();
       if (last->stage == Stage::confirm && !operation.written()->succeeded()) last = operation.written();
       if (last->meaning.code != error.code)
@@ -105,7 +105,7 @@ void Judge::check_code(const OperationRecord& operation) const {
   }
 }
 
-// The attempts that an error lists were made, and ended as it says. (Of two at once the first to end is listed first.)
+// The attempts that an error lists must match real ones. Concurrent attempts are listed in order of completion.
 void Judge::check_attempts(const OperationRecord& operation) const {
   const Error& error = *operation.error;
   const std::size_t failed = attempts_that_failed(operation);
@@ -121,26 +121,27 @@ void Judge::check_attempts(const OperationRecord& operation) const {
     });
     if (!made) {
       fail("status", operation,
-           "no attempt at " + told.node + " ended with " + std::string{to_string(told.outcome)} + ", as it is told");
+           "no attempt at " + told.node + " ended with " + std::string{to_string(told.outcome)} +
+               ", as its error claims");
     }
   }
 }
 
 void Judge::check_maybe_applied(const OperationRecord& operation) const {
   const bool unknown = operation.outcome_unknown();
-  // An answer that came after that is nothing the error could have told.
+  // The error cannot reflect a reply that arrived after the request was abandoned.
   const bool given_up = std::any_of(operation.attempts.begin(), operation.attempts.end(),
                                     [](const AttemptRecord& each) { return each.is_write() && each.given_up; });
   if (unknown && !operation.error->maybe_applied)
     fail("maybe-applied", operation, "it may have been applied, and its error does not say so");
-  const bool met_itself =
-      operation.users_key && operation.error->code == ErrorCode::precondition_failed;  // submitted before, perhaps
-  if (!unknown && !given_up && !met_itself && operation.error->maybe_applied)
+  // With a user's idempotency key, the condition may have failed on an earlier submission of the same write.
+  const bool maybe_resubmitted = operation.users_key && operation.error->code == ErrorCode::precondition_failed;
+  if (!unknown && !given_up && !maybe_resubmitted && operation.error->maybe_applied)
     fail("maybe-applied", operation, "every answer was definite, and its error says that it may have been applied");
 }
 
-// What can be repeated is repeated as long as its time allows.
-void Judge::check_patience(const OperationRecord& operation) const {
+// A retryable failure must be retried as long as the deadline allows.
+void Judge::check_retried(const OperationRecord& operation) const {
   if (operation.cancelled || closes_at_ || !ended_by_attempt(operation)) return;
   if (operation.error->code == ErrorCode::overloaded || judged_by_client(operation) || judged_by_read(operation))
     return;
@@ -176,7 +177,7 @@ void Judge::check_patience(const OperationRecord& operation) const {
       return;
     }
     case Class::permanent:
-      // (At the end of its time it tells what it has met while it searched for its leader.)
+      // At its deadline an operation may report an error from its leader search.
       if (last.code == ErrorCode::unauthenticated && operation.error->code == last.code && last_attempt.token > 0 &&
           !second_token_refused(operation) && agenda_.now() < operation.deadline)
         fail("gave-up", operation, "its token was refused, and it was not sent with another one");
@@ -184,7 +185,7 @@ void Judge::check_patience(const OperationRecord& operation) const {
     default:
       return;
   }
-  // Without a token of the retry budget it would be put off for so long.
+  // An exhausted retry budget would delay the retry by this much.
   if (retry.budget.burst < RetryBudget{}.burst)
     longest = std::max(longest, (operation.deadline - operation.submitted) / 16);
   if (agenda_.now() + longest < operation.deadline)
@@ -193,7 +194,7 @@ void Judge::check_patience(const OperationRecord& operation) const {
              util::to_text(operation.deadline - agenda_.now()) + " left to try again");
 }
 
-// No node that answers has the shard: a snapshot has nothing to wait for.
+// A snapshot may end with not_found only if no reachable node has the shard.
 void Judge::check_not_found(const OperationRecord& operation) const {
   for (const std::size_t node : reachable_) {
     if (std::ranges::none_of(operation.attempts, [node](const AttemptRecord& each) { return each.node == node; }))
@@ -205,17 +206,17 @@ void Judge::check_not_found(const OperationRecord& operation) const {
   }
 }
 
-// What the server knows, once everything is over.
+// Compares the result with what the servers applied, at the end of the run.
 void Judge::check_truth(const OperationRecord& operation, const Effects& effects) const {
   if (!operation.is_write()) return;
   const bool replicated = scenario_.cluster.profile == testing::Profile::replicated;
-  std::set<Value> values;  // an update's rounds store one each
-  std::uint32_t seen = 0;  // applications that others may have built on
+  std::set<Value> values;  // each round of an update stores a different value
+  std::uint32_t seen = 0;  // how often it was applied and visible
   for (const AttemptRecord& attempt : operation.attempts) {
     if (!attempt.server->took_effect()) continue;
     ++seen;
     values.insert(attempt.value);
-    if (attempt.refuted()) fail("applied-twice", operation, "it took effect, and is taken for lost");
+    if (attempt.refuted()) fail("applied-twice", operation, "it took effect, but is treated as lost");
   }
   if (values.size() > 1) fail("applied-twice", operation, "two rounds of one update were applied");
   std::uint32_t by_key = seen;
@@ -236,8 +237,8 @@ void Judge::check_truth(const OperationRecord& operation, const Effects& effects
     fail("maybe-applied", operation, "it was applied, and its error said that it was not");
 }
 
-// Whether a write that was lost leaves the key as it would be with it. (A server that does not let its user read says
-// nothing of lost writes, and a warning tells that.)
+// Whether the key would be in the same state had the lost write been applied. Also true if the server denies reads: the
+// client then cannot detect the loss, and issues a warning.
 bool Judge::makes_no_difference(const OperationRecord& operation, const Effects& effects) {
   if (operation.unreadable()) return true;
   const AttemptRecord* const read = operation.read_back();
@@ -247,14 +248,14 @@ bool Judge::makes_no_difference(const OperationRecord& operation, const Effects&
          effects.may_come_back(operation, read->value);
 }
 
-// Whether the server took it for a write that it knew by its key, and told the version of that one: it keeps a key once
-// it was used, for whatever write (profile replicated: of the same shard), and writes nothing again.
+// Whether the server deduplicated the write by its idempotency key and returned the version of the earlier write. A
+// used key matches any later write (in profile `replicated`, any of the same shard).
 bool Judge::answered_by_key(const OperationRecord& operation) const {
   if (!operation.shares_key) return false;
   const bool replicated = scenario_.cluster.profile == testing::Profile::replicated;
   return std::ranges::any_of(by_key_.at(operation.idempotency_key), [&](const OperationRecord* other) {
     if (other == &operation || other->applied() == 0 || (replicated && other->shard != operation.shard)) return false;
-    // A removal without an answer, of which its key has told, knows no version.
+    // An unanswered remove that was confirmed by a read-back has no version.
     return !other->succeeded() || other->version == operation.version || other->version == Version{};
   });
 }
@@ -264,7 +265,7 @@ namespace {
 // Two writes that were both acknowledged as one version of a shard, while they overlapped.
 bool collide(const OperationRecord& a, const OperationRecord& b) {
   if (!a.wrote() || !b.wrote() || a.shard != b.shard) return false;
-  if (a.is_vector() || b.is_vector()) return false;  // their versions are those of a log
+  if (a.is_vector() || b.is_vector()) return false;  // their versions are log positions
   if (a.users_key || b.users_key) return false;      // they may have the version of another write
   const AttemptRecord& last_a = a.attempts.back();
   const AttemptRecord& last_b = b.attempts.back();
@@ -295,7 +296,7 @@ void Judge::check_collisions() const {
       const auto id = static_cast<std::uint64_t>(lost.id);
       return warning.operations[0] == id || warning.operations[1] == id;
     });
-    if (noticeable && !noticed) fail("collisions", lost, "it was lost, which could be seen, and nobody was warned");
+    if (noticeable && !noticed) fail("collisions", lost, "it was detectably lost, but there was no warning");
   }
 }
 

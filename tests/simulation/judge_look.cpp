@@ -2,7 +2,7 @@
 
 #include "simulation/judge.hpp"
 
-// What a write that looks at its key first must keep: it looks, decides, and writes what it has decided on.
+// Checks on writes that read their key first (a "look"): they read, decide, and write what they decided.
 namespace norikv::simulation {
 namespace {
 
@@ -11,7 +11,7 @@ using Class = Meaning::Class;
 
 bool not_applied(const Meaning& meaning) {
   return meaning.kind == Class::not_leader || meaning.kind == Class::not_processed ||
-         meaning.code == ErrorCode::unauthenticated;  // and another token takes its time
+         meaning.code == ErrorCode::unauthenticated;  // getting a new token takes time
 }
 
 }  // namespace
@@ -21,7 +21,7 @@ void Judge::asked(OperationRecord& operation, const std::optional<Entry>& found)
   if (operation.rounds.size() >= operation.max_rounds)
     fail("rounds", operation, "its function runs more often than max_rounds allows");
   if (operation.outcome_unknown()) fail("rounds", operation, "its function runs on what may be its own result");
-  // (Where the key has changed, or the server says so, it may be as before again.)
+  // After a conflict or a version mismatch, the key may have returned to its earlier state.
   const std::optional<Version> version = found ? std::optional(found->version) : std::nullopt;
   const AttemptRecord* const write = operation.last_write();
   const bool changed = write != nullptr && (write->confirmation == Confirmation::conflict ||
@@ -42,48 +42,50 @@ void Judge::decided(OperationRecord& operation, std::optional<Value> stored, std
   operation.ttl = ttl ? std::optional(kept_for(*ttl)) : std::nullopt;
 }
 
-/// Whether it reads its key once more because it had to wait, and nobody else compares what it saw.
+/// Whether the operation reads its key again, because the last read was inconclusive or has become stale while waiting.
 bool Judge::reads_anew(const OperationRecord& operation) const {
   const AttemptRecord& last = operation.attempts.back();
   if (last.stage == Stage::confirm && last.succeeded() && says_nothing(operation, last)) return true;
   return operation.looks != Looks::never && !last.is_write() && last.succeeded() && agenda_.now() > *last.ended + 10ms;
 }
 
-// It looks first of all, and again when it is known that nothing was written and what it saw may be old.
+// The key is read first, and again only if certainly nothing was written and the earlier read may be stale.
 void Judge::check_look(const OperationRecord& operation) const {
   if (operation.attempts.empty() || !operation.attempts.back().is_write()) return;
-  if (operation.outcome_unknown()) fail("look", operation, "it looks again although a write of it may be applied");
+  if (operation.outcome_unknown())
+    fail("look", operation, "it reads its key again although a write of it may be applied");
   const Meaning& refusal = operation.attempts.back().meaning;
   const bool mismatch = operation.looks == Looks::update && refusal.code == ErrorCode::precondition_failed &&
                         operation.rounds.back().version;
-  if (!mismatch && !not_applied(refusal)) fail("look", operation, "it looks again after an answer that is final");
+  if (!mismatch && !not_applied(refusal))
+    fail("look", operation, "it reads its key again after an answer that is final");
   if (mismatch && operation.rounds.size() >= operation.max_rounds)
-    fail("rounds", operation, "it looks again, and may not ask its function any more");
+    fail("rounds", operation, "it reads its key again, but has reached max_rounds");
 }
 
 void Judge::check_write(const OperationRecord& operation, const ServerRequest& request) const {
   const AttemptRecord* const look = operation.look_answered();
-  if (look == nullptr) fail("look", operation, "it writes without having looked");
+  if (look == nullptr) fail("look", operation, "it writes without reading its key first");
   bool server_compares = false;
   if (operation.looks == Looks::absent) {
-    if (look->value != missing) fail("look", operation, "it writes over what it has seen");
+    if (look->value != missing) fail("look", operation, "it writes although the key exists");
   } else if (operation.looks == Looks::unchanged) {
     if (look->version != operation.wanted) fail("look", operation, "it removes another version than it was asked to");
     if (request.write.if_match != operation.wanted) fail("look", operation, "it does not send its condition along");
   } else {
     const Round* const round = operation.rounds.empty() ? nullptr : &operation.rounds.back();
     if (round == nullptr || round->stored != value_of(request.write.value))
-      fail("look", operation, "it stores what its function has not said");
+      fail("look", operation, "it stores a value that its function did not return");
     if (request.write.if_match != round->version)
       fail("look", operation, "its write is not conditional on what its function has seen");
     server_compares = round->version.has_value();
   }
   const AttemptRecord& last = operation.attempts.back();
   if (last.is_write() && not_applied(last.meaning) && !server_compares && !operation.outcome_unknown())
-    fail("look", operation, "it was refused, and writes again on what it saw before that");
+    fail("look", operation, "it retries a rejected write without a new read");
 }
 
-/// Whether a write whose look was answered last surely goes on to write.
+/// Whether an operation whose look has just been answered will certainly write.
 bool Judge::will_write(const OperationRecord& operation) const {
   const AttemptRecord* const look = operation.look_answered();
   if (look == nullptr || look < &operation.attempts[operation.step]) return false;
@@ -97,7 +99,7 @@ bool Judge::will_write(const OperationRecord& operation) const {
     case Looks::update:
       break;
   }
-  // What it saw in its last round can't be stored any more if the key has changed by now.
+  // The result of the last permitted round cannot be stored if the key has changed since.
   if (operation.rounds.empty()) return true;
   return operation.rounds.back().stored &&
          (operation.rounds.size() < operation.max_rounds || look->version == operation.rounds.back().version);
@@ -118,24 +120,24 @@ void Judge::check_judged(const OperationRecord& operation) const {
   if (holds) fail("wrong-end", operation, "its condition held, and it ended without writing");
   const std::optional<VersionMismatch>& told = operation.error->mismatch;
   if (!told || told->actual != look->version || told->expected != expected)
-    fail("wrong-end", operation, "its error tells other versions than it saw");
+    fail("wrong-end", operation, "its error reports other versions than it saw");
   if (operation.looks == Looks::update && operation.rounds.size() < operation.max_rounds)
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");
 }
 
 void Judge::check_updated(const OperationRecord& operation) const {
   const Updated& told = *operation.updated;
-  if (operation.rounds.empty()) fail("wrong-end", operation, "an update that did not ask its function");
+  if (operation.rounds.empty()) fail("wrong-end", operation, "an update that did not call its function");
   if (told.rounds != operation.rounds.size())
     fail("rounds", operation,
-         "it tells " + std::to_string(told.rounds) + " rounds of " + std::to_string(operation.rounds.size()));
+         "it reports " + std::to_string(told.rounds) + " rounds of " + std::to_string(operation.rounds.size()));
   const Round& last = operation.rounds.back();
-  if (told.stored != last.stored.has_value()) fail("wrong-end", operation, "it does not tell whether it stored");
+  if (told.stored != last.stored.has_value()) fail("wrong-end", operation, "it misreports whether it stored");
   if (!told.stored && told.version != last.version)
     fail("wrong-end", operation, "it kept another version than its function has seen");
 }
 
-// Between the look of a write and the write itself no other one of this client was applied to its key.
+// No other write of this client may be applied to the key between a write's look and the write itself.
 void Judge::check_looked_in_time() const {
   for (const OperationRecord& operation : operations_) {
     const AttemptRecord* const look = operation.look_answered();

@@ -2,11 +2,10 @@
 
 #include "simulation/judge.hpp"
 
-// How soon, and how often, what failed is tried again.
+// Checks on the timing and rate of retries.
 namespace norikv::simulation {
 
-// A node that does not answer is tried by a few requests at a time. (A write that can't be repeated is sent at any
-// time.)
+// An unresponsive node gets only a few trial requests at a time. Writes that cannot be retried are exempt.
 void Judge::check_trials(OnWire& latest, bool repeatable) const {
   const std::uint32_t most = scenario_.options.retry.breaker.failures;
   const auto silent = silent_.find(latest.node);
@@ -48,9 +47,9 @@ const AttemptRecord* Judge::attempt_after(const BudgetStep& step) {
   return next == attempts.end() ? nullptr : &*next;
 }
 
-// The token bucket of all retries, once more: a retry takes its place in it when its pause begins, and does not go
-// before it is its turn, or half of the time that is left is over; then it takes no token. Not all retries are
-// known here, so the client's bucket may be fuller, but for one token at most: the last one that only fits here.
+// Reimplements the token bucket of the retry budget. A retry reserves a token when its back-off begins. It starts when
+// the token is available, or without a token after half of its remaining time. Not all retries are visible here, so the
+// client's bucket may hold more, but by at most one token: the last reservation that only fits here.
 void Judge::check_retry_budget() const {
   const RetryBudget& options = scenario_.options.retry.budget;
   if (options.per_second == 0) return;

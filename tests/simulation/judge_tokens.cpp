@@ -8,7 +8,7 @@
 namespace norikv::simulation {
 namespace {
 
-// Of those that the client got: those before them it need not know any more when a late answer repeats one.
+// How many recent tokens the client must redact. It need not recognise older ones in a late reply.
 constexpr std::size_t remembered = 8;
 
 bool is_useful(const Token& token, TimePoint now) {
@@ -24,7 +24,7 @@ const Judge::KnownToken* Judge::token_at_hand() const {
   return expires && *expires <= agenda_.now() ? nullptr : &tokens_.back();
 }
 
-// The source is asked by one for all, and again when it has been silent for too long.
+// Only one request to the source is pending, unless it has exceeded `answer_timeout`.
 void Judge::source_needed(const core::TokenCache::Ask& ask) {
   const TokenOptions& options = scenario_.options.tokens;
   const TimePoint now = agenda_.now();
@@ -33,14 +33,14 @@ void Judge::source_needed(const core::TokenCache::Ask& ask) {
   asked_source_ = {ask.id, now};
   const KnownToken* const at_hand = token_at_hand();
   if (at_hand != nullptr) {
-    if (ask.reason != TokenReason::expiring) fail("token-source", "it is not told that its token is still in use");
-    if (!at_hand->expires) fail("token-source", "it is asked for another token than one that does not end");
+    if (ask.reason != TokenReason::expiring) fail("token-source", "the reason for a renewal is not `expiring`");
+    if (!at_hand->expires) fail("token-source", "it is asked to renew a token that never expires");
     const TimePoint middle = at_hand->given + (*at_hand->expires - at_hand->given) / 2;
     if (now < std::max(middle, *at_hand->expires - options.refresh_before))
       fail("token-source", "it is asked too early for a new token");
     return;
   }
-  // One that has ended and was refused, too, may have gone either way.
+  // For a token that both expired and was rejected, either reason is valid.
   const bool ended = !tokens_.empty() && tokens_.back().expires && *tokens_.back().expires <= now;
   const bool refused = !tokens_.empty() && tokens_.back().refused;
   if (!(ended && refused) && ask.reason != (refused ? TokenReason::refused : TokenReason::first))
@@ -48,7 +48,7 @@ void Judge::source_needed(const core::TokenCache::Ask& ask) {
 }
 
 void Judge::source_answers(core::AskId id, const tl::expected<Token, std::string>& answer) {
-  if (!asked_source_ || asked_source_->id != id) return;  // too late: it was asked again
+  if (!asked_source_ || asked_source_->id != id) return;  // superseded by a newer request
   asked_source_.reset();
   if (answer && is_useful(*answer, agenda_.now())) {
     tokens_.push_back({answer->text, answer->expires, agenda_.now()});
@@ -57,27 +57,27 @@ void Judge::source_answers(core::AskId id, const tl::expected<Token, std::string
   }
 }
 
-// Each request and each stream carries the token that the source gave last, as long as it is good. One node that
-// refuses it stands alone if another one has taken it.
+// Each request and stream carries the latest token while it is valid. A token that one node rejects may stay in use if
+// another node has accepted it.
 std::size_t Judge::check_token(const core::Metadata& metadata) const {
   const auto others = std::ranges::count_if(metadata, [](const auto& entry) { return entry.first != "traceparent"; });
   if (!scenario_.options.tokens.source) {
-    if (others > 0) fail("token", "there are no tokens, and a request carries something");
+    if (others > 0) fail("token", "tokens are off, but a request has extra metadata");
     return 0;
   }
   const std::string token = token_in(metadata);
-  if (token.empty() || others != 1) fail("token", "a request or a stream has no token, or something else");
+  if (token.empty() || others != 1) fail("token", "a request or a stream has no token, or extra metadata");
   if (tokens_.empty() || token != tokens_.back().text) fail("token", "it is not the token that the source gave last");
   const KnownToken& last = tokens_.back();
-  if (last.refused && !last.accepted) fail("token", "it is a token that was refused");
-  if (last.expires && *last.expires <= agenda_.now()) fail("token", "it is a token that has ended");
+  if (last.refused && !last.accepted) fail("token", "a rejected token is sent");
+  if (last.expires && *last.expires <= agenda_.now()) fail("token", "an expired token is sent");
   return tokens_.size();
 }
 
 void Judge::check_renewed(const OperationRecord& operation, std::size_t token) const {
   for (const AttemptRecord& attempt : operation.attempts) {
     if (token > 0 && attempt.token == token && attempt.ended && attempt.meaning.code == ErrorCode::unauthenticated)
-      fail("token", operation, "it carries the token once more that it was refused");
+      fail("token", operation, "it is retried with the token that was rejected");
   }
 }
 
@@ -85,7 +85,7 @@ void Judge::stream_opens(const core::StartWatch& stream) {
   const std::size_t token = check_token(stream.metadata);
   stream_tokens_[stream.id] = {token, stream.address};
   if (token > 0 && refusing_streams_[stream.address] == token)
-    fail("token", "a stream carries the token once more that " + stream.address + " has refused");
+    fail("token", "a stream reuses the token that " + stream.address + " has refused");
 }
 
 void Judge::stream_speaks(core::WatchId id) {
@@ -104,17 +104,17 @@ void Judge::token_answered(std::size_t token, const core::Reply& reply, bool ans
   if (reply.status == unauthenticated)
     tokens_[token - 1].refused = true;
   else if (answered)
-    tokens_[token - 1].accepted = true;  // it may have been
+    tokens_[token - 1].accepted = true;  // at least it was not rejected
 }
 
-// Whether it may have waited for a token when its source failed: nothing of it was on the wire.
+// Whether the source failed after the operation's last reply, when it may have been waiting for a token.
 bool Judge::source_failed(const OperationRecord& operation) const {
   std::uint64_t since = operation.begin;
   for (const AttemptRecord& attempt : operation.attempts) since = std::max(since, attempt.answered);
   return source_failed_ > since;
 }
 
-// Whether more than one token of it was refused; requests beside each other may have carried the same one.
+// Whether more than one of the operation's tokens was rejected. Concurrent requests may have carried the same one.
 bool Judge::second_token_refused(const OperationRecord& operation) const {
   std::set<std::size_t> refused;
   for (const AttemptRecord& attempt : operation.attempts) {
@@ -124,13 +124,13 @@ bool Judge::second_token_refused(const OperationRecord& operation) const {
   return refused.size() > 1;
 }
 
-// What a server says of a token is not for others to read.
+// Errors must not contain tokens, even if a server echoes them.
 void Judge::check_secrets(const OperationRecord& operation) const {
   std::string told = operation.error->message;
   for (const Attempt& attempt : operation.error->attempts) told += "\n" + attempt.detail;
   for (std::size_t i = tokens_.size() - std::min(tokens_.size(), remembered); i < tokens_.size(); ++i) {
     if (told.find(tokens_[i].text.substr(0, 8)) != std::string::npos)
-      fail("secret", operation, "its error tells a token: " + told);
+      fail("secret", operation, "its error contains a token: " + told);
   }
 }
 

@@ -8,7 +8,7 @@
 #include "util/text.hpp"
 #include "wire/vectors.hpp"
 
-// What a request that goes on the wire must keep.
+// Checks on each request that the client sends.
 namespace norikv::simulation {
 namespace {
 
@@ -19,13 +19,13 @@ bool is_down(const ClusterView& view, std::int32_t node) {
   return found != nullptr && found->health == NodeHealth::down;
 }
 
-// A node that answers one of these is no use, whatever it is asked: a search goes on to the next one.
+// A node that returns one of these codes cannot serve any request, so a search continues with the next node.
 bool node_is_unfit(ErrorCode code) {
   return code == ErrorCode::not_supported || code == ErrorCode::protocol || code == ErrorCode::permission_denied ||
          code == ErrorCode::unauthenticated;
 }
 
-// Whether the node itself has spoken. (These statuses are also made on the way, when a connection breaks.)
+// Whether the reply came from the node. The transport also generates these statuses when a connection breaks.
 bool is_answer(const core::Reply& reply, const Meaning& meaning) {
   constexpr int cancelled = 1, deadline_exceeded = 4, unavailable = 14;
   return meaning.kind == Class::not_leader ||
@@ -36,7 +36,7 @@ bool any_replica_answers(std::string_view level) {
   return level == "eventual" || level == "bounded_staleness" || level == "stale_ok";
 }
 
-// What a node told beside a success.
+// Stores the content of a successful reply in the attempt.
 void keep_result(AttemptRecord& attempt, const core::Reply& reply) {
   switch (attempt.method) {
     case wire::Method::put:
@@ -85,12 +85,12 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
   entry.started = agenda_.now();
   if (find_node(after, node) == nullptr)
     fail("absent-node", "a request goes to " + address_of_node(node) + ", which was removed");
-  if (call.deadline <= agenda_.now()) fail("budget", "a request starts with a spent budget");
-  // Those that were given up and have not completed count too.
+  if (call.deadline <= agenda_.now()) fail("budget", "a request starts after its deadline");
+  // Abandoned requests count until they complete.
   const auto to_node =
       std::count_if(on_wire_.begin(), on_wire_.end(), [node](const auto& each) { return each.second.node == node; });
   if (static_cast<std::size_t>(to_node) > scenario_.options.limits.in_flight_per_node)
-    fail("node-limit", std::to_string(to_node) + " requests are on their way to " + address_of_node(node));
+    fail("node-limit", std::to_string(to_node) + " requests are in flight to " + address_of_node(node));
 
   const auto request = decode_request(call.method, *call.payload + call.suffix);
   if (!request) fail("foreign-request", "a request that does not parse");
@@ -119,10 +119,10 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
     check_settled(operation);
     check_known_key(operation, node, after);
   }
-  check_beside(operation, node);
+  check_hedge(operation, node);
   check_route(operation, node, belief);
   if (!is_write && needs_leader(operation) && any_replica_answers(request->consistency))
-    fail("route", operation, "it asks for any replica's word, and wants the leader's");
+    fail("route", operation, "it needs the leader but permits a stale read");
   check_hops(operation, call.method, node, belief);
   if (operation.is_write()) {
     if (is_write)
@@ -134,9 +134,8 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
     check_lane(operation);
   }
   if (is_write) check_spacing(operation);
-  // Whoever was told who leads goes there at once; all others wait for the search. (One that reads a key would bring
-  // about the shard that a snapshot asks for.)
-  // The read behind a write may ask the node that has acknowledged it.
+  // An operation with a leader hint follows it immediately; others wait for the search. Snapshots are exempt, because a
+  // probe reads a key and would create the shard. A read-back may go to the node that acknowledged the write.
   const bool goes_back = stage == Stage::confirm && node == operation.written()->node;
   entry.searches = needs_leader(operation) && !operation.is_snapshot() && !belief.known() && !goes_back &&
                    !repeats_where_it_was(operation, node) && !follows_hint(operation, node);
@@ -186,8 +185,8 @@ Judge::Belief Judge::belief_of(const ClusterView& before, const ClusterView& aft
 
 void Judge::given_up(core::CallId call) {
   const auto found = on_wire_.find(call);
-  if (found == on_wire_.end()) fail("call-number", "a call that is not on the wire is given up");
-  if (found->second.given_up) fail("call-number", "a call is given up twice");
+  if (found == on_wire_.end()) fail("call-number", "a call that is not on the wire is abandoned");
+  if (found->second.given_up) fail("call-number", "a call is abandoned twice");
   found->second.given_up = true;
   if (found->second.operation != nullptr) found->second.operation->attempts[found->second.attempt].given_up = true;
 }
@@ -217,7 +216,7 @@ void Judge::believes(const ClusterView& before, const ClusterView& view) {
   }
 }
 
-/// Whether the node has left a request without an answer: then few are sent there.
+/// Whether a request to the node failed recently, so that its circuit breaker may limit requests.
 bool Judge::has_failed_lately(std::int32_t node) const {
   const TimePoint since = agenda_.now() - 2 * scenario_.options.retry.breaker.open.cap;
   return std::ranges::any_of(operations_, [&](const OperationRecord& operation) {
@@ -229,10 +228,10 @@ bool Judge::has_failed_lately(std::int32_t node) const {
   });
 }
 
-// What can be repeated is not left for long with a node that lost its shard: a read is sent to the new leader too, and
-// the request of a write is given up.
+// A retryable request must not wait long for a former leader: a read is also sent to the new leader, and a write's
+// request is abandoned.
 void Judge::check_moved() const {
-  // (It may have to wait for a token, or for a place at the new leader.)
+  // It may have to wait for a token, or for a slot at the new leader.
   if (scenario_.options.tokens.source || scenario_.options.limits.in_flight_per_node < 100) return;
   for (const auto& [id, entry] : on_wire_) {
     const OperationRecord* const operation = entry.operation;
@@ -240,7 +239,7 @@ void Judge::check_moved() const {
     const auto waits = [](const AttemptRecord& attempt) { return !attempt.ended; };
     const bool repeatable = !writes(entry.method) || operation->has_idempotency_key;
     if (!repeatable || !needs_leader(*operation) || std::ranges::count_if(operation->attempts, waits) > 1) continue;
-    // (A node that has refused it, failed it or asked for time may be passed by.)
+    // The new leader may be skipped if it has rejected or failed the operation, or sent a pushback time.
     const auto is_leader = [&entry = entry](const AttemptRecord& each) {
       return static_cast<std::int32_t>(each.node) == entry.leader;
     };
@@ -288,15 +287,15 @@ const OperationRecord* Judge::replied(const core::Reply& reply, std::optional<Ti
       confirm(*entry.operation, attempt);
     }
   }
-  // A failure that is surely followed by a pause: nobody looks for the leader, and no other request is on its way. (A
-  // snapshot asks the next node.)
+  // Record failures that are certainly followed by back-off: the leader is known, and no other request is in flight. A
+  // snapshot tries the next node instead.
   const Class kind = attempt.meaning.kind;
   const bool alone =
       std::ranges::all_of(entry.operation->attempts, [](const auto& each) { return each.ended.has_value(); });
   if (alone && attempt.at_leader && !attempt.given_up && !entry.operation->is_snapshot() &&
       (kind == Class::ambiguous || kind == Class::throttled || kind == Class::not_processed))
     budget_steps_.push_back({agenda_.now(), entry.operation, attempt.answered});
-  // What goes on alone from here on may still be answered in time.
+  // Restart the wait of the operation's remaining request, which may still be answered in time.
   for (auto& [id, beside] : on_wire_) {
     if (beside.operation == entry.operation && beside.moved) beside.moved = agenda_.now();
   }
@@ -307,12 +306,12 @@ bool Judge::needs_leader(const OperationRecord& operation) const {
   return operation.is_write() || core::needs_leader(operation.consistency);
 }
 
-// An idempotency key is known on one server: after an unknown outcome that one is asked first, whoever leads. And a
-// level is asked for in another dialect of the node that did not know it in the first.
+// Whether a retry may return to this node regardless of the leader: after an unknown outcome, because only this node
+// may know the idempotency key, or to try the other name of a consistency level.
 bool Judge::repeats_where_it_was(const OperationRecord& operation, std::size_t node) const {
   const auto last =
       std::find_if(operation.attempts.rbegin(), operation.attempts.rend(), [&](const AttemptRecord& attempt) {
-        // A refused token says nothing of what the node may know.
+        // A rejected token does not show whether the node knows the idempotency key.
         const bool told = !attempt.is_write() || attempt.meaning.code != ErrorCode::unauthenticated;
         return attempt.node == node && told;
       });
@@ -321,7 +320,7 @@ bool Judge::repeats_where_it_was(const OperationRecord& operation, std::size_t n
   return kind == Class::ambiguous || kind == Class::throttled || kind == Class::unknown_level;
 }
 
-// Whether the node that refused the operation last named this one. (It may have had to wait for a place there.)
+// Whether the operation's latest reply named this node as leader. It may have waited for a slot there since.
 bool Judge::follows_hint(const OperationRecord& operation, std::size_t node) const {
   const auto last = std::max_element(operation.attempts.begin(), operation.attempts.end(),
                                      [](const auto& a, const auto& b) { return a.answered < b.answered; });
@@ -331,7 +330,7 @@ bool Judge::follows_hint(const OperationRecord& operation, std::size_t node) con
 
 void Judge::check_budget(const OperationRecord& operation, const core::Call& call) const {
   if (!operation.pending()) fail("attempt-after-end", operation, "a request starts after the callback came");
-  if (operation.deadline <= agenda_.now()) fail("budget", operation, "a request starts with a spent budget");
+  if (operation.deadline <= agenda_.now()) fail("budget", operation, "a request starts after its deadline");
   if (call.deadline > operation.deadline) fail("budget", operation, "a request may take longer than its operation");
   const bool repeatable = !writes(call.method) || operation.has_idempotency_key;
   if (repeatable && call.deadline > agenda_.now() + scenario_.options.retry.attempt_timeout)
@@ -347,10 +346,10 @@ void Judge::check_repeat(const OperationRecord& operation, std::size_t node) con
   if (!last.ended) return;
   if (last.node == node && now < *last.ended + last.meaning.pause)
     fail("pushback", operation, "it comes back to " + address_of_node(node) + ", which asked for a longer pause");
-  if (operation.attempts.size() == operation.step) return;  // the next step of a write that looks first
+  if (operation.attempts.size() == operation.step) return;  // the next stage of a write, not a retry
   if (last.meaning.kind == Class::success) fail("attempt-after-end", operation, "it is repeated after a success");
-  // Of two requests at once the other one may still bring an answer, or has brought its own later in the same moment: a
-  // token that was refused, after which it goes on.
+  // A concurrent request may still be answered, or was answered just afterwards with a rejected token, which permits a
+  // retry.
   const bool alone = std::none_of(
       operation.attempts.begin(), operation.attempts.end(),
       [&](const AttemptRecord& other) { return &other != &last && (!other.ended || other.answered > last.answered); });
@@ -366,8 +365,8 @@ void Judge::check_repeat(const OperationRecord& operation, std::size_t node) con
   }
 }
 
-// A server's memory of idempotency keys is its own: the first repeat of a write goes where its key may be known,
-// whoever leads the shard by now.
+// Servers do not share idempotency keys, so the first retry of a write goes to the node that may know its key, even if
+// the leader has changed.
 void Judge::check_known_key(const OperationRecord& operation, std::size_t node, const ClusterView& view) const {
   if (!operation.has_idempotency_key || operation.attempts.empty()) return;
   const auto unsure = [](const AttemptRecord& each) {
@@ -381,38 +380,39 @@ void Judge::check_known_key(const OperationRecord& operation, std::size_t node, 
     return;
   const auto removed = removed_.find(address_of_node(last.node));
   if (removed != removed_.end() && removed->second >= last.started) return;
-  // It does not stand in line at a node that is down, behind those that try it.
+  // It does not queue behind the trial requests of a node that is down.
   const auto there = std::ranges::count_if(on_wire_, [&](const auto& each) { return each.second.node == last.node; });
   const std::size_t most =
       std::min<std::size_t>(scenario_.options.retry.breaker.failures, scenario_.options.limits.in_flight_per_node);
   if (most > 0 && static_cast<std::size_t>(there) >= most) return;
   if (last.node != node && find_node(view, last.node) != nullptr)
-    fail("known-key", operation, "it is repeated past " + address_of_node(last.node) + ", which may know its key");
+    fail("known-key", operation, "it is not retried at " + address_of_node(last.node) + ", which may know its key");
 }
 
-// A second request beside the first one goes to another node, and not before its time.
-void Judge::check_beside(const OperationRecord& operation, std::size_t node) const {
+// A hedged request goes to another node, and not before the configured delay.
+void Judge::check_hedge(const OperationRecord& operation, std::size_t node) const {
   const RetryOptions& retry = scenario_.options.retry;
   const Duration least =
       retry.hedge_after > Duration{0} ? std::min(retry.hedge_after, retry.join_probe_after) : retry.join_probe_after;
   const auto on_wire = [](const AttemptRecord& attempt) { return !attempt.ended; };
-  // (What is left of a look that was answered is nobody's business.)
+  // Requests that remain from an earlier stage are ignored.
   const std::span step = std::span{operation.attempts}.subspan(operation.step);
   const auto first = std::ranges::find_if(step, on_wire);
   if (first == step.end()) return;
-  if (std::ranges::count_if(step, on_wire) > 1) fail("beside", operation, "a third request starts beside two");
+  if (std::ranges::count_if(step, on_wire) > 1)
+    fail("beside", operation, "a third request starts while two are in flight");
   if (first->node == node) fail("beside", operation, "it asks " + address_of_node(node) + " twice at once");
-  // (Once there were two, the next one after either goes on at once.)
+  // Once two requests have overlapped, the successor of either may start immediately.
   for (std::size_t i = 1; i < step.size(); ++i) {
     if (!step[i - 1].ended || *step[i - 1].ended > step[i].started) return;
   }
-  // Its shard has another leader since the first one started.
+  // The shard's leader has changed since the first request started.
   const bool moved = std::ranges::any_of(
       on_wire_, [&](const auto& each) { return each.second.operation == &operation && each.second.moved; });
   if (!moved && agenda_.now() < first->started + least) fail("beside", operation, "a second request starts too early");
 }
 
-// No write goes out again while an earlier request of it may still be carried out.
+// A write is not retried while an earlier attempt may still be applied.
 void Judge::check_settled(const OperationRecord& operation) const {
   const WriteOptions& writes = scenario_.options.writes;
   const Duration settle = writes.in_flight_per_shard == 0 ? Duration{0} : writes.lane_settle;
@@ -429,8 +429,8 @@ void Judge::check_settled(const OperationRecord& operation) const {
   }
 }
 
-// (What has looked at its key once more, because it had to wait, had its turn before that look. Its second read tells
-// if it is lost.)
+// A write that had to wait and read its key again is exempt: spacing applied before that read, and the read-back
+// detects a loss.
 void Judge::check_spacing(const OperationRecord& operation) const {
   if (scenario_.options.writes.confirm != Confirm::never && operation.looked_again()) return;
   const auto lane = lanes_.find(operation.lane());
@@ -439,7 +439,7 @@ void Judge::check_spacing(const OperationRecord& operation) const {
     fail("spacing", operation, "it follows another write of its shard too closely");
 }
 
-// Writes of one lane keep apart if one is in flight per lane, else those of one key do.
+// With one write in flight per lane, no writes of a lane overlap. Otherwise no writes of a key do.
 void Judge::check_lane(const OperationRecord& operation) {
   const WriteOptions& options = scenario_.options.writes;
   std::vector<WriteOnServer>& writes = lanes_[operation.lane()].writes;
@@ -452,13 +452,13 @@ void Judge::check_lane(const OperationRecord& operation) {
   for (const WriteOnServer& write : writes) {
     const OperationRecord& other = operations_[write.operation];
     const AttemptRecord& attempt = other.attempts[write.attempt];
-    // (A real server may lose what it has acknowledged a moment before a snapshot. Where any number of writes may be in
-    // flight a repeated one does not wait, and the end of the last request is the end of all.)
+    // NoriKV 0.1.0 may lose a write that it acknowledged just before a snapshot. With unlimited writes in flight a
+    // retry does not wait, and only the last request counts.
     const bool last = &attempt == other.last_write() || options.in_flight_per_shard > 0;
     const bool over = attempt.ended && (attempt.meaning.definite || !last) && !operation.is_snapshot();
     if (over || &other == &operation) continue;
     alone = alone || other.is_snapshot();
-    // What may still be carried out after its end keeps its key, and a lane that is for one.
+    // A completed request that may still be applied blocks its key, and the whole lane if that is exclusive.
     if (!attempt.ended || alone || other.key == operation.key) others.insert(other.number);
   }
   for (const std::uint64_t number : pending_) {
@@ -470,16 +470,16 @@ void Judge::check_lane(const OperationRecord& operation) {
       others, [&](std::uint64_t number) { return others.size() >= limit || operations_[number].key == operation.key; });
   if (beside == others.end()) return;
   fail("lane", operation,
-       "it starts beside operation " + std::to_string(*beside) + ", which may still be under way on the server");
+       "it overlaps with operation " + std::to_string(*beside) + ", which may still be under way on the server");
 }
 
-/// Whether it surely has its place among the writes, which it keeps from its first request until it ends.
+/// Whether the operation certainly holds a slot in its lane, which it keeps from its first request until it ends.
 bool Judge::holds_place(const OperationRecord& operation) const {
   if (!operation.is_write() || operation.is_snapshot() || operation.attempts.empty()) return false;
   const bool reading = std::ranges::any_of(
       operation.attempts, [](const auto& each) { return !each.is_write() && !each.ended && !each.given_up; });
   if (reading) return true;
-  // It may have ended, and its callback waits.
+  // It may have ended, with its callback still queued.
   if (operation.cancelled || closes_at_ || operation.deadline <= agenda_.now() || source_failed(operation))
     return false;
   const AttemptRecord& last = operation.attempts.back();
@@ -503,18 +503,18 @@ void Judge::check_route(const OperationRecord& operation, std::size_t node, cons
   const auto index = static_cast<std::int32_t>(node);
   if (!needs_leader(operation) || !belief.known() || belief.before == index || belief.after == index) return;
   if (repeats_where_it_was(operation, node)) return;
-  // A search is joined by a second request after a while, and its leader may have become known meanwhile.
+  // A search is hedged after a delay, and the leader may have become known meanwhile.
   const bool beside = operation.attempts.size() > operation.step && !operation.attempts.back().ended;
   if (beside && agenda_.now() >= operation.attempts.back().started + scenario_.options.retry.join_probe_after) return;
-  // It started between the one and the other.
+  // The view changed during the input that started the request.
   if (belief.before != belief.after || belief.down_before != belief.down_after) return;
   fail("route", operation, "it goes to " + address_of_node(node) + ", but the leader is known");
 }
 
-// A chain of nodes that send it on to each other does not come back to one that refused it.
+// A chain of leader hints must not return to a node that has rejected the operation.
 void Judge::check_hops(const OperationRecord& operation, wire::Method method, std::size_t node,
                        const Belief& belief) const {
-  if (operation.is_snapshot()) return;  // it asks one after the other, the one that was named among them
+  if (operation.is_snapshot()) return;  // a snapshot tries all nodes in turn, including the hinted one
   bool is_write = writes(method);
   TimePoint start = agenda_.now();
   std::size_t next = node;
@@ -526,9 +526,9 @@ void Judge::check_hops(const OperationRecord& operation, wire::Method method, st
       fail("hint-loop", operation, "a hint leads back to " + address_of_node(node) + ", which has just refused");
     const bool hop = attempt->meaning.leader == address_of_node(next) ||
                      attempt->meaning.leader == testing::node_id(static_cast<testing::NodeIndex>(next));
-    // (A search, or a leader that is known by now, may lead to the node that was named by chance.)
+    // A search, or a leader that is known by now, may select the hinted node by coincidence.
     if (hop && unknown && is_write && ++hops > scenario_.options.retry.max_hint_hops)
-      fail("hint-loop", operation, "it is sent on and on without a pause");
+      fail("hint-loop", operation, "it follows more than max_hint_hops hints without a pause");
     start = attempt->started;
     is_write = attempt->is_write();
     next = attempt->node;

@@ -12,7 +12,7 @@ namespace norikv::simulation {
 namespace {
 
 constexpr std::size_t max_search_steps = 20'000'000;
-constexpr Value nobody_saw_it = UINT64_MAX;
+constexpr Value unobserved_value = UINT64_MAX;
 
 bool stores(const Access& access) {
   return access.kind == Access::Kind::put || access.kind == Access::Kind::replace ||
@@ -45,8 +45,8 @@ bool sees(const Access& access, Value value) {
   }
 }
 
-/// What an unknown outcome leaves open is narrowed down: a write that a known operation saw took effect before that one
-/// ended, and one that nobody saw changes nothing for anybody. What is left open makes the search exponential.
+/// Constrains writes with an unknown outcome, which make the search exponential: an observed write took effect before
+/// its observer ended, and an unobserved one can be dropped.
 void simplify(std::vector<Access>& history) {
   const bool any_mismatch = std::any_of(history.begin(), history.end(),
                                         [](const Access& access) { return access.kind == Access::Kind::mismatch; });
@@ -54,7 +54,7 @@ void simplify(std::vector<Access>& history) {
     if (!open(write) || !stores(write)) continue;
     write.end = write.expires;
     for (const Access& reader : history) {
-      // A mismatch is no sign that the value was ever there.
+      // A mismatch does not prove that the value was ever stored.
       if (reader.kind != Access::Kind::mismatch && sees(reader, write.value))
         write.end = std::min(write.end, reader.end);
     }
@@ -95,7 +95,7 @@ std::optional<State> apply(const Access& access, State state) {
   return std::nullopt;
 }
 
-/// What ends by itself, as operations of their own behind the others.
+/// Appends an `expire` access for each write with a time to live.
 std::vector<Access> with_expiries(std::vector<Access> history) {
   const std::size_t asked = history.size();
   for (std::size_t i = 0; i < asked; ++i) {
@@ -119,8 +119,8 @@ struct HashVisited {
   }
 };
 
-/// The begins and ends of operations as a linked list in their order: an operation that was put in its place is taken
-/// out, and comes back if that led nowhere.
+/// Backtracking search over a linked list of the operations' begin and end events. A linearized operation is unlinked,
+/// and linked again on backtracking.
 class Search {
  public:
   explicit Search(const std::vector<Access>& history)
@@ -161,8 +161,7 @@ class Search {
         event = try_place(events_[event].access) ? next_choice() : events_[event].next;
         continue;
       }
-      // An operation ends here that has no place yet: what was placed last must be taken back, with the reads that
-      // were no choice.
+      // An operation ends here that is not linearized yet: undo the last choice, and the reads that followed it.
       while (!placed_.empty() && !placed_.back().chosen) take_back();
       if (placed_.empty()) return Linearizability::no;
       event = events_[take_back()].next;
@@ -177,8 +176,8 @@ class Search {
     std::size_t previous = 0, next = 0;  // 0 = the head of the list, which stands for its end too
   };
 
-  // Of several that begin before anything else ends, the one whose time is up first is tried first: it, or a reader of
-  // what it wrote. That finds an order soon, if there is one.
+  // Among consecutive begin events, tries first the operation that ends first or whose value is read first. This finds
+  // an order quickly if there is one.
   void sort_choices(std::vector<std::pair<std::uint64_t, Event>>& order) const {
     std::vector<std::uint64_t> urgent(history_.size());
     for (std::size_t i = 0; i < history_.size(); ++i) {
@@ -203,8 +202,8 @@ class Search {
     bool chosen = true;
   };
 
-  // Whatever only looks, and could be next, may as well be: it changes nothing for the others. So does an end that has
-  // nothing to end, or a return of nothing: what they are about does not come again. What is left is a choice.
+  // Linearizes without branching every candidate that leaves the state unchanged: reads, and expiries or revivals
+  // without effect, since values are unique. Returns the first remaining event, where the search must branch.
   std::size_t next_choice() {
     for (std::size_t event = events_[0].next; event != 0 && events_[event].begins;) {
       const std::size_t index = events_[event].access;
@@ -220,7 +219,7 @@ class Search {
     return events_[0].next;
   }
 
-  // A value ends after it was written.
+  // A value expires only after it was written.
   [[nodiscard]] std::optional<State> next_state(std::size_t index) const {
     if (history_[index].kind == Access::Kind::expire && !done_[writer_[index]]) return std::nullopt;
     return apply(history_[index], state_);
@@ -241,32 +240,30 @@ class Search {
     if (!after) return false;
     Done done = done_;
     done.set(index);
-    if (!visited_.insert({done, unseen_[index] ? State{nobody_saw_it} : *after}).second) return false;
+    if (!visited_.insert({done, unseen_[index] ? State{unobserved_value} : *after}).second) return false;
     place(index, {index, state_});
     state_ = *after;
     return true;
   }
 
-  // Removes are all alike, and so are puts of values that nobody saw: of those that could be next, the one that ends
-  // first goes first. Exchanged with it, any other order is one of these. And what may never have happened only
-  // happened if somebody sees it, at once.
+  // Prunes symmetric orders. Removes are interchangeable, as are puts of unobserved values, so only the candidate that
+  // ends first is tried. One with an unknown outcome is tried only if another candidate observes its effect.
   bool worth_trying(std::size_t index) const {
     const Access& access = history_[index];
     if (access.place > 0) return is_next(access.place);
     const bool remove = access.kind == Access::Kind::remove;
     if (!remove && !unseen_[index]) return true;
     if (remove && open(access) && state_.seen() == missing) return false;
-    bool somebody_sees_it = !open(access);
+    bool observed = !open(access);
     for (std::size_t event = events_[0].next; event != 0 && events_[event].begins; event = events_[event].next) {
       const std::size_t other_index = events_[event].access;
       const Access& other = history_[other_index];
-      somebody_sees_it = somebody_sees_it ||
-                         (other.kind == Access::Kind::mismatch && other.expected == state_.seen()) ||
-                         (remove && other.kind != Access::Kind::mismatch && sees(other, missing));
+      observed = observed || (other.kind == Access::Kind::mismatch && other.expected == state_.seen()) ||
+                 (remove && other.kind != Access::Kind::mismatch && sees(other, missing));
       if (other_index == index || (remove ? other.kind != Access::Kind::remove : !unseen_[other_index])) continue;
       if (other.end < access.end || (other.end == access.end && other_index < index)) return false;
     }
-    return somebody_sees_it;
+    return observed;
   }
 
   bool is_next(std::uint64_t place) const {
@@ -303,12 +300,12 @@ class Search {
   std::vector<Event> events_;
   std::vector<std::size_t> begin_of_, end_of_;
   std::vector<bool> unseen_;
-  std::vector<std::size_t> writer_;  // of an end, who wrote what ends
+  std::vector<std::size_t> writer_;  // for an expiry: the write whose value expires
   std::vector<Placed> placed_;
   std::unordered_set<Visited, HashVisited> visited_;
   Done done_;
   State state_;
-  std::size_t unplaced_ = 0;  // of known outcome
+  std::size_t unplaced_ = 0;  // operations with a known outcome that are not linearized yet
 };
 
 }  // namespace

@@ -13,7 +13,7 @@ using namespace norikv::simulation;
 struct Arguments {
   std::uint64_t seeds = 2000;
   std::uint64_t first = 1;
-  std::uint64_t seed = 0;  // this one alone
+  std::uint64_t seed = 0;  // run only this seed
   std::uint64_t jobs = processors();
   bool trace = false;
 };

@@ -76,7 +76,7 @@ Meaning of_status(const core::Reply& reply, bool read) {
   }
 }
 
-// Who is asked for a snapshot says otherwise than others that it does not lead the shard, or does not have it.
+// Replies to a snapshot request report "not the leader" and "no such shard" differently from other methods.
 void refine_snapshot(const core::Reply& reply, Meaning& meaning) {
   constexpr std::string_view named = "Some(NodeId(\"";
   const std::string_view text = reply.message;

@@ -29,9 +29,9 @@ struct Meaning {
   Class kind = Class::success;
   ErrorCode code{};
   bool definite = true;   ///< For a write: it is known whether it was applied.
-  Duration pause{0};      ///< The server asks to stay away so long.
-  bool mismatch = false;  ///< The server compared, and the key was another one than the write was for.
-  std::string leader{};   ///< Who leads, says a node that does not: an address or an id.
+  Duration pause{0};      ///< The server's pushback time.
+  bool mismatch = false;  ///< The key did not have the expected version.
+  std::string leader{};   ///< The leader hint: an address or a node id.
 
   [[nodiscard]] bool success() const { return kind == Class::success; }
 };

@@ -17,22 +17,22 @@ using namespace norikv::simulation;
 
 struct Arguments {
   std::uint64_t seeds = 2000;
-  std::uint64_t seed = 0;  // this one alone
-  std::uint64_t only = 0;  // this mutation alone; 0 = all
+  std::uint64_t seed = 0;  // run only this seed
+  std::uint64_t only = 0;  // run only this mutation; 0 = all
   std::uint64_t jobs = processors();
   bool trace = false;
   bool list = false;
 };
 
 struct Detected {
-  std::string check;  // empty: none has noticed anything
+  std::string check;  // empty if no check detected the mutation
   std::uint64_t seed = 0;
 };
 
 Detected run(const Mutation& mutation, std::uint64_t seeds) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     const Report report = run_seed(seed, Tracing::off, &mutation);
-    // What fails without the mutation as well says nothing about it.
+    // A seed that also fails without the mutation does not count.
     if (report.violation && !run_seed(seed).violation) return {report.violation->check, seed};
   }
   return {};

@@ -30,9 +30,9 @@ struct Transmitted {
 struct Incoming {
   core::Reply& reply;
   const OperationRecord& operation;
-  const AttemptRecord& attempt;  ///< Which it answers.
+  const AttemptRecord& attempt;  ///< The attempt that the reply belongs to.
 };
-/// What a token source says, on its way to the session.
+/// An answer of the token source, on its way to the session.
 struct SourceAnswer {
   core::AskId id{};
   tl::expected<Token, std::string> token;
@@ -53,8 +53,8 @@ struct Mutation {
       ChangeOf<ClientOptions, Delay, core::Request, Cancelled, Named, Incoming, wire::LeaderView, SourceAnswer,
                Outgoing, Transmitted, core::Delivery, core::Completion, core::Success, Error, core::Decide>;
 
-  const char* name;    ///< What the client does.
-  const char* policy;  ///< Which this breaks.
+  const char* name;    ///< Describes the defect.
+  const char* policy;  ///< The policy that it violates.
   Change change;
 };
 
@@ -65,10 +65,10 @@ class Mutant {
  public:
   Mutant(const Mutation* mutation, const Scenario& scenario, const Judge& judge, core::Session& session);
 
-  /// What the session is given.
+  /// The options for the session, with the mutation applied.
   [[nodiscard]] const ClientOptions& options() const { return mutation_ == nullptr ? scenario_.options : options_; }
 
-  /// Changes `what` if the mutation is about such things.
+  /// Applies the mutation to `what` if it takes this type.
   template <class What>
   void change(What& what) {
     if (mutation_ == nullptr) return;
@@ -81,7 +81,7 @@ class Mutant {
   }
   void send(core::Call& call);
   void transmit(core::Call& call);
-  /// `operation`: which is answered; null for a search of the client's own.
+  /// `operation`: the owner of the reply; null for a leader probe.
   void receive(core::Reply& reply, const OperationRecord* operation);
   void deliver(core::Delivery& delivery);
 

@@ -37,29 +37,29 @@ std::string other_node(const core::Call& call, const Mutant& mutant) {
   return address_of_node((node_of_address(call.address).value() + 1) % mutant.scenario().cluster.nodes);
 }
 
-/// The server seems to have answered with this status.
+/// Replaces the reply with this error status.
 void fail(core::Reply& reply, Code status) { reply = {reply.id, status, "Changed", Sent::unknown, {}, {}}; }
 
 constexpr Mutation all[] = {
-    // --- What users are told.
-    {"a callback is dropped", "one exit",
+    // --- Results and callbacks.
+    {"a callback is dropped", "completion",
      [](core::Completion& end, Mutant& mutant) {
        if (mutant.chance(0.05)) end.callback = {};
      }},
-    {"a callback is called twice", "one exit",
+    {"a callback is called twice", "completion",
      [](core::Completion& end, Mutant& mutant) {
        if (mutant.chance(0.05)) core::tell(end.callback, core::Outcome{end.outcome});
      }},
-    {"a read returns another value", "one exit",
+    {"a read returns another value", "completion",
      [](core::Success& success) {
        auto* const found = std::get_if<std::optional<Entry>>(&success);
        if (found != nullptr && *found) (*found)->value = "other";
      }},
-    {"a wait for nodes never ends", "one exit",
+    {"a wait for nodes never ends", "completion",
      [](core::Delivery& delivery) {
        if (std::holds_alternative<core::ReadyResult>(delivery)) delivery = core::Deferred{[] {}};
      }},
-    {"an operation that is cancelled goes on", "one exit", [](core::OpId& operation) { operation = {}; }},
+    {"an operation that is cancelled continues", "completion", [](core::OpId& operation) { operation = {}; }},
     {"a failed attempt is not counted", "errors",
      [](Error& error) { error.attempts_made -= std::min(error.attempts_made, 1u); }},
     {"an error says that a write was not applied, and it may have been", "outcome of writes",
@@ -68,11 +68,11 @@ constexpr Mutation all[] = {
      [](Error& error) { error.maybe_applied = true; }},
     {"a failed condition is certain even after an unknown outcome", "outcome of writes",
      [](Error& error) { error.maybe_applied = error.maybe_applied && error.code != ErrorCode::precondition_failed; }},
-    {"a barrier is forgotten", "drain",
+    {"a drain is forgotten", "drain",
      [](core::Delivery& delivery) {
        if (std::holds_alternative<core::Deferred>(delivery)) delivery = core::Deferred{[] {}};
      }},
-    {"a barrier overtakes the operation before it", "drain",
+    {"a drain overtakes the operation before it", "drain",
      [](core::Delivery& delivery, Mutant& mutant) {
        auto& next = mutant.session().deliveries();
        const bool operation = std::holds_alternative<core::Completion>(delivery);
@@ -123,7 +123,7 @@ constexpr Mutation all[] = {
     // --- Which writes are stored.
     {"writes are not confirmed", "confirmation",
      [](ClientOptions& options) { options.writes.confirm = Confirm::never; }},
-    {"reliable servers are doubted", "confirmation",
+    {"writes to reliable servers are confirmed", "confirmation",
      [](ClientOptions& options) { options.writes.confirm = Confirm::always; }},
     {"the acknowledgements of a server that loses writes count", "confirmation",
      [](Incoming& answer) {
@@ -142,14 +142,14 @@ constexpr Mutation all[] = {
        answer.reply.status = ok;
        answer.reply.body = encode_get_response(before);
      }},
-    {"a lost write is taken for stored", "confirmation",
+    {"a lost write is treated as stored", "confirmation",
      [](Incoming& answer) {
        const AttemptRecord* const write = answer.operation.last_write();
        if (answer.attempt.stage != Stage::confirm || !answer.attempt.succeeded() || write->value == missing) return;
        answer.reply.status = ok;
        answer.reply.body = encode_get_response(Entry{text_of(write->value), *write->version});
      }},
-    {"keys are taken for unreadable", "confirmation",
+    {"keys are treated as unreadable", "confirmation",
      [](Incoming& answer) {
        if (answer.attempt.stage == Stage::confirm && answer.attempt.succeeded()) fail(answer.reply, permission_denied);
      }},
@@ -208,7 +208,7 @@ constexpr Mutation all[] = {
        if (earlier == nullptr) return;
        rewrite(request.call, [&](testing::Write& write) { write.idempotency_key = earlier->idempotency_key; });
      }},
-    {"a user's idempotency key is taken for one of the client", "idempotency keys",
+    {"a user's idempotency key is treated as one of the client", "idempotency keys",
      [](core::Request& request) { request.user_idempotency_key = false; }},
     {"a write is repeated at a node that can't know its idempotency key", "idempotency keys",
      [](Outgoing& request, Mutant& mutant) {
@@ -218,11 +218,11 @@ constexpr Mutation all[] = {
      }},
 
     // --- What an answer means.
-    {"a request that was sent is taken for not sent", "was it sent",
+    {"a request that was sent is treated as not sent", "was it sent",
      [](Incoming& answer) {
        if (answer.attempt.meaning.code == ErrorCode::unavailable) answer.reply.sent = Sent::not_sent;
      }},
-    {"a request that was not sent is taken for sent", "was it sent",
+    {"a request that was not sent is treated as sent", "was it sent",
      [](Incoming& answer) { answer.reply.sent = Sent::unknown; }},
     {"a write without idempotency key is treated like one that has it", "retries: unknown outcome",
      [](core::Request& request) { request.has_idempotency_key = true; }},
@@ -269,7 +269,7 @@ constexpr Mutation all[] = {
     {"the rate of retries is not limited", "retry budget",
      [](ClientOptions& options) {
        options.retry.budget.per_second = 0;
-       // So that there are many of them.
+       // Short pauses produce many retries.
        const Backoff brief{5ms, 5ms};
        options.retry.unavailable = options.retry.ambiguous = options.retry.throttled = brief;
        options.retry.attempt_timeout = std::min<Duration>(options.retry.attempt_timeout, 150ms);
@@ -294,7 +294,7 @@ constexpr Mutation all[] = {
      [](core::Request& request, Mutant& mutant) {
        const Scenario& scenario = mutant.scenario();
        if (!core::needs_leader(request.consistency) || scenario.dialects.sdk_levels) return;
-       if (scenario.options.connection.watch_topology) return;  // or it goes to a replica
+       if (scenario.options.connection.watch_topology) return;  // with views, a stale read goes to a replica
        request.consistency = Consistency::stale;
        request.consistency_text = "strong";
      }},
@@ -304,7 +304,7 @@ constexpr Mutation all[] = {
     {"hints are followed without end", "hints",
      [](ClientOptions& options) {
        options.retry.max_hint_hops = any_number;
-       options.connection.watch_topology = false;  // so that they are needed
+       options.connection.watch_topology = false;  // so that hints are needed
      }},
     {"a hint leads back to the node that refused", "hints",
      [](Outgoing& request) {
@@ -341,7 +341,7 @@ constexpr Mutation all[] = {
      }},
 
     // --- Tokens.
-    {"a token is used after its end", "tokens",
+    {"a token is used after it expires", "tokens",
      [](SourceAnswer& answer) {
        if (answer.token && answer.token->expires) *answer.token->expires += 1h;
      }},

@@ -26,8 +26,7 @@ Network::Network(const Scenario& scenario, std::size_t client, Agenda& agenda, T
       dice_(scenario.seed, 100 + client),
       links_(scenario.cluster.nodes) {}
 
-// -- Calls
-// -------------------------------------------------------------------------------------------------------------
+// -- Calls -----------------------------------------------------------------------------------------------------------
 
 void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRecord> record) {
   const core::CallId id = call.id;
@@ -35,16 +34,16 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
   Flight& flight = flights_[id];
   flight.method = call.method;
   flight.node = node;
-  flight.inquiry = std::make_shared<Inquiry>();
-  Inquiry& inquiry = *flight.inquiry;
-  inquiry.method = call.method;
-  inquiry.bytes = *call.payload + call.suffix;
-  inquiry.token = token_in(call.metadata);
-  inquiry.deadline = call.deadline;
-  inquiry.record = std::move(record);
-  // What runs out first, the client's time or the server's, is a matter of chance.
-  if (dice_.chance(0.3)) inquiry.deadline -= dice_.up_to(2ms);
-  inquiry.answer = [this, id](core::Reply reply) { answered(id, std::move(reply)); };
+  flight.server_call = std::make_shared<ServerCall>();
+  ServerCall& server_call = *flight.server_call;
+  server_call.method = call.method;
+  server_call.bytes = *call.payload + call.suffix;
+  server_call.token = token_in(call.metadata);
+  server_call.deadline = call.deadline;
+  server_call.record = std::move(record);
+  // The deadline may expire first on either the client or the server.
+  if (dice_.chance(0.3)) server_call.deadline -= dice_.up_to(2ms);
+  server_call.answer = [this, id](core::Reply reply) { answered(id, std::move(reply)); };
   agenda_.at(call.deadline, [this, id] { end(id, deadline_exceeded, "Deadline Exceeded"); });
 
   Link& link = links_[node];
@@ -68,7 +67,7 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
   agenda_.after(latency(), [this, id, node] { deliver(node, [this, id] { arrive(id); }); });
 }
 
-// What crosses a link that is cut waits until it is healed.
+// Traffic on a cut link waits until the link is healed.
 void Network::deliver(std::size_t node, Step step) {
   if (links_[node].cut) return links_[node].waiting.push_back(std::move(step));
   step();
@@ -76,11 +75,11 @@ void Network::deliver(std::size_t node, Step step) {
 
 void Network::arrive(core::CallId id) {
   const auto flight = flights_.find(id);
-  // Given up on the way: its end follows it in the same connection, and nobody begins it.
-  if (flight == flights_.end() || flight->second.inquiry->client_gone) return;
+  // Cancelled in transit: the reset follows on the same connection, so the server never starts the request.
+  if (flight == flights_.end() || flight->second.server_call->client_gone) return;
   if (!servers_.running(flight->second.node)) return end(id, unavailable, "connection reset");
   trace_("client {}: call {} arrives at node {}", client_, number(id), flight->second.node);
-  servers_.arrive(flight->second.node, flight->second.inquiry);
+  servers_.arrive(flight->second.node, flight->second.server_call);
 }
 
 void Network::answered(core::CallId id, core::Reply reply) {
@@ -98,9 +97,9 @@ void Network::answered(core::CallId id, core::Reply reply) {
 void Network::end(core::CallId id, core::Reply reply) {
   const auto found = flights_.find(id);
   if (found == flights_.end()) return;
-  const std::shared_ptr<Inquiry> inquiry = std::move(found->second.inquiry);
+  const std::shared_ptr<ServerCall> server_call = std::move(found->second.server_call);
   flights_.erase(found);
-  tell_server(inquiry);
+  tell_server(server_call);
   reply.id = id;
   sink_.on_reply(std::move(reply));
 }
@@ -118,17 +117,17 @@ void Network::end_later(core::CallId id, Duration delay, int status, std::string
                 [this, id, status, text = std::move(text), sent]() mutable { end(id, status, std::move(text), sent); });
 }
 
-// A call that ended here ends over there a little later.
-void Network::tell_server(const std::shared_ptr<Inquiry>& inquiry) {
-  agenda_.after(latency(), [inquiry] { inquiry->client_gone = true; });
+// The server learns of the end of a call after the network latency.
+void Network::tell_server(const std::shared_ptr<ServerCall>& server_call) {
+  agenda_.after(latency(), [server_call] { server_call->client_gone = true; });
 }
 
 void Network::cancel(core::CallId id) {
   const auto found = flights_.find(id);
   if (found == flights_.end()) return;  // its reply is on its way to the client
-  trace_("client {}: call {} is given up", client_, number(id));
-  tell_server(found->second.inquiry);
-  // A reply that is faster still counts.
+  trace_("client {}: call {} is abandoned", client_, number(id));
+  tell_server(found->second.server_call);
+  // A reply that arrives before the cancellation completes is still delivered.
   end_later(id, dice_.chance(0.8) ? Duration{0} : dice_.up_to(5ms), cancelled, "CANCELLED");
 }
 
@@ -138,8 +137,7 @@ std::size_t Network::calls_to(std::size_t node) const {
   return count;
 }
 
-// -- Streams
-// -----------------------------------------------------------------------------------------------------------
+// -- Streams ---------------------------------------------------------------------------------------------------------
 
 void Network::watch(core::WatchId id, std::size_t node, const std::string& token) {
   streams_[id].node = node;
@@ -158,7 +156,7 @@ void Network::watch(core::WatchId id, std::size_t node, const std::string& token
   });
 }
 
-// Whether the server has a view that the stream has not told.
+// Sends the server's view if it has changed, and schedules the next poll.
 void Network::look(core::WatchId id) {
   const auto found = streams_.find(id);
   if (found == streams_.end()) return;
@@ -181,7 +179,7 @@ void Network::look(core::WatchId id) {
   });
 }
 
-void Network::news() {
+void Network::publish_views() {
   std::vector<core::WatchId> ids;
   for (const auto& [id, stream] : streams_) {
     if (stream.told) ids.push_back(id);
@@ -192,7 +190,7 @@ void Network::news() {
 void Network::send_view(core::WatchId id, wire::View view) {
   Stream& stream = streams_.at(id);
   stream.last = view;
-  // Within a stream nothing overtakes.
+  // A stream delivers in order.
   stream.last_arrival = std::max(agenda_.now() + latency(), stream.last_arrival);
   agenda_.at(stream.last_arrival, [this, id, node = stream.node, view = std::move(view)]() mutable {
     deliver(node, [this, id, view = std::move(view)]() mutable {
@@ -233,8 +231,7 @@ void Network::cancel(core::WatchId id) {
   agenda_.after(dice_.up_to(1ms), [this, id] { end_stream(id, cancelled, "CANCELLED"); });
 }
 
-// -- Links
-// -------------------------------------------------------------------------------------------------------------
+// -- Links -----------------------------------------------------------------------------------------------------------
 
 void Network::cut(std::size_t node) {
   trace_("client {}: nothing gets through to node {}", client_, node);

@@ -15,7 +15,7 @@
 
 namespace norikv::simulation {
 
-/// What a client's network tells it; each in a turn of its loop.
+/// Receives replies and stream events from the network, for processing on the client's loop.
 class NetworkSink {
  public:
   virtual void on_reply(core::Reply reply) = 0;
@@ -26,8 +26,8 @@ class NetworkSink {
   ~NetworkSink() = default;
 };
 
-/// One client's connections: requests, replies and topology streams, and what gets lost between them. It keeps the
-/// contract of `core::Transport`: each call that was started ends with one reply, each stream with one end.
+/// One client's simulated connections: requests, replies and topology streams, with delays and losses. It keeps the
+/// contract of `core::Transport`: each call ends with exactly one reply, each stream with exactly one end.
 class Network {
  public:
   Network(const Scenario& scenario, std::size_t client, Agenda& agenda, Trace& trace, Servers& servers,
@@ -38,17 +38,17 @@ class Network {
   void cancel(core::CallId id);
   void cancel(core::WatchId id);
 
-  // What happens to the connections to one node.
-  void cut(std::size_t node);    ///< Nothing gets through ...
-  void heal(std::size_t node);   ///< ... until now: what was on its way arrives.
-  void reset(std::size_t node);  ///< All of them break.
+  // Faults of the connections to one node.
+  void cut(std::size_t node);    ///< Holds back all traffic.
+  void heal(std::size_t node);   ///< Ends the cut and delivers the held traffic.
+  void reset(std::size_t node);  ///< Breaks all connections.
   void end_stream(std::size_t node, int status);
   void show_stale_view(std::size_t node);
   [[nodiscard]] bool is_cut(std::size_t node) const { return links_[node].cut; }
-  /// From now on requests get through.
-  void behave() { misbehaves_ = false; }
-  /// Something changed that views show.
-  void news();
+  /// Stops injecting faults into requests.
+  void stop_faults() { misbehaves_ = false; }
+  /// Sends a new view on each stream whose node's view has changed.
+  void publish_views();
 
   /// Calls and streams that have not ended.
   [[nodiscard]] std::size_t open() const { return flights_.size() + streams_.size(); }
@@ -58,7 +58,7 @@ class Network {
   struct Flight {
     wire::Method method{};
     std::size_t node = 0;
-    std::shared_ptr<Inquiry> inquiry;
+    std::shared_ptr<ServerCall> server_call;
     bool reply_vanishes = false;
     bool reply_breaks = false;
   };
@@ -66,7 +66,7 @@ class Network {
     std::size_t node = 0;
     std::uint64_t epoch = 0;
     bool told = false;        ///< A first view was sent.
-    std::uint64_t check = 0;  ///< Which of its scheduled looks counts.
+    std::uint64_t check = 0;  ///< The number of the latest scheduled poll; earlier ones are ignored.
     TimePoint last_arrival{};
     wire::View last;
   };
@@ -82,7 +82,7 @@ class Network {
   void end(core::CallId id, core::Reply reply);
   void end(core::CallId id, int status, std::string text, core::Sent sent = core::Sent::unknown);
   void end_later(core::CallId id, Duration delay, int status, std::string text, core::Sent sent = core::Sent::unknown);
-  void tell_server(const std::shared_ptr<Inquiry>& inquiry);
+  void tell_server(const std::shared_ptr<ServerCall>& server_call);
   void end_stream(core::WatchId id, int status, std::string text);
   void look(core::WatchId id);
   void send_view(core::WatchId id, wire::View view);

@@ -10,10 +10,10 @@
 #include <thread>
 #include <vector>
 
-// What the programs `simulate` and `mutants` share.
+// Helpers for the programs `simulate` and `mutants`.
 namespace norikv::simulation {
 
-/// Reads a command line: options that take a number, and those that take nothing. False if it has anything else.
+/// Parses numeric options and switches. Returns false for any other argument.
 inline bool read_arguments(int count, char** words, const std::map<std::string_view, std::uint64_t*>& numbers,
                            const std::map<std::string_view, bool*>& switches) {
   for (int i = 1; i < count; ++i) {
@@ -30,7 +30,7 @@ inline bool read_arguments(int count, char** words, const std::map<std::string_v
 
 inline std::uint64_t processors() { return std::max(1U, std::thread::hardware_concurrency()); }
 
-/// Calls `work` with each number from `first` on and below `end`, on so many threads.
+/// Calls `work` with each number in [first, end), on `threads` threads.
 template <class Work>
 void on_threads(std::uint64_t threads, std::uint64_t first, std::uint64_t end, Work work) {
   std::atomic<std::uint64_t> next{first};

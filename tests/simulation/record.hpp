@@ -21,30 +21,30 @@
 // What happened to one operation, as its user, the network and the server saw it. Kept by the judge.
 namespace norikv::simulation {
 
-/// The lane of all vectors, beside those of the shards.
+/// The lane of all vector writes, separate from those of the shards.
 inline constexpr std::uint32_t vector_lane = UINT32_MAX;
 
 /// What the server did with a request.
 struct ServerRecord : testing::WriteFate {
   std::optional<TimePoint> served{};  ///< When it read the key, or compared it.
-  /// Another write of the key took effect at the same moment, right behind it: nobody has ever seen it.
+  /// Overwritten in the same commit, so never visible.
   bool unseen = false;
 
   /// Whether it is a write that others may have seen.
   [[nodiscard]] bool took_effect() const { return applied > 0 && !unseen; }
 };
 
-/// What a request of a write is for. Whatever only reads has the second stage alone.
+/// The stage of a write: the read before it, the write itself, the read-back. Reads have only `act`.
 enum class Stage : std::uint8_t { look, act, confirm };
 
-/// What the second read of a key tells of a write that the server has acknowledged, or not answered.
+/// What the read-back shows about a write that was acknowledged or not answered.
 enum class Confirmation : std::uint8_t {
-  none,      ///< Nobody asks: the acknowledgement counts, or there is none.
+  none,      ///< No read-back is needed: the acknowledgement is trusted, or there is none.
   awaited,   ///< The key has not been read yet.
   kept,      ///< It took effect, or makes no difference.
   lost,      ///< It did not take effect, and may be sent again.
   conflict,  ///< It did not take effect, and its condition does not hold any more.
-  unknown,   ///< The key does not have it, and may have had it.
+  unknown,   ///< The key does not hold the value, but may have held it.
   doubted,   ///< It was not answered, and its key has to be read before it is repeated.
   absent,    ///< It was not answered, and its key is as it was before: it may be repeated.
 };
@@ -56,22 +56,22 @@ struct AttemptRecord {
   Stage stage = Stage::act;
   std::size_t node = 0;
   TimePoint started{};
-  std::uint64_t sent = 0;          ///< Its place among everything that happened.
-  std::optional<TimePoint> ended;  ///< When the client was told.
-  std::uint64_t answered = 0;      ///< The answer's place.
-  TimePoint arrived{};             ///< The earliest time at which the answer can have come, as the client knows.
-  Duration round_trip{};           ///< The shortest that the client had seen at its node by then.
+  std::uint64_t sent = 0;          ///< Sequence number of its start.
+  std::optional<TimePoint> ended;  ///< When the client received the reply.
+  std::uint64_t answered = 0;      ///< Sequence number of the reply.
+  TimePoint arrived{};             ///< The reply's earliest possible arrival, as far as the client knows.
+  Duration round_trip{};           ///< The shortest round trip to the node that the client had seen by then.
   Meaning meaning;
   bool given_up = false;   ///< The client cancelled it.
-  bool searches = false;   ///< It asked for a leader that the client did not know.
-  std::size_t token = 0;   ///< Which one it carried, of those that its client was given; 0 = none.
-  bool at_leader = false;  ///< It asked the leader that the client knew.
+  bool searches = false;   ///< Sent while the leader was unknown.
+  std::size_t token = 0;   ///< The number of its token among those that the client received; 0 = none.
+  bool at_leader = false;  ///< Sent to the known leader.
   std::shared_ptr<ServerRecord> server;
   std::string idempotency_key;  ///< Of a write.
   Confirmation confirmation = Confirmation::none;
-  Value value = missing;           ///< What a get brought, or a put wrote; the shard that a snapshot told ...
-  std::optional<Version> version;  ///< ... and its version.
-  bool flag = false;  ///< What a vector's write says that it changed something; that a snapshot names a replica.
+  Value value = missing;           ///< The value read or written; for a snapshot, the returned shard.
+  std::optional<Version> version;  ///< The version of that value.
+  bool flag = false;               ///< A vector write changed something, or a snapshot's reply lists a replica.
 
   [[nodiscard]] bool is_write() const { return writes(method); }
   [[nodiscard]] bool succeeded() const { return ended && meaning.success(); }
@@ -86,32 +86,32 @@ struct AttemptRecord {
   }
 };
 
-/// Whether a write looks at its key first, and what for.
+/// Whether a write reads its key first, and why.
 enum class Looks : std::uint8_t { never, absent, unchanged, update };
 
-/// An update's function ran.
+/// One call of an update function.
 struct Round {
   Value seen = missing;
-  std::optional<Version> version;  ///< Of what was seen.
-  std::optional<Value> stored;     ///< None = it kept what it saw.
+  std::optional<Version> version;  ///< The version of `seen`.
+  std::optional<Value> stored;     ///< None if the function kept the value.
 };
 
-/// What a user asked for, and what became of it.
+/// An operation's parameters, attempts and result.
 struct OperationRecord {
-  std::uint64_t number = 0;  ///< Over all clients.
+  std::uint64_t number = 0;  ///< Index among the operations of its client.
   std::size_t client = 0;
   core::OpId id{};
   wire::Method method{};
-  std::string key;  ///< Of a snapshot one of its shard's; of a vector its id.
+  std::string key;  ///< For a snapshot, any key of the shard; for a vector, its id.
   std::uint32_t shard = 0;
   Value value = missing;          ///< Of a put.
   std::optional<Value> expected;  ///< Of a write with a precondition ...
   std::optional<Version> wanted;  ///< ... and the version of this value.
   Looks looks = Looks::never;
   std::uint32_t max_rounds = 0;  ///< Of an update.
-  std::optional<Duration> ttl;   ///< Of what it writes: how long the server keeps it.
+  std::optional<Duration> ttl;   ///< The time to live, rounded as on the server.
   bool has_idempotency_key = false;
-  std::string idempotency_key;  ///< Of the first request; of an update none: each round has another one.
+  std::string idempotency_key;  ///< Of the first request. Not used by updates, where each round has its own.
   bool users_key = false;       ///< Its user chose the key ...
   bool shares_key = false;      ///< ... and used it for another operation, too.
   Consistency consistency = Consistency::lease;
@@ -121,27 +121,27 @@ struct OperationRecord {
   std::uint64_t begin = 0;  ///< Stamps of the agenda.
   std::uint64_t end = 0;
   bool cancelled = false;  ///< By its user.
-  bool refused = false;    ///< Before it became an operation of the session.
-  core::Ticket ticket;     ///< What it counts for, unless it was refused.
+  bool refused = false;    ///< Rejected at admission, before it reached the session.
+  core::Ticket ticket;     ///< Its admission ticket, unless it was rejected.
 
   int told = 0;
   TimePoint told_at{};
   std::optional<Error> error;
   Version version;       ///< Of a write that succeeded.
-  Value seen = missing;  ///< Of a get that succeeded, and the shard that a snapshot told.
-  bool flag = false;     ///< As that of its attempts.
+  Value seen = missing;  ///< The value that a get returned, or the shard that a snapshot returned.
+  bool flag = false;     ///< See `AttemptRecord::flag`.
   std::vector<Round> rounds;
   std::optional<Updated> updated;  ///< Of an update that succeeded.
   std::vector<AttemptRecord> attempts;
-  std::size_t step = 0;  ///< The first attempt of the stage at hand.
+  std::size_t step = 0;  ///< The first attempt of the current stage.
 
   [[nodiscard]] bool pending() const { return told == 0; }
   [[nodiscard]] bool succeeded() const { return told > 0 && !error; }
   [[nodiscard]] bool is_write() const { return writes(method); }
   [[nodiscard]] bool is_vector() const { return wire::is_vector(method); }
-  /// Its key among those of all operations: keys and vectors may have the same names.
+  /// A unique name for its register: a key and a vector may have the same name.
   [[nodiscard]] std::string register_name() const { return is_vector() ? "vector " + key : key; }
-  /// Writes of one lane keep apart.
+  /// The write queue that it uses.
   [[nodiscard]] std::uint32_t lane() const { return is_vector() ? vector_lane : shard; }
   [[nodiscard]] bool is_snapshot() const { return method == wire::Method::snapshot_shard; }
   /// Whether it succeeded by writing a value, or removing one.
@@ -155,7 +155,7 @@ struct OperationRecord {
     }
     return nullptr;
   }
-  /// The attempt whose answer came last; of two at once that need not be the one that started last.
+  /// The attempt that was answered last. With concurrent attempts, it need not be the one that started last.
   [[nodiscard]] const AttemptRecord& last_answered() const {
     return *std::ranges::max_element(attempts, {}, &AttemptRecord::answered);
   }
@@ -165,14 +165,14 @@ struct OperationRecord {
         std::find_if(attempts.rbegin(), attempts.rend(), [](const auto& each) { return each.is_write(); });
     return last == attempts.rend() ? nullptr : &*last;
   }
-  /// The latest request that may have written: the one that a read behind it is about.
+  /// The latest request that may have been applied, which a read-back checks.
   [[nodiscard]] const AttemptRecord* written() const {
     const auto last = std::find_if(attempts.rbegin(), attempts.rend(), [](const auto& each) {
       return each.is_write() && (each.succeeded() || !each.meaning.definite);
     });
     return last == attempts.rend() ? nullptr : &*last;
   }
-  /// The read behind that one which told what became of it; null = none has.
+  /// The first successful read-back after `written()`; null if there is none.
   [[nodiscard]] const AttemptRecord* read_back() const {
     const AttemptRecord* const write = written();
     for (const AttemptRecord& attempt : attempts) {
@@ -181,24 +181,24 @@ struct OperationRecord {
     }
     return nullptr;
   }
-  /// Whether its key was read once more than it takes to write.
+  /// Whether its key was read more often than a write normally needs.
   [[nodiscard]] bool looked_again() const {
     const auto write =
         std::find_if(attempts.rbegin(), attempts.rend(), [](const auto& each) { return each.is_write(); });
     const auto reads = std::count_if(attempts.rbegin(), write, [](const auto& each) { return each.succeeded(); });
     return reads > 1 || (reads == 1 && write != attempts.rend() && !write->meaning.definite);
   }
-  /// Whether the server refuses to let it read its key: then an acknowledgement counts.
+  /// Whether the server denied a read of its key. The acknowledgement is then trusted.
   [[nodiscard]] bool unreadable() const {
     return std::any_of(attempts.begin(), attempts.end(), [](const auto& each) {
       return !each.is_write() && each.ended && each.meaning.code == ErrorCode::permission_denied;
     });
   }
-  /// Whether some write of it may have been applied, as far as it has been told.
+  /// Whether any of its write attempts has an unknown outcome.
   [[nodiscard]] bool outcome_unknown() const {
     return std::any_of(attempts.begin(), attempts.end(), [](const auto& each) { return each.outcome_unknown(); });
   }
-  /// How often the server applied it, over all its attempts but those that are taken for lost.
+  /// How often the server applied it, excluding attempts that are considered lost.
   [[nodiscard]] std::uint32_t applied() const {
     std::uint32_t times = 0;
     for (const AttemptRecord& attempt : attempts) times += attempt.refuted() ? 0 : attempt.server->applied;
@@ -212,7 +212,7 @@ struct OperationRecord {
   }
 };
 
-/// A promise that was broken: which check noticed it, and how.
+/// A broken guarantee: the check that detected it, and a description.
 struct Violation {
   std::string check;
   std::string detail;

@@ -11,8 +11,8 @@ namespace {
 using namespace std::chrono_literals;
 using testing::Profile;
 
-// The worst a world gets is drawn first, so that most seeds have some quiet corners.
-enum class Mood : std::uint8_t { quiet, bad_network, dying_nodes, hostile_server, everything };
+// The class of faults is chosen first, so that most runs have some components without faults.
+enum class FaultClass : std::uint8_t { quiet, bad_network, dying_nodes, hostile_server, everything };
 
 void draw_cluster(Scenario& scenario, Dice& dice) {
   testing::ClusterConfig& cluster = scenario.cluster;
@@ -25,7 +25,7 @@ void draw_cluster(Scenario& scenario, Dice& dice) {
     cluster.nodes = static_cast<std::uint32_t>(dice.between(1, 5));
     return;
   }
-  // Several real servers never find a leader.
+  // A NoriKV 0.1.0 cluster of several nodes never elects a leader.
   scenario.leaders_possible = !dice.chance(0.04);
   cluster.nodes = scenario.leaders_possible ? 1 : 3;
   cluster.overlap_window = std::chrono::milliseconds{dice.between(0, 5)};
@@ -36,7 +36,7 @@ void draw_network(Scenario& scenario, Dice& dice) {
   scenario.jitter = dice.chance(0.5) ? dice.up_to(3ms) : dice.up_to(60ms);
 }
 
-// A server that loses writes needs a client that reads them back, or one that is alone and keeps them apart.
+// A server that loses writes needs clients that read them back, or a single client whose writes do not overlap.
 Confirm some_confirm(const Scenario& scenario) {
   Dice dice{scenario.seed, 12};
   const std::uint64_t kind = dice.below(10);
@@ -53,7 +53,7 @@ void draw_writes(Scenario& scenario, Dice& dice) {
   } else if (kind == 1) {
     writes.in_flight_per_shard = static_cast<std::uint32_t>(dice.between(2, 4));
     if (writes.confirm == Confirm::never || dice.chance(0.5)) writes.spacing = 25ms;
-    // Spacing is no help if the network takes more away than the server's window leaves.
+    // Spacing does not help if jitter moves two writes into the server's overlap window.
     scenario.jitter = std::min<Duration>(scenario.jitter, 10ms);
   } else if (kind == 2 && writes.confirm != Confirm::never) {
     writes = pipelined;
@@ -61,21 +61,21 @@ void draw_writes(Scenario& scenario, Dice& dice) {
   }
   writes.queued_per_shard = dice.chance(0.3) ? static_cast<std::uint32_t>(dice.between(1, 6)) : 64;
   if (scenario.loses_writes() && writes.in_flight_per_shard != 1) {
-    // The server compares and writes in two steps, and may carry out a repeated write twice: harmless only alone.
+    // The server does not compare and write atomically, and may apply a retry twice: unsafe with concurrent writes.
     scenario.conditions = false;
     scenario.idempotency = false;
   }
 }
 
 void draw_faults(Scenario& scenario, Dice& dice) {
-  const Mood mood = static_cast<Mood>(dice.below(5));
+  const FaultClass fault_class = static_cast<FaultClass>(dice.below(5));
   Faults& faults = scenario.faults;
-  const bool any = mood == Mood::everything;
+  const bool any = fault_class == FaultClass::everything;
   const auto some = [&](double most) {
     return dice.chance(0.6) ? most * static_cast<double>(dice.below(100)) / 100 : 0.0;
   };
   const auto apart = [&](Duration least) { return dice.chance(0.7) ? least + dice.up_to(4s) : Duration{0}; };
-  if (any || mood == Mood::bad_network) {
+  if (any || fault_class == FaultClass::bad_network) {
     faults.not_sent = some(0.15);
     faults.refused_unprocessed = some(0.1);
     faults.broken_before = some(0.1);
@@ -86,12 +86,12 @@ void draw_faults(Scenario& scenario, Dice& dice) {
     faults.partition = apart(500ms);
     faults.stream_end = apart(300ms);
   }
-  if (any || mood == Mood::dying_nodes) {
+  if (any || fault_class == FaultClass::dying_nodes) {
     faults.outage = 300ms + dice.up_to(2s);
     faults.move = apart(100ms);
     faults.stream_end = apart(1s);
   }
-  if (any || mood == Mood::hostile_server) {
+  if (any || fault_class == FaultClass::hostile_server) {
     faults.garbage = some(0.06);
     faults.scripted = some(0.15);
     faults.slow_answer = some(0.3);
@@ -101,10 +101,10 @@ void draw_faults(Scenario& scenario, Dice& dice) {
     faults.stale_view = apart(200ms);
   }
   if (scenario.loses_writes() && scenario.options.writes.in_flight_per_shard > 1) {
-    // What held writes up lets them go together, and no spacing helps.
+    // These faults release delayed writes all at once, which defeats spacing.
     faults.outage = faults.partition = Duration{0};
   }
-  if (scenario.cluster.nodes > 1 && dice.chance(0.25)) faults.renaming = 100ms + dice.up_to(1s);
+  if (scenario.cluster.nodes > 1 && dice.chance(0.25)) faults.node_change = 100ms + dice.up_to(1s);
   if (dice.chance(0.3)) faults.stall = 500ms + dice.up_to(3s);
 }
 
@@ -160,7 +160,7 @@ void draw_tokens(Scenario& scenario, Dice dice) {
     return dice.chance(0.5) ? most * static_cast<double>(dice.below(100)) / 100 : 0.0;
   };
   TokenOptions& options = scenario.options.tokens;
-  options.source = [](TokenReason, const TokenReply&) {};  // the host answers in its place
+  options.source = [](TokenReason, const TokenReply&) {};  // never called: `Host` simulates the source
   options.refresh_before = dice.up_to(1s);
   options.answer_timeout = 200ms + dice.up_to(2s);
   TokenBehaviour& tokens = scenario.tokens;
@@ -173,10 +173,10 @@ void draw_tokens(Scenario& scenario, Dice dice) {
   if (dice.chance(0.5)) tokens.revocation = 300ms + dice.up_to(3s);
 }
 
-// What only a part of the runs uses has random numbers of its own: the others are not changed by it.
-void draw_lives(Scenario& scenario) {
-  Dice mortal{scenario.seed, 5};
-  if (mortal.chance(1.0 / 3)) scenario.mortal = mortal.chance(0.5) ? 0.9 : 0.4;
+// Each optional feature has its own random number generator, so it does not change runs that do not use it.
+void draw_features(Scenario& scenario) {
+  Dice ttls{scenario.seed, 5};
+  if (ttls.chance(1.0 / 3)) scenario.with_ttl = ttls.chance(0.5) ? 0.9 : 0.4;
   draw_tokens(scenario, Dice{scenario.seed, 6});
   Dice reused{scenario.seed, 8};
   if (scenario.idempotency && reused.chance(1.0 / 3)) scenario.reused = reused.chance(0.3) ? 0.9 : 0.4;
@@ -185,13 +185,12 @@ void draw_lives(Scenario& scenario) {
   Dice vectors{scenario.seed, 11};
   if (vectors.chance(0.25)) scenario.vectors = vectors.chance(0.3) ? 0.6 : 0.2;
   Dice snapshots{scenario.seed, 10};
-  // (Among nodes that lead nothing they ask for shards that are not everywhere.)
+  // Without leaders, snapshots cover shards that only some nodes have.
   if (snapshots.chance(scenario.leaders_possible ? 0.25 : 1)) scenario.snapshots = snapshots.chance(0.3) ? 0.3 : 0.05;
   if (scenario.cluster.profile == Profile::replicated || scenario.clients == 1) return;
-  // What others build on a write is there one commit tick later at the earliest: the confirmation counts on that.
+  // Confirmation assumes that a write which depends on another one is applied at least one commit tick later.
   scenario.cluster.commit_delay = true;
-  // It counts on acknowledgements that the client sees soon, too, and can't tell when one was held up for less than a
-  // tick.
+  // It also assumes prompt acknowledgements, and cannot detect a delay of less than one tick.
   scenario.faults.stall = scenario.faults.partition = Duration{0};
   scenario.faults.freezes = false;
   scenario.jitter = std::min<Duration>(scenario.jitter, 10ms);
@@ -242,7 +241,7 @@ std::string Scenario::describe() const {
          std::to_string(options.writes.in_flight_per_shard) + " writes in flight, confirm " +
          std::string{to_string(options.writes.confirm)} + ", latency " + util::to_text(latency) + " + " +
          util::to_text(jitter) + (options.connection.watch_topology ? "" : ", without topology streams") +
-         (mortal > 0 ? ", with TTLs" : "") + (options.tokens.source ? ", with tokens" : "") +
+         (with_ttl > 0 ? ", with TTLs" : "") + (options.tokens.source ? ", with tokens" : "") +
          (reused > 0 ? ", with reused keys" : "") + (snapshots > 0 ? ", with snapshots" : "") +
          (vectors > 0 ? ", with vectors" : "");
 }
@@ -258,7 +257,7 @@ Scenario draw_scenario(std::uint64_t seed) {
   draw_dialects(scenario, dice);
   draw_client(scenario, dice);
   draw_users(scenario, dice);
-  draw_lives(scenario);
+  draw_features(scenario);
   return scenario;
 }
 

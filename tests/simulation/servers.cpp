@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// What a server that knows the SDKs' names understands, in the words of one that knows its own.
+// Translates an SDK name of a consistency level to the server's name.
 std::optional<std::string> from_sdk_level(const std::string& text) {
   if (text == "lease" || text == "linearizable") return "strong";
   if (text == "stale_ok") return "eventual";
@@ -23,7 +23,7 @@ struct Scripted {
   const char* pushback = nullptr;
 };
 
-// Statuses that say nothing about the request; no write is carried out that gets one.
+// Injected statuses, unrelated to the request. A write that gets one is not applied.
 constexpr Scripted scripted[] = {
     {3, "No such thing"},
     {6, "Already there"},
@@ -77,34 +77,34 @@ Servers::Servers(const Scenario& scenario, Agenda& agenda, Trace& trace)
     static_cast<void>(ask_vectors(vectors_, {node, node, agenda.now()}, wire::Method::vector_create_index, index));
 }
 
-// -- Requests
-// ----------------------------------------------------------------------------------------------------------
+// -- Requests --------------------------------------------------------------------------------------------------------
 
-void Servers::arrive(std::size_t node, Shared inquiry) {
+void Servers::arrive(std::size_t node, Shared server_call) {
   if (misbehave(scenario_.faults.slow_answer)) {
-    // Short of what a lane waits for after an unknown outcome: a server that takes longer can't be helped.
+    // Shorter than `lane_settle`: the client cannot keep writes in order with a slower server.
     const Duration pause = scenario_.options.writes.spacing > Duration{0} ? dice_.up_to(3ms) : dice_.up_to(120ms);
-    agenda_.after(pause, [this, node, inquiry, process = nodes_[node].process] {
-      if (nodes_[node].running && nodes_[node].process == process) serve(node, inquiry);
+    agenda_.after(pause, [this, node, server_call, process = nodes_[node].process] {
+      if (nodes_[node].running && nodes_[node].process == process) serve(node, server_call);
     });
     return;
   }
-  serve(node, inquiry);
+  serve(node, server_call);
 }
 
-void Servers::serve(std::size_t node, const Shared& inquiry) {
-  if (nodes_[node].frozen) return nodes_[node].held.push_back(inquiry);
-  // Given up before it was begun.
-  if (inquiry->client_gone) return;
-  if (std::optional<std::string> refusal = refusal_of(inquiry->token)) return reply(inquiry, 16, std::move(*refusal));
-  if (refuse_by_script(inquiry)) return;
-  std::optional<ServerRequest> request = decode_request(inquiry->method, inquiry->bytes);
-  if (!request) return reply(inquiry, 13, "the request does not parse");
-  if (inquiry->record) inquiry->record->served = agenda_.now();
-  if (inquiry->method == wire::Method::get) return serve_read(node, inquiry, std::move(*request));
-  if (wire::is_vector(inquiry->method)) return serve_vector(node, inquiry);
-  if (inquiry->method == wire::Method::snapshot_shard) return serve_snapshot(node, inquiry, request->shard);
-  serve_write(node, inquiry, std::move(*request));
+void Servers::serve(std::size_t node, const Shared& server_call) {
+  if (nodes_[node].frozen) return nodes_[node].held.push_back(server_call);
+  // Abandoned before the server started it.
+  if (server_call->client_gone) return;
+  if (std::optional<std::string> refusal = refusal_of(server_call->token))
+    return reply(server_call, 16, std::move(*refusal));
+  if (refuse_by_script(server_call)) return;
+  std::optional<ServerRequest> request = decode_request(server_call->method, server_call->bytes);
+  if (!request) return reply(server_call, 13, "the request does not parse");
+  if (server_call->record) server_call->record->served = agenda_.now();
+  if (server_call->method == wire::Method::get) return serve_read(node, server_call, std::move(*request));
+  if (wire::is_vector(server_call->method)) return serve_vector(node, server_call);
+  if (server_call->method == wire::Method::snapshot_shard) return serve_snapshot(node, server_call, request->shard);
+  serve_write(node, server_call, std::move(*request));
 }
 
 std::optional<std::string> Servers::refusal_of(const std::string& token) {
@@ -117,40 +117,40 @@ std::optional<std::string> Servers::refusal_of(const std::string& token) {
     case 1:
       return "Not good: " + token;
     case 2:
-      return "Not good: " + token.substr(0, 12);  // cut on its way
+      return "Not good: " + token.substr(0, 12);  // truncated in transit
     default:
-      return std::string(token_dice_.between(170, 220), '.') + token;  // errors of the client cut it
+      return std::string(token_dice_.between(170, 220), '.') + token;  // the client's error truncates it
   }
 }
 
-bool Servers::refuse_by_script(const Shared& inquiry) {
+bool Servers::refuse_by_script(const Shared& server_call) {
   if (!misbehave(scenario_.faults.scripted)) return false;
   const Scripted& chosen = scripted[dice_.below(std::size(scripted))];
   core::Reply made;
   made.status = chosen.status;
   made.message = chosen.text;
   if (chosen.pushback != nullptr) made.metadata.emplace_back("grpc-retry-pushback-ms", chosen.pushback);
-  reply(inquiry, std::move(made));
+  reply(server_call, std::move(made));
   return true;
 }
 
-void Servers::serve_read(std::size_t node, const Shared& inquiry, ServerRequest request) {
+void Servers::serve_read(std::size_t node, const Shared& server_call, ServerRequest request) {
   if (scenario_.dialects.sdk_levels) {
     const std::optional<std::string> level = from_sdk_level(request.consistency);
-    if (!level) return reply(inquiry, 3, "Unknown consistency level: " + request.consistency);
+    if (!level) return reply(server_call, 3, "Unknown consistency level: " + request.consistency);
     request.consistency = *level;
   }
   const auto entry =
       model_->read(static_cast<testing::NodeIndex>(node), request.write.key, request.consistency, agenda_.now());
-  if (!entry) return refuse(inquiry, node, entry.error());
+  if (!entry) return refuse(server_call, node, entry.error());
   const std::optional<Entry> told = stale_or(request, *entry);
-  if (!told && scenario_.dialects.missing_is_not_found) return reply(inquiry, 5, "no such key");
+  if (!told && scenario_.dialects.missing_is_not_found) return reply(server_call, 5, "no such key");
   core::Reply made;
   made.body = encode_get_response(told);
-  reply(inquiry, std::move(made));
+  reply(server_call, std::move(made));
 }
 
-// Who asks for any replica's word may hear what was so a while ago.
+// A read that any replica may answer sometimes returns the previous value.
 std::optional<Entry> Servers::stale_or(const ServerRequest& request, const std::optional<Entry>& entry) {
   Told& told = told_[request.write.key];
   const auto version = [](const std::optional<Entry>& of) { return of ? std::optional(of->version) : std::nullopt; };
@@ -159,24 +159,24 @@ std::optional<Entry> Servers::stale_or(const ServerRequest& request, const std::
   return any_replica && misbehave(0.3) ? told.before : entry;
 }
 
-void Servers::serve_write(std::size_t node, const Shared& inquiry, ServerRequest request) {
-  request.write.fate = inquiry->record;
+void Servers::serve_write(std::size_t node, const Shared& server_call, ServerRequest request) {
+  request.write.fate = server_call->record;
   auto started = model_->begin_write(static_cast<testing::NodeIndex>(node), std::move(request.write), agenda_.now());
-  if (!started) return refuse(inquiry, node, started.error());
-  if (started->repeated) return finish_write(inquiry, *started->repeated);
-  look_after(std::make_shared<UnderWay>(
-      UnderWay{inquiry, started->ticket, nodes_[node].process, misbehave(scenario_.faults.commit_timeout)}));
+  if (!started) return refuse(server_call, node, started.error());
+  if (started->repeated) return finish_write(server_call, *started->repeated);
+  poll_write(std::make_shared<UnderWay>(
+      UnderWay{server_call, started->ticket, nodes_[node].process, misbehave(scenario_.faults.commit_timeout)}));
 }
 
 // A write takes effect when it arrives, and is answered when it is committed.
-void Servers::serve_vector(std::size_t node, const Shared& inquiry) {
+void Servers::serve_vector(std::size_t node, const Shared& server_call) {
   const TimePoint now = agenda_.now();
-  const auto answer =
-      ask_vectors(vectors_, {static_cast<testing::NodeIndex>(node), model_->leader(0, now), now, inquiry->record.get()},
-                  inquiry->method, inquiry->bytes);
-  if (!answer) return refuse(inquiry, node, answer.error());
-  const bool in_time = vectors_.answer_due() <= inquiry->deadline;
-  const TimePoint due = std::max(now, std::min(vectors_.answer_due(), inquiry->deadline));
+  const auto answer = ask_vectors(
+      vectors_, {static_cast<testing::NodeIndex>(node), model_->leader(0, now), now, server_call->record.get()},
+      server_call->method, server_call->bytes);
+  if (!answer) return refuse(server_call, node, answer.error());
+  const bool in_time = vectors_.answer_due() <= server_call->deadline;
+  const TimePoint due = std::max(now, std::min(vectors_.answer_due(), server_call->deadline));
   core::Reply made;
   if (in_time) {
     made.body = *answer;
@@ -184,57 +184,59 @@ void Servers::serve_vector(std::size_t node, const Shared& inquiry) {
     made.status = 1;
     made.message = "Timeout expired";
   }
-  agenda_.at(
-      due, [this, node, process = nodes_[node].process, inquiry, made] { answer_later(node, process, inquiry, made); });
+  agenda_.at(due, [this, node, process = nodes_[node].process, server_call, made] {
+    answer_later(node, process, server_call, made);
+  });
 }
 
-// As soon as the node speaks.
-void Servers::answer_later(std::size_t node, std::uint64_t process, const Shared& inquiry, const core::Reply& made) {
+// Replies as soon as the node is not frozen.
+void Servers::answer_later(std::size_t node, std::uint64_t process, const Shared& server_call,
+                           const core::Reply& made) {
   if (!nodes_[node].running || nodes_[node].process != process) return;
-  if (nodes_[node].frozen) return agenda_.after(20ms, [=, this] { answer_later(node, process, inquiry, made); });
-  reply(inquiry, made);
+  if (nodes_[node].frozen) return agenda_.after(20ms, [=, this] { answer_later(node, process, server_call, made); });
+  reply(server_call, made);
 }
 
-void Servers::serve_snapshot(std::size_t node, const Shared& inquiry, std::uint32_t shard) {
+void Servers::serve_snapshot(std::size_t node, const Shared& server_call, std::uint32_t shard) {
   const auto taken = model_->snapshot_shard(static_cast<testing::NodeIndex>(node), shard, agenda_.now());
-  if (!taken) return refuse(inquiry, node, taken.error());
+  if (!taken) return refuse(server_call, node, taken.error());
   core::Reply made;
   made.body = encode_snapshot_response(*taken);
-  reply(inquiry, std::move(made));
+  reply(server_call, std::move(made));
 }
 
-// A write that is under way: asked after until it is answered, its client is gone, or its time is over.
-void Servers::look_after(const std::shared_ptr<UnderWay>& write) {
+// Polls a write until it is answered, abandoned by its client, or past its deadline.
+void Servers::poll_write(const std::shared_ptr<UnderWay>& write) {
   const std::size_t node = write->ticket.node;
-  const Shared& inquiry = write->inquiry;
+  const Shared& server_call = write->server_call;
   const TimePoint now = agenda_.now();
-  if (nodes_[node].process != write->process || !nodes_[node].running || inquiry->client_gone)
+  if (nodes_[node].process != write->process || !nodes_[node].running || server_call->client_gone)
     return model_->abandon_write(write->ticket, now);
   TimePoint again = now + 20ms;
   if (!nodes_[node].frozen) {
     testing::WriteProgress progress = model_->poll_write(write->ticket, now);
     if (progress.answer) {
-      if (!*progress.answer) return refuse(inquiry, node, progress.answer->error());
-      if (write->commit_times_out) return reply(inquiry, 13, "Put failed: CommitTimeout { elapsed_ms: 5000 }");
-      return finish_write(inquiry, **progress.answer);
+      if (!*progress.answer) return refuse(server_call, node, progress.answer->error());
+      if (write->commit_times_out) return reply(server_call, 13, "Put failed: CommitTimeout { elapsed_ms: 5000 }");
+      return finish_write(server_call, **progress.answer);
     }
-    if (inquiry->deadline <= now) {
+    if (server_call->deadline <= now) {
       model_->abandon_write(write->ticket, now);
-      return reply(inquiry, 1, "Timeout expired");
+      return reply(server_call, 1, "Timeout expired");
     }
-    again = std::min(progress.ask_again, std::max(inquiry->deadline, now + 1us));
+    again = std::min(progress.ask_again, std::max(server_call->deadline, now + 1us));
   }
-  // Leaders move meanwhile, and clients go: those are noticed within this time.
-  agenda_.at(std::min(again, now + 20ms), [this, write] { look_after(write); });
+  // Leader changes and abandoned requests are noticed within 20 ms.
+  agenda_.at(std::min(again, now + 20ms), [this, write] { poll_write(write); });
 }
 
-void Servers::finish_write(const Shared& inquiry, Version version) {
+void Servers::finish_write(const Shared& server_call, Version version) {
   core::Reply made;
-  made.body = inquiry->method == wire::Method::put ? encode_put_response(version) : encode_remove_response(version);
-  reply(inquiry, std::move(made));
+  made.body = server_call->method == wire::Method::put ? encode_put_response(version) : encode_remove_response(version);
+  reply(server_call, std::move(made));
 }
 
-void Servers::refuse(const Shared& inquiry, std::size_t node, const testing::Refusal& refusal) {
+void Servers::refuse(const Shared& server_call, std::size_t node, const testing::Refusal& refusal) {
   core::Reply made;
   made.status = static_cast<int>(refusal.code);
   made.message = refusal.text;
@@ -249,7 +251,7 @@ void Servers::refuse(const Shared& inquiry, std::size_t node, const testing::Ref
                                  std::move(hint));
     }
   }
-  reply(inquiry, std::move(made));
+  reply(server_call, std::move(made));
 }
 
 std::string Servers::hint_text(std::size_t node, const testing::Refusal& refusal) {
@@ -270,7 +272,7 @@ std::string Servers::hint_text(std::size_t node, const testing::Refusal& refusal
     }
   }
   if (!scenario_.dialects.hints || refusal.leader_hint.empty()) return {};
-  const bool is_id = refusal.leader_hint.find(':') == std::string::npos;  // of the Vector service always
+  const bool is_id = refusal.leader_hint.find(':') == std::string::npos;  // always true for the Vector service
   if (is_id || !scenario_.dialects.hint_is_id) return refusal.leader_hint;
   for (std::size_t each = 0; each < nodes_.size(); ++each) {
     if (address_of_node(each) == refusal.leader_hint)
@@ -279,8 +281,8 @@ std::string Servers::hint_text(std::size_t node, const testing::Refusal& refusal
   return {};
 }
 
-void Servers::reply(const Shared& inquiry, core::Reply made) {
-  if (inquiry->client_gone) return;
+void Servers::reply(const Shared& server_call, core::Reply made) {
+  if (server_call->client_gone) return;
   if (made.status == 0 && misbehave(scenario_.faults.garbage)) {
     switch (dice_.below(3)) {
       case 0:
@@ -293,11 +295,10 @@ void Servers::reply(const Shared& inquiry, core::Reply made) {
         made.body = "\x0a\x05gar";
     }
   }
-  inquiry->answer(std::move(made));
+  server_call->answer(std::move(made));
 }
 
-// -- Nodes
-// -------------------------------------------------------------------------------------------------------------
+// -- Nodes -----------------------------------------------------------------------------------------------------------
 
 void Servers::stop(std::size_t node) {
   trace_("node {} stops", node);
@@ -326,7 +327,7 @@ void Servers::thaw(std::size_t node) {
   trace_("node {} thaws", node);
   nodes_[node].frozen = false;
   model_->thaw(static_cast<testing::NodeIndex>(node), agenda_.now());
-  for (const Shared& inquiry : std::exchange(nodes_[node].held, {})) serve(node, inquiry);
+  for (const Shared& server_call : std::exchange(nodes_[node].held, {})) serve(node, server_call);
 }
 
 bool Servers::move_leader(std::uint32_t shard, std::size_t node) {
@@ -335,8 +336,7 @@ bool Servers::move_leader(std::uint32_t shard, std::size_t node) {
   return moved;
 }
 
-// -- Views
-// -------------------------------------------------------------------------------------------------------------
+// -- Views -----------------------------------------------------------------------------------------------------------
 
 wire::View Servers::view(std::size_t node) {
   return through_wire(model_->view(static_cast<testing::NodeIndex>(node), agenda_.now()));

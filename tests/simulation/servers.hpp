@@ -19,24 +19,24 @@
 
 namespace norikv::simulation {
 
-/// One request at a server. Shared by the network, which takes its answer and tells when its client is gone.
-struct Inquiry {
+/// One request at a server. Shared with the network, which receives the answer and sets `client_gone`.
+struct ServerCall {
   wire::Method method{};
   std::string bytes;
   std::string token;
   TimePoint deadline{};
-  std::shared_ptr<ServerRecord> record;  ///< None for a probe.
+  std::shared_ptr<ServerRecord> record;  ///< Null for a probe.
   std::function<void(core::Reply)> answer;
   bool client_gone = false;
 };
 
-/// The nodes of the cluster: the model of the server, and what can be wrong with a server.
+/// The nodes of the cluster: the server model with fault injection.
 class Servers {
  public:
   Servers(const Scenario& scenario, Agenda& agenda, Trace& trace);
 
   /// A request has arrived at a node that runs.
-  void arrive(std::size_t node, std::shared_ptr<Inquiry> inquiry);
+  void arrive(std::size_t node, std::shared_ptr<ServerCall> server_call);
 
   [[nodiscard]] bool running(std::size_t node) const { return nodes_[node].running; }
   [[nodiscard]] bool frozen(std::size_t node) const { return nodes_[node].frozen; }
@@ -45,13 +45,13 @@ class Servers {
   void freeze(std::size_t node);
   void thaw(std::size_t node);
   bool move_leader(std::uint32_t shard, std::size_t node);
-  /// From now on the servers do nothing wrong.
-  void behave() { misbehaves_ = false; }
+  /// Stops injecting server faults.
+  void stop_faults() { misbehaves_ = false; }
 
-  /// Why a server takes no request or stream with this token; none = it does.
+  /// The message with which a server rejects this token; none if the token is accepted.
   [[nodiscard]] std::optional<std::string> refusal_of(const std::string& token);
   [[nodiscard]] Authority& authority() { return authority_; }
-  /// When real servers were killed: these forget then which values were to expire.
+  /// When servers of profile `norikv` were killed, which loses their times to live.
   [[nodiscard]] const std::vector<std::uint64_t>& kills() const { return kills_; }
 
   [[nodiscard]] wire::View view(std::size_t node);
@@ -62,7 +62,7 @@ class Servers {
   }
 
  private:
-  using Shared = std::shared_ptr<Inquiry>;
+  using Shared = std::shared_ptr<ServerCall>;
   struct Node {
     bool running = true;
     bool frozen = false;
@@ -70,29 +70,29 @@ class Servers {
     std::vector<Shared> held;
   };
   struct UnderWay {
-    Shared inquiry;
+    Shared server_call;
     testing::WriteTicket ticket;
     std::uint64_t process = 0;
     bool commit_times_out = false;
   };
 
-  void serve(std::size_t node, const Shared& inquiry);
-  bool refuse_by_script(const Shared& inquiry);
-  void serve_read(std::size_t node, const Shared& inquiry, ServerRequest request);
+  void serve(std::size_t node, const Shared& server_call);
+  bool refuse_by_script(const Shared& server_call);
+  void serve_read(std::size_t node, const Shared& server_call, ServerRequest request);
   std::optional<Entry> stale_or(const ServerRequest& request, const std::optional<Entry>& entry);
-  void serve_write(std::size_t node, const Shared& inquiry, ServerRequest request);
-  void serve_vector(std::size_t node, const Shared& inquiry);
-  void answer_later(std::size_t node, std::uint64_t process, const Shared& inquiry, const core::Reply& made);
-  void serve_snapshot(std::size_t node, const Shared& inquiry, std::uint32_t shard);
-  void look_after(const std::shared_ptr<UnderWay>& write);
-  void finish_write(const Shared& inquiry, Version version);
-  void refuse(const Shared& inquiry, std::size_t node, const testing::Refusal& refusal);
-  void reply(const Shared& inquiry, core::Reply reply);
-  void reply(const Shared& inquiry, int status, std::string text) {
+  void serve_write(std::size_t node, const Shared& server_call, ServerRequest request);
+  void serve_vector(std::size_t node, const Shared& server_call);
+  void answer_later(std::size_t node, std::uint64_t process, const Shared& server_call, const core::Reply& made);
+  void serve_snapshot(std::size_t node, const Shared& server_call, std::uint32_t shard);
+  void poll_write(const std::shared_ptr<UnderWay>& write);
+  void finish_write(const Shared& server_call, Version version);
+  void refuse(const Shared& server_call, std::size_t node, const testing::Refusal& refusal);
+  void reply(const Shared& server_call, core::Reply reply);
+  void reply(const Shared& server_call, int status, std::string text) {
     core::Reply made;
     made.status = status;
     made.message = std::move(text);
-    reply(inquiry, std::move(made));
+    reply(server_call, std::move(made));
   }
   [[nodiscard]] std::string hint_text(std::size_t node, const testing::Refusal& refusal);
   [[nodiscard]] bool misbehave(double probability) { return misbehaves_ && dice_.chance(probability); }
@@ -111,7 +111,7 @@ class Servers {
   struct Told {
     std::optional<Entry> last, before;
   };
-  std::map<std::string, Told> told_;  // by key: what reads were told last, and before that
+  std::map<std::string, Told> told_;  // by key: the two latest entries that reads found
 };
 
 }  // namespace norikv::simulation

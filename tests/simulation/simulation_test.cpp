@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint64_t seeds = 2400;
 
-/// Runs those of the seeds whose scenario is wanted; the two cases below share them out.
+/// Runs the seeds whose scenario matches `wanted`. The two cases below cover all seeds.
 template <class Wanted>
 void run_seeds(Wanted wanted) {
   std::uint64_t run = 0;
@@ -34,11 +34,11 @@ void run_seeds(Wanted wanted) {
 
 }  // namespace
 
-TEST_CASE("With servers like the real one every seed keeps every promise") {
+TEST_CASE("With profile norikv no seed violates a guarantee") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::norikv; });
 }
 
-TEST_CASE("With servers as they should be every seed keeps every promise") {
+TEST_CASE("With profile replicated no seed violates a guarantee") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::replicated; });
 }
 
@@ -52,7 +52,7 @@ TEST_CASE("A seed replays exactly") {
   }
 }
 
-TEST_CASE("The seeds do what they are for: operations succeed, fail, and are repeated") {
+TEST_CASE("The seeds cover operations that succeed, fail, and are retried") {
   std::size_t operations = 0;
   std::size_t succeeded = 0;
   std::size_t requests = 0;

@@ -13,7 +13,7 @@ namespace norikv::simulation {
 inline std::uint64_t number(core::CallId id) { return static_cast<std::uint64_t>(id); }
 inline std::uint64_t number(core::WatchId id) { return static_cast<std::uint64_t>(id); }
 
-/// What happened, line by line, for people; empty and free of cost unless it is asked for.
+/// A readable log of a run. Nothing is formatted unless tracing is on.
 class Trace {
  public:
   Trace(const Agenda& agenda, bool on) : agenda_(agenda), start_(agenda.now()), on_(on) {}

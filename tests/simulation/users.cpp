@@ -7,7 +7,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// With at most so many operations the histories stay within what the search can hold.
+// Keeps histories small enough for the linearizability checker.
 constexpr std::size_t max_asked = 120;
 
 }  // namespace
@@ -57,7 +57,7 @@ void Users::ask(const std::string& key) {
   if (users_key && !host_.judge().operation(number).refused) keyed_.push_back(number);
 }
 
-// What a callback does. Half of the users go on at once, some do worse.
+// The callback of each operation. It sometimes submits, cancels, drains or subscribes.
 void Users::follow_up(const OperationRecord& ended) {
   remember(ended);
   if (stopped_ || asked_ >= max_asked) return;
@@ -106,7 +106,7 @@ Host::Ask Users::some_request(const std::string& key) {
   return request;
 }
 
-// Of the key's shard.
+// A snapshot of the key's shard.
 Host::Ask Users::some_snapshot(const std::string& key) {
   Host::Ask request;
   request.method = wire::Method::snapshot_shard;
@@ -158,7 +158,7 @@ std::optional<Host::Stored> Users::decide(const OperationRecord& update) {
   return Host::Stored{values_.next(), some_ttl()};
 }
 
-// An update can't have a key of its user's: each round stores something else.
+// An update cannot have a user's idempotency key, because each round stores a different value.
 void Users::choose_key(Host::Ask& write) {
   if (!write.idempotent || write.looks == Looks::update || !key_dice_.chance(scenario_.reused)) return;
   write.users_key = true;
@@ -166,7 +166,7 @@ void Users::choose_key(Host::Ask& write) {
 }
 
 std::optional<Duration> Users::some_ttl() {
-  if (!ttl_dice_.chance(scenario_.mortal)) return std::nullopt;
+  if (!ttl_dice_.chance(scenario_.with_ttl)) return std::nullopt;
   return ttl_dice_.up_to(ttl_dice_.chance(0.2) ? 3ms : ttl_dice_.chance(0.5) ? 300ms : 3s);
 }
 
@@ -225,11 +225,11 @@ void Users::check_recovered() const {
   for (const std::uint64_t number : trials_) {
     const OperationRecord& trial = host_.judge().operation(number);
     if (trial.refused || (trial.error && trial.error->code == ErrorCode::overloaded)) continue;
-    // Where its acknowledgement or the read behind it took too long nobody can tell what became of a write.
+    // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
     const AttemptRecord* const write = trial.last_write();
     if (trial.error && write != nullptr && write->confirmation == Confirmation::unknown) continue;
     if (trial.error)
-      host_.judge().fail("recovery", trial, "nothing is wrong any more, and it failed: " + trial.error->describe());
+      host_.judge().fail("recovery", trial, "it failed after all faults had ended: " + trial.error->describe());
   }
 }
 

@@ -10,22 +10,22 @@
 
 namespace norikv::simulation {
 
-/// The values that were written, over all clients: each one once.
+/// Generates values that are unique across all clients.
 struct Values {
   Value last = 0;
   Value next() { return ++last; }
 };
 
-/// Those who use one client: at random, and some in answer to what they are told.
+/// The random workload of one client, including calls made from callbacks.
 class Users {
  public:
   Users(const Scenario& scenario, Host& host, Agenda& agenda, Values& values);
 
-  /// They begin, and go on until `stop`.
+  /// Runs the workload until `stop`.
   void start();
   void stop() { stopped_ = true; }
 
-  /// Reads and writes each shard with plenty of time. Whether all of it succeeds is asked of `recovered`.
+  /// Reads and writes each key with a long timeout. `check_recovered` checks that all of it succeeded.
   void try_everything(Duration timeout);
   void check_recovered() const;
 

@@ -14,7 +14,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A world that goes on and on: no seed comes near this.
+// Detects a run that never ends. Normal runs stay far below it.
 constexpr std::uint64_t max_steps = 400'000;
 
 class World {
@@ -36,7 +36,7 @@ class World {
     report.scenario = scenario_.describe();
     trace_("{}", report.scenario);
     try {
-      live();
+      run_phases();
     } catch (Violation& violation) {
       trace_("VIOLATION of {}: {}", violation.check, violation.detail);
       report.violation = std::move(violation);
@@ -54,7 +54,7 @@ class World {
   }
 
  private:
-  void live() {
+  void run_phases() {
     for (std::size_t client = 0; client < hosts_.size(); ++client) {
       hosts_[client]->start();
       users_[client]->start();
@@ -65,15 +65,15 @@ class World {
                     [this] { hosts_[0]->close(dice_.chance(0.5) ? 0s : dice_.up_to(1s)); });
     }
     pass(scenario_.chaos);
-    trace_("everything is well from here on");
+    trace_("fault injection ends");
     chaos_.end();
     recover();
     close();
   }
 
-  // A client in a cluster that is well again does all that it is asked to.
+  // Once the cluster is healthy again, every operation must succeed.
   void recover() {
-    // Streams are opened again within two seconds, and whatever waits for a deadline gets there.
+    // Streams reconnect within two seconds, and pending operations reach their deadlines.
     pass(3s);
     for (const std::unique_ptr<Users>& users : users_) users->stop();
     if (!scenario_.leaders_possible) return pass(6s);
@@ -95,7 +95,7 @@ class World {
     const Effects effects{operations};
     for (const std::unique_ptr<Host>& host : hosts_) {
       host->judge().at_end(effects);
-      host->check_given_back();
+      host->check_released();
     }
     check_histories(effects);
   }
@@ -103,7 +103,7 @@ class World {
   void pass(Duration time) {
     const TimePoint end = agenda_.now() + time;
     while (agenda_.advance(end)) {
-      if (agenda_.steps() > max_steps) throw Violation{"endless", "it goes on and on"};
+      if (agenda_.steps() > max_steps) throw Violation{"endless", "the run exceeds the step limit"};
     }
   }
 

@@ -9,11 +9,11 @@
 
 namespace norikv::simulation {
 
-/// What became of one seed.
+/// The result of one run.
 struct Report {
   std::optional<Violation> violation;
-  std::string scenario;  ///< In words.
-  std::string trace;     ///< If it was asked for.
+  std::string scenario;  ///< A readable description.
+  std::string trace;     ///< Empty unless tracing is on.
   std::size_t operations = 0, succeeded = 0, requests = 0;
   std::uint64_t steps = 0;
 };
