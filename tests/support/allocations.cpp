@@ -27,7 +27,7 @@ void* or_throw(void* memory) {
 
 std::size_t norikv::test::allocations() noexcept { return counted; }
 
-// All of them: with a sanitizer those that are left out would not call these.
+// All overloads are replaced, because a sanitizer's versions of the others would not forward to these.
 void* operator new(std::size_t size) { return or_throw(allocate(size)); }
 void* operator new[](std::size_t size) { return or_throw(allocate(size)); }
 void* operator new(std::size_t size, const std::nothrow_t&) noexcept { return allocate(size); }

@@ -12,7 +12,7 @@
 // Bytes and small data files for tests.
 namespace norikv::tests {
 
-/// The bytes written as hex digits; spaces between them are for the reader.
+/// Decodes hex digits, ignoring spaces.
 inline std::string from_hex(std::string_view hex) {
   std::string digits;
   for (const char c : hex) {
@@ -26,7 +26,7 @@ inline std::string from_hex(std::string_view hex) {
   return bytes;
 }
 
-/// Bytes as a reader of a failed test wants to see them: "0a 01 6b".
+/// Formats bytes for failure messages: "0a 01 6b".
 inline std::string to_hex(std::string_view bytes) {
   static constexpr char digits[] = "0123456789abcdef";
   std::string hex;

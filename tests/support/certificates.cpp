@@ -8,7 +8,7 @@
 namespace norikv::test {
 namespace {
 
-// One shell for all of it: each command takes about ten milliseconds with keys on a curve.
+// One script generates everything. With elliptic-curve keys each command takes about 10 ms.
 constexpr const char* script = R"sh(
 set -eu
 exec >openssl.log 2>&1

@@ -10,22 +10,22 @@ struct Identity {
   std::string key;
 };
 
-/// What tests of TLS need, made by the command `openssl` once per process.
+/// Certificates and keys for TLS tests, generated with the command `openssl` once per process.
 struct Certificates {
-  std::string ca;               ///< The authority that everybody believes in ...
-  std::string other_ca;         ///< ... and one that nobody asked for.
-  Identity server;              ///< By `ca`, for 127.0.0.1, ::1 and localhost.
-  Identity foreign_server;      ///< The same by `other_ca`.
-  Identity named_server;        ///< By `ca`, for "node.norikv.test" alone.
-  Identity expired_server;      ///< As `server`, ended yesterday.
+  std::string ca;               ///< The trusted certificate authority.
+  std::string other_ca;         ///< An untrusted certificate authority.
+  Identity server;              ///< Signed by `ca`, for 127.0.0.1, ::1 and localhost.
+  Identity foreign_server;      ///< The same, signed by `other_ca`.
+  Identity named_server;        ///< Signed by `ca`, for "node.norikv.test" alone.
+  Identity expired_server;      ///< As `server`, expired yesterday.
   Identity future_server;       ///< As `server`, valid from 2040 on.
-  Identity client;              ///< By `ca`.
-  Identity renewed_client;      ///< By `ca` too.
-  Identity foreign_client;      ///< By `other_ca`.
-  Identity expired_client;      ///< By `ca`, ended yesterday.
-  std::string encrypted_key;    ///< The key of `client` behind a passphrase.
-  std::string intermediate_ca;  ///< An authority by `ca` ...
-  Identity remote_server;       ///< ... and as `server`, by that one.
+  Identity client;              ///< Signed by `ca`.
+  Identity renewed_client;      ///< Signed by `ca` too.
+  Identity foreign_client;      ///< Signed by `other_ca`.
+  Identity expired_client;      ///< Signed by `ca`, expired yesterday.
+  std::string encrypted_key;    ///< The key of `client`, encrypted with a passphrase.
+  std::string intermediate_ca;  ///< An intermediate authority, signed by `ca`.
+  Identity remote_server;       ///< As `server`, signed by `intermediate_ca`.
 };
 
 /// Ends the process if `openssl` is missing or fails.

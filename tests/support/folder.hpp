@@ -9,7 +9,7 @@
 
 namespace norikv::test {
 
-/// A folder for the files of a test, gone in the end.
+/// A temporary directory, removed by the destructor.
 class Folder {
  public:
   Folder() {

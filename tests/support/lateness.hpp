@@ -7,8 +7,8 @@
 
 namespace norikv::test {
 
-/// How late this machine runs a thread that is due every millisecond and has nothing to do with the client, from its
-/// creation on. What a check in real time allows for a busy machine.
+/// Measures the machine's scheduling delay since construction, with an independent thread that wakes every millisecond.
+/// Real-time checks add it to their bounds, to tolerate a busy machine.
 class Lateness {
  public:
   Lateness() = default;

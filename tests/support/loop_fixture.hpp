@@ -13,8 +13,8 @@
 
 namespace norikv::test {
 
-/// A uv loop for a test, to be declared before everything that lives on it. What is left on it after the test is
-/// printed and fails the test.
+/// A libuv loop for a test. Declare it before everything that uses it. Handles that remain after the test are printed
+/// and fail the test.
 class LoopFixture {
  public:
   LoopFixture() {
@@ -28,14 +28,14 @@ class LoopFixture {
     if (!loop_) return;
     const auto left = close();
     for (const auto& handle : left) FAIL_CHECK("left on the loop: " << handle);
-    if (!left.empty()) static_cast<void>(loop_.release());  // somebody still believes in it
+    if (!left.empty()) static_cast<void>(loop_.release());  // the remaining handles still point to it
   }
 
   [[nodiscard]] uv_loop_t* loop() noexcept { return loop_.get(); }
 
-  /// Turns the loop until `condition` holds; false if `limit` came first. Keeps turning while nothing holds the loop,
-  /// and looks at the condition once a millisecond, so it may also wait for another thread. A limit of seconds is one
-  /// against hanging, and gets longer by `patience()`.
+  /// Runs the loop until `condition` holds; returns false if `limit` expires first. Polls the condition every
+  /// millisecond, even if the loop is idle, so it can also wait for another thread. A limit of seconds only guards
+  /// against hangs, and is multiplied by `patience()`.
   [[nodiscard]] bool run_until(const std::function<bool()>& condition,
                                std::chrono::nanoseconds limit = std::chrono::seconds{10}) {
     using Limit = std::chrono::duration<double, std::nano>;
@@ -53,14 +53,14 @@ class LoopFixture {
     return holds;
   }
 
-  /// Turns the loop for this long. Only for tests that something does not happen.
+  /// Runs the loop for `time`. Use it only to test that something does not happen.
   void run_for(std::chrono::nanoseconds time) {
     static_cast<void>(run_until([] { return false; }, time));
   }
 
-  /// `uv_run` as a host calls it. True if it returned because nothing holds the loop; false if `limit` came first.
+  /// Calls `uv_run` as an application does. Returns true if the loop became idle, false if `limit` expired first.
   [[nodiscard]] bool run_until_idle(std::chrono::milliseconds limit = std::chrono::seconds{10}) {
-    uv_update_time(loop_.get());  // it may have stood still for longer than the limit
+    uv_update_time(loop_.get());  // the loop's cached time may be older than the limit
     uv_timer_start(
         &ticker_, [](uv_timer_t* timer) { uv_stop(timer->loop); }, static_cast<std::uint64_t>(limit.count()), 0);
     uv_unref(reinterpret_cast<uv_handle_t*>(&ticker_));
@@ -73,7 +73,7 @@ class LoopFixture {
   /// Whether the next `uv_run` would return without doing anything.
   [[nodiscard]] bool idle() const noexcept { return uv_loop_alive(loop_.get()) == 0; }
 
-  /// What a careless host does before it leaves: closes every handle, whoever it belongs to.
+  /// Closes every handle regardless of its owner, as a careless application does at exit.
   void close_every_handle(uv_close_cb closed = nullptr) {
     std::vector<uv_handle_t*> all;
     uv_walk(
@@ -84,8 +84,7 @@ class LoopFixture {
     }
   }
 
-  /// Closes the loop. The result names the handles that are left on it, one text each; empty = clean, and the loop is
-  /// gone. Otherwise it is as it was.
+  /// Closes the loop and returns an empty list. If handles remain, returns their descriptions and leaves the loop open.
   [[nodiscard]] std::vector<std::string> close() {
     auto* ticker = reinterpret_cast<uv_handle_t*>(&ticker_);
     uv_close(ticker, nullptr);

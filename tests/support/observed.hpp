@@ -50,8 +50,8 @@ inline Lines told(const std::vector<AnyObservation>& observations) {
   return lines;
 }
 
-/// What holds for every story: each operation has one start and one end, with its attempts between them; each attempt
-/// has one start and one end, and they are numbered from 1. What is left open comes back.
+/// Checks the invariants of observer calls: each operation has one start and one end, with its attempts between them;
+/// each attempt has one start and one end, and they are numbered from 1. Also tracks operations that have not ended.
 class Story {
  public:
   void operator()(const OperationStart& start) {

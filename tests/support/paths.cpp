@@ -1,6 +1,6 @@
 #include "support/paths.hpp"
 
-// The only file that knows them, so that all others compile to the same everywhere (for ccache).
+// Only this file contains the paths, so that ccache can share all other objects between checkouts.
 namespace norikv::tests {
 
 std::string data_folder() { return NORIKV_TEST_DATA; }

@@ -6,7 +6,7 @@ namespace norikv::tests {
 
 /// The folder `tests/data`.
 [[nodiscard]] std::string data_folder();
-/// What the proto defines, compiled by protoc.
+/// The path of the descriptor set that protoc compiles from norikv.proto.
 [[nodiscard]] std::string proto_descriptors();
 
 }  // namespace norikv::tests

@@ -5,8 +5,7 @@
 
 namespace norikv::test {
 
-/// By how much a limit against hanging is longer than on an idle machine. `./dev sanitize` gives Meson's timeouts the
-/// same factor.
+/// The factor for timeouts that guard against hangs. `./dev sanitize` applies the same factor to Meson's timeouts.
 [[nodiscard]] inline double patience() {
   const char* const factor = std::getenv("NORIKV_TEST_TIMEOUT_FACTOR");
   return factor == nullptr ? 1 : std::max(1.0, std::atof(factor));

@@ -1,6 +1,6 @@
 """Runs the unittest cases of a script: it ends with `report.main()` instead of `unittest.main()`.
 
-The last line is the one that tests/summary.py counts, `N passed, N failed`. A case's docstring is its sentence.
+The last line is the one that tests/summary.py counts, `N passed, N failed`. A case's docstring is its name.
 """
 
 import sys

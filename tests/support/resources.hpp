@@ -8,14 +8,14 @@
 #include <string>
 #include <thread>
 
-// What this process holds, as Linux counts it.
+// Counts of this process's threads and file descriptors, from /proc.
 namespace norikv::test {
 
 inline std::ptrdiff_t entries(const char* directory) {
   return std::distance(std::filesystem::directory_iterator(directory), std::filesystem::directory_iterator{});
 }
 inline std::ptrdiff_t threads() { return entries("/proc/self/task"); }
-/// Threads whose name, of which Linux keeps 15 characters, is one that `counts` takes.
+/// Counts the threads whose name satisfies `counts`. Linux truncates names to 15 characters.
 template <class Counts>
 std::ptrdiff_t threads_named(Counts counts) {
   std::ptrdiff_t count = 0;
@@ -26,7 +26,7 @@ std::ptrdiff_t threads_named(Counts counts) {
   }
   return count;
 }
-/// Threads without those of gRPC's pools, which start another when much happens at once and keep it.
+/// Counts threads except those of gRPC's pools, which grow under load and do not shrink.
 inline std::ptrdiff_t lasting_threads() {
   return threads_named([](const std::string& name) {
     return name != "default-executo" && name != "resolver-execut" && name != "event_engine" &&
@@ -35,7 +35,7 @@ inline std::ptrdiff_t lasting_threads() {
 }
 inline std::ptrdiff_t descriptors() { return entries("/proc/self/fd"); }
 
-/// Whether it comes down to so much: gRPC ends connections and threads a moment after they are given back.
+/// Waits until `count()` is at most `most`; false on timeout. gRPC releases connections and threads asynchronously.
 template <class Count>
 bool comes_down(Count count, std::ptrdiff_t most) {
   for (int tries = 0; tries < 1000 && count() > most; ++tries)

@@ -140,7 +140,7 @@ Submitted Script::update(std::uint32_t shard, std::function<Change(const std::op
   return submit(std::move(request), write.timeout, key);
 }
 
-// The key (of vectors: the namespace) of an operation is its id: a request on the wire tells whom it is about.
+// The key (for vectors, the namespace) is the operation's id, so each request identifies its operation.
 Submitted Script::submit(core::Request request, Duration timeout, std::string key) {
   Submitted submitted;
   Submitted::State& state = *submitted.state_;
@@ -323,7 +323,7 @@ void Script::oversleep(Duration time) {
 // -- What comes out of the session -----------------------------------------------------------------------------------
 
 void Script::settle() {
-  if (std::exchange(settling_, true)) return;  // a callback that submits: the outer loop goes on
+  if (std::exchange(settling_, true)) return;  // re-entered from a callback: the outer loop continues
   for (;;) {
     for (core::Action& action : session_.take_actions()) carry_out(std::move(action));
     if (session_.deliveries().empty()) break;
@@ -346,7 +346,7 @@ void Script::settle() {
     } else if (auto* decide = std::get_if<core::Decide>(&delivery)) {
       if (session_.undecided(decide->operation) == nullptr) continue;
       Change change = decide->update(decide->found);
-      // The key under which the script knows the operation, whatever key it locks.
+      // "token" is the idempotency key of the update's write.
       session_.on_decided(std::move(*decide), std::move(change), "token", now_);
     } else if (auto* observation = std::get_if<core::Observation>(&delivery)) {
       observations.push_back(std::move(*observation));
@@ -355,7 +355,7 @@ void Script::settle() {
   settling_ = false;
 }
 
-// Whom a request is about; none for a search that asks for a key of nobody.
+// The operation that a request belongs to; none for a probe whose key belongs to no operation.
 core::OpId Script::about(const core::Call& call) const {
   if (wire::is_admin(call.method)) {
     v1::ShardInfo request;
@@ -395,11 +395,11 @@ void Script::carry_out(core::Action action) {
     entry.level = level_of(*call);
     entry.about = about(*call);
     if (entry.about == core::OpId{}) {
-      entry.probe = true;  // for a vector, by a key that is nobody's
+      entry.probe = true;  // a probe for a vector operation: its key belongs to no operation
     } else {
       const Submitted::State& state = *submitted_.at(static_cast<std::uint64_t>(entry.about) - 1).state_;
       entry.shard = state.shard;
-      // Gets that need a leader ask for it themselves; a probe is sent for all others.
+      // A get that needs the leader serves as its own probe; other operations send a separate one.
       const bool of_leaders = entry.level.empty() || entry.level == "lease";
       entry.probe = call->method == a_get && (state.method != a_get || (of_leaders && !state.proves_leader));
     }
@@ -421,7 +421,7 @@ void Script::carry_out(core::Action action) {
   } else if (auto* cancelled_call = std::get_if<core::CancelCall>(&action)) {
     OnWire& request = on_wire_.at(cancelled_call->id);
     REQUIRE(!std::exchange(request.cancelled, true));
-    request.seen = true;  // nobody expects it any more
+    request.seen = true;  // tests need not expect a cancelled request
   } else if (auto* cancelled_watch = std::get_if<core::CancelWatch>(&action)) {
     const auto stream = std::find_if(streams_.begin(), streams_.end(),
                                      [&](const auto& entry) { return entry.second == cancelled_watch->id; });
@@ -431,7 +431,7 @@ void Script::carry_out(core::Action action) {
   }
 }
 
-/// No request starts out of time, for an operation that has ended, or beside another write of a lane.
+/// No request may start after its deadline, for an operation that has ended, or during another write of its lane.
 void Script::check_start(const core::Call& call, const OnWire& request) const {
   REQUIRE(call.deadline > now_);
   if (request.about == core::OpId{}) return;
