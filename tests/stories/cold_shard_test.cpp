@@ -12,8 +12,8 @@ namespace {
 
 constexpr std::size_t operations = 10'000;
 
-/// What the search for the leader cost: the requests that failed, for whoever is asked and does not lead refuses. Those
-/// of the client's own probes are among them.
+/// Measures the cost of a leader search as the requests that failed, including probes: a node that is not the leader
+/// rejects every request.
 class Searching final : public Observer {
  public:
   void on_attempt_start(const AttemptStart& attempt) override {
@@ -23,10 +23,10 @@ class Searching final : public Observer {
     if (attempt.error) failed_.emplace(std::pair{attempt.operation, attempt.number}, starts_.size());
   }
   [[nodiscard]] std::size_t made() const { return failed_.size(); }
-  /// The most of them that were under way at one moment.
+  /// The largest number of them in flight at once.
   [[nodiscard]] std::size_t most_in_flight() const {
     std::size_t most = 0;
-    std::vector<std::size_t> ends;  // of those under way, as counts of starts
+    std::vector<std::size_t> ends;  // of the requests in flight, as counts of starts
     for (std::size_t start = 0; start < starts_.size(); ++start) {
       const auto found = failed_.find(starts_[start]);
       if (found == failed_.end()) continue;
@@ -52,7 +52,7 @@ ClientOptions with_room(const Cluster& cluster) {
   return options;
 }
 
-/// Reads, and every hundredth one is a write: those go one after the other in any case.
+/// Submits 99 % reads and 1 % writes; writes are serialised anyway.
 std::vector<GetOutcome> submit(Guest& guest, std::vector<PutOutcome>& puts) {
   const std::string key = key_of(1);
   std::vector<GetOutcome> gets(operations - operations / 100);
@@ -121,7 +121,7 @@ TEST_CASE("Ten thousand operations on a shard that lost its leader cost at most 
 }
 
 TEST_CASE("Ten thousand operations that wait for a leader have at most two requests in flight") {
-  // Nobody answers: what is sent stays in flight, and can be counted.
+  // No node answers, so all requests stay in flight and can be counted.
   Cluster cluster = start({.nodes = 3, .profile = Profile::replicated, .election = 60s});
   ClientOptions options = with_room(cluster);
   options.connection.watch_topology = false;  // the leader is not known from views

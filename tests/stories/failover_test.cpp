@@ -32,7 +32,7 @@ struct Shard {
   Gap any, reads, writes;
 };
 
-/// Whether the two writers of a shard use idempotency keys: both, none, or one of them. Leaders are dealt out in turn,
+/// Whether the two writers of a shard use idempotency keys: both, none, or one of them. Leaders are assigned in turn,
 /// so every node leads shards of each sort.
 enum class Sort : std::uint8_t { keys, no_keys, mixed };
 Sort sort_of(std::uint32_t shard) { return static_cast<Sort>(shard / 3 % 3); }
@@ -124,7 +124,7 @@ class Traffic {
   std::vector<std::string> wrong_reads_;
 };
 
-/// Every failure is a write without a key that was on the wire to a node that failed, and says so.
+/// Only writes without an idempotency key that were in flight to a failed node may fail, with `maybe_applied`.
 void check_errors(const Traffic& traffic, const std::vector<std::string>& victims) {
   for (const auto& [kind, error] : traffic.errors()) {
     INFO(error.describe());
@@ -148,7 +148,7 @@ void check_histories(Guest& guest, const Cluster& cluster, const Traffic& traffi
     least += static_cast<std::uint64_t>(history.acknowledgements);
     most += static_cast<std::uint64_t>(history.acknowledgements + history.ambiguous);
   }
-  // The cluster numbers what it applied, per shard, without gaps: one more write tells how many there were.
+  // The cluster numbers each shard's applied writes without gaps, so the version of one more write gives their count.
   for (std::uint32_t shard = 0; shard < shards; ++shard) {
     const auto last = guest.put(keys_of(shard, 3, shards)[2], "last");
     REQUIRE(ended(last) == "ok");
@@ -178,9 +178,9 @@ void report(const Traffic& traffic, Duration lateness) {
       in_milliseconds(reads), in_milliseconds(writes[0]), in_milliseconds(writes[2]), in_milliseconds(writes[1]));
 }
 
-/// One failover; the longest time that a shard whose writes all have keys went without one, beyond the machine's
-/// lateness.
-Duration tell_failover(const char* title, ClusterConfig config, WriteOptions writes = {}) {
+/// Runs one failover. Returns the longest gap between successful writes of a shard whose writes all have idempotency
+/// keys, minus the machine's scheduling delay.
+Duration run_failover(const char* title, ClusterConfig config, WriteOptions writes = {}) {
   tell("{}", title);
   config.nodes = 3;
   config.total_shards = shards;
@@ -215,7 +215,7 @@ Duration tell_failover(const char* title, ClusterConfig config, WriteOptions wri
   report(traffic, late);
   const auto addresses = cluster.addresses();
   check_errors(traffic, {addresses[killed], addresses[frozen]});
-  // Slow commits keep a write without a key on its way to the node that dies at any moment.
+  // With slow commits, a write without an idempotency key is always in flight to the node that dies.
   if (config.commit_delay) CHECK_FALSE(traffic.errors().empty());
   check_histories(guest, cluster, traffic);
   Duration without_write{0};
@@ -230,21 +230,21 @@ Duration tell_failover(const char* title, ClusterConfig config, WriteOptions wri
 }  // namespace
 
 TEST_CASE("64 operations in flight survive a leader that dies and another one that freezes") {
-  static_cast<void>(tell_failover("failover, commits at once", {}));
+  static_cast<void>(run_failover("failover, commits at once", {}));
 }
 
 TEST_CASE("64 operations in flight survive a leader that dies and another one that freezes, with slow commits") {
-  // Writes take 50 to 150 ms, so some are on the wire to the node that fails. A lane that is held for one of them lets
-  // the shard's next write wait for `lane_settle`.
+  // Writes take 50 to 150 ms, so some are in flight to the node that fails. The next write of such a shard waits for
+  // `lane_settle`.
   const WriteOptions writes;
-  const Duration gap = tell_failover("failover, commits of 50 to 150 ms", {.commit_delay = true}, writes);
+  const Duration gap = run_failover("failover, commits of 50 to 150 ms", {.commit_delay = true}, writes);
   CHECK(gap <= longest_gap + writes.lane_settle);
 }
 
 TEST_CASE("Without lanes writes with keys pause no longer than reads when a leader fails") {
-  // For a cluster that does not lose overlapping writes, as the replicated one. One commit comes on top.
-  const Duration gap = tell_failover("failover, commits of 50 to 150 ms, lanes lifted", {.commit_delay = true},
-                                     {.in_flight_per_shard = 0});
+  // Safe only if the cluster does not lose overlapping writes, as in profile `replicated`. The bound adds one commit.
+  const Duration gap = run_failover("failover, commits of 50 to 150 ms, unlimited writes in flight",
+                                    {.commit_delay = true}, {.in_flight_per_shard = 0});
   CHECK(gap <= longest_gap + 150ms);
 }
 

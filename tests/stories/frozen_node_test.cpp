@@ -4,13 +4,13 @@
 
 namespace norikv::frozen_node_test {
 
-// A node that hangs is the problem of its own shards.
+// An unresponsive node must affect only its own shards.
 using namespace norikv::test;
 
 namespace {
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr bool times_count = false;  // the flood's work costs several times as much, which the others feel
+constexpr bool times_count = false;  // sanitizers multiply the flood's cost, which slows the other reads
 #else
 constexpr bool times_count = true;
 #endif
@@ -18,12 +18,12 @@ constexpr bool times_count = true;
 constexpr std::uint32_t shards = 24;
 constexpr std::uint32_t victim = 2;
 
-/// Reads shards of the other nodes, so many at a time.
+/// Reads from the shards of the healthy nodes, with `in_flight` reads at a time.
 class Others {
  public:
   Others(Guest& guest, std::vector<std::string> keys) : guest_(guest), keys_(std::move(keys)) {}
 
-  /// How long reads take that start within this time; the loop turns meanwhile.
+  /// Runs the loop and returns the latencies of the reads that start within `time`.
   [[nodiscard]] std::vector<Duration> measure(Duration time) {
     samples_.clear();
     end_ = std::chrono::steady_clock::now() + time;
@@ -34,7 +34,7 @@ class Others {
   [[nodiscard]] const std::vector<Error>& errors() const { return errors_; }
 
  private:
-  // Few, so that what is measured is not how the machine shares its processors out.
+  // Low, so that CPU scheduling does not dominate the measurement.
   static constexpr std::size_t in_flight = 4;
 
   void next() {
@@ -58,7 +58,7 @@ class Others {
   std::vector<Error> errors_;
 };
 
-/// What is submitted for the shards of the node that hangs.
+/// The operations submitted for the shards of the unresponsive node.
 class Flood {
  public:
   Flood(Client& client, const std::vector<std::string>& keys, std::size_t count) {
@@ -97,7 +97,7 @@ double median(std::vector<double> numbers) {
 
 struct Measured {
   std::array<std::vector<double>, 2> p50, p99;  // without and with, per round, in milliseconds
-  /// Of the rounds, in each of which both were measured one after the other.
+  /// The median over all rounds of the p99 with the flood divided by the p99 without it.
   [[nodiscard]] double ratio() const {
     std::vector<double> ratios;
     for (std::size_t round = 0; round < p99[0].size(); ++round) ratios.push_back(p99[1][round] / p99[0][round]);
@@ -105,15 +105,15 @@ struct Measured {
   }
 };
 
-/// A cluster and a client that has read from all of it. Nobody is elected in place of a node that hangs: its shards
-/// hang for as long as it does.
+/// A cluster and a client that has read from every shard. No new leaders are elected, so the shards of an unresponsive
+/// node stay unavailable.
 struct Stage {
   Stage() {
     REQUIRE(ended(guest.ready({.need = Need::all_nodes})) == "ok");
     for (const auto* each : {&keys.victims, &keys.others}) {
       for (const std::string& key : *each) cluster.seed(key, "value");
     }
-    static_cast<void>(others.measure(1s));  // warm
+    static_cast<void>(others.measure(1s));  // warm-up
   }
 
   Cluster cluster = start({.nodes = 3, .total_shards = shards, .profile = Profile::replicated, .election = 600s});
@@ -123,9 +123,9 @@ struct Stage {
   const std::size_t many = 10 * LimitOptions{}.in_flight_per_node;
 };
 
-/// So many rounds more, turn by turn without and with the flood. A turn is as long as it takes until all requests that
-/// hang are given up: three times `attempt_timeout`. The node is cut off and not frozen, for a frozen one would clean
-/// up after each of them in this process, and take from the others what a node that hangs does not.
+/// Adds `rounds` rounds, each with a phase without and a phase with the flood. A phase lasts three times
+/// `attempt_timeout`, so that all hanging requests are abandoned. The node is isolated instead of frozen, because a
+/// frozen node would clean up each request in this process and take CPU time from the others.
 void measure(Measured& measured, Stage& stage, std::size_t rounds) {
   auto& [cluster, guest, keys, others, many] = stage;
   for (std::size_t round = 0; round < rounds; ++round) {
@@ -136,16 +136,16 @@ void measure(Measured& measured, Stage& stage, std::size_t rounds) {
         silence = cluster.isolate(victim);
         flood = std::make_unique<Flood>(guest.client(), keys.victims, many);
       }
-      guest.loop().run_for(100ms);  // the submitting itself is over
+      guest.loop().run_for(100ms);  // exclude the cost of submitting
       const auto samples = others.measure(3000ms);
       measured.p50[with].push_back(in_milliseconds(quantile(samples, 0.5)));
       measured.p99[with].push_back(in_milliseconds(quantile(samples, 0.99)));
       if (flood) {
-        CHECK(flood->waiting() >= LimitOptions{}.in_flight_per_node);  // it weighs on the node to the end
+        CHECK(flood->waiting() >= LimitOptions{}.in_flight_per_node);  // the load lasted for the whole phase
         flood->cancel();
         REQUIRE(guest.loop().run_until([&] { return flood->over(); }, 60s));
         silence.reset();
-        // As before: its shards have an answer again.
+        // Wait until the node's shards answer again.
         for (const std::string& key : keys.victims) REQUIRE(ended(guest.get(key, {.timeout = 20s})) == "ok");
       }
     }
@@ -156,8 +156,8 @@ void measure(Measured& measured, Stage& stage, std::size_t rounds) {
 
 TEST_CASE("A frozen node with ten times its limit submitted to it costs the shards of the others nothing") {
   Stage stage;
-  // Seven rounds on a quiet machine. On one that is busy with other things each look at the ratio is at twice as many
-  // as the one before, all of them, so that there are few looks.
+  // Seven rounds suffice on an idle machine. Otherwise the number of rounds is doubled, and the ratio is computed over
+  // all of them, so that it is evaluated only a few times.
   Measured measured;
   do {
     const std::size_t rounds = std::max<std::size_t>(measured.p99[0].size(), 7);
@@ -172,7 +172,7 @@ TEST_CASE("A frozen node with ten times its limit submitted to it costs the shar
   for (const Error& error : stage.others.errors()) FAIL_CHECK(error.describe());
 }
 
-TEST_CASE("A node that has hung for a while has no more of the client than one that has just begun to") {
+TEST_CASE("A node that has hung for a while uses no more client capacity than one that has just hung") {
   Stage stage;
   stage.cluster.freeze(victim);
   // The client notices: it forgets a leader that does not answer.

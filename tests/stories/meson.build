@@ -1,4 +1,4 @@
-# Users of the installed libraries: the public headers alone. They last seconds, and what they measure is time.
+# These tests use only the public headers. They run for seconds and measure real time.
 story_tests = executable('story_tests',
   files('cold_shard_test.cpp', 'failover_test.cpp', 'frozen_node_test.cpp', 'random_clients_test.cpp',
         '../client/process.cpp', '../support/certificates.cpp'),

@@ -11,8 +11,8 @@
 namespace norikv::random_clients_test {
 
 // Two hundred runs of a client, each determined by a seed: it is created, used while nodes stop and freeze, and closed
-// at any moment. Half of the runs use client certificates and tokens. The clusters are other processes, for their
-// threads come and go.
+// at a random moment. Half of the runs use client certificates and tokens. The clusters run in other processes, so that
+// their threads are not counted.
 using namespace norikv::test;
 
 namespace {
@@ -20,7 +20,7 @@ namespace {
 constexpr std::uint32_t nodes = 3;
 constexpr std::uint32_t shards = 4;
 
-/// Threads of the library, which names them.
+/// Counts the library's threads, by name.
 std::ptrdiff_t own_threads() {
   return threads_named([](const std::string& name) { return name.starts_with("norikv"); });
 }
@@ -131,7 +131,7 @@ class Remote {
   bool stopped_[nodes] = {};
 };
 
-/// Everything a client was asked in one run, and how often each was called back.
+/// The calls made on a client in one run, and how often each was called back.
 class ClientRun {
  public:
   ClientRun(const Remote& cluster, Client& client, Dice& dice) : cluster_(cluster), client_(client), dice_(dice) {}
@@ -169,7 +169,7 @@ class ClientRun {
     }
   }
 
-  /// What was not called back exactly once.
+  /// The number of calls that were not called back exactly once.
   [[nodiscard]] std::size_t not_once() const {
     const auto not_one = std::count_if(once_.begin(), once_.end(), [](const Counter& calls) { return *calls != 1; });
     const auto several = std::count_if(scoped_.begin(), scoped_.end(), [](const Counter& calls) { return *calls > 1; });
@@ -330,7 +330,7 @@ TEST_CASE("200 clients that are closed at any moment under faults call everythin
   const auto run_once = [&](std::uint64_t each) { run_client(each % 2 == 0 ? open : authenticated, each); };
   std::uint64_t seed = 1;
   for (; seed <= 20; ++seed) run_once(seed);
-  // What gRPC needs for itself; no descriptor is needed twice.
+  // The first runs establish a baseline: the threads and descriptors that gRPC keeps for itself.
   std::ptrdiff_t most_threads = 0;
   std::ptrdiff_t least_descriptors = descriptors();
   for (; seed <= 100; ++seed) {

@@ -10,10 +10,10 @@
 #include "client/guest.hpp"
 #include "support/lateness.hpp"
 
-// What the stories share: they last seconds of real time, measure, and print what they measured.
+// Helpers for the stories: scenario tests that run for seconds of real time and print their measurements.
 namespace norikv::test {
 
-/// Prints one line of numbers; also what docs/performance.md quotes.
+/// Prints one line of measurements, as quoted in docs/performance.md.
 template <class... Arguments>
 void tell(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
   const std::string line = fmt::format(format, std::forward<Arguments>(arguments)...);
