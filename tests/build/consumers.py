@@ -19,7 +19,7 @@ CONSUMERS = ROOT / "tests" / "build" / "consumers"
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 import report  # noqa: E402
 
-# As a user writes it, but for where the source comes from.
+# The wrap file that a user would write, but with a local source.
 WRAP = """[wrap-file]
 directory = norikv
 
@@ -70,7 +70,7 @@ class Consumers(unittest.TestCase):
         self.assertRegex(said, r"Ok:\s+1\b")
 
     def test_by_hand(self):
-        """the words of pkg-config alone suffice to compile and link"""
+        """the flags from pkg-config alone suffice to compile and link"""
         words = run("pkg-config", "--cflags", "--libs", "norikv", **self.pkg_config).split()
         self.assertFalse([w for w in words if "grpc" in w or "protobuf" in w], "users of the shared library need no gRPC")
         program = self.folder / "by_hand"
@@ -120,7 +120,7 @@ endforeach()
         (project / "subprojects" / "norikv").symlink_to(ROOT)
         (project / "subprojects" / "norikv.wrap").write_text(WRAP)
         out = self.folder / "subproject"
-        # Not for the speed of the result but of this test: the library is compiled once more.
+        # An unoptimised build keeps this test fast: it compiles the library again.
         said = run("meson", "setup", out, project, "--buildtype=plain", "--wrap-mode=default", "--force-fallback-for=norikv")
         self.assertIn("Subproject norikv", said)
         run("ninja", "-C", out, "uses_norikv", "uses_testing", *(["uses_prometheus"] if self.has_prometheus else []))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""tests/summary.py counts what really ran: programs that crash, hang or lie about their end are failures."""
+"""tests/summary.py counts what really ran: programs that crash, hang or misreport their result are failures."""
 
 import json
 import subprocess
@@ -15,7 +15,7 @@ import report  # noqa: E402
 
 class Counting(unittest.TestCase):
     def check(self, closing, *tests):
-        """What is printed last for tests of which Meson logged these results and outputs."""
+        """Checks the summary line for a Meson log with these results and outputs."""
         with tempfile.NamedTemporaryFile("w", suffix=".json") as log:
             for result, output in tests:
                 log.write(json.dumps({"name": "a test", "result": result, "stdout": output}) + "\n")
@@ -30,11 +30,11 @@ class Counting(unittest.TestCase):
         self.check("3 passed, 2 failed, 1 skipped", ("OK", "1 passed, 0 failed, 1 skipped\n"), ("FAIL", "a\n2 passed, 2 failed\n"))
 
     def test_last_line(self):
-        """only what a program says last counts"""
+        """only a program's last summary line counts"""
         self.check("5 passed, 0 failed", ("OK", "1 passed, 1 failed\n5 passed, 0 failed\nbye\n"))
 
     def test_bad_end(self):
-        """a program that fails after its cases passed is a failed case more"""
+        """a program that fails after its cases passed adds one failed case"""
         for result in ("FAIL", "ERROR", "TIMEOUT", "INTERRUPT"):
             self.check("2 passed, 1 failed", (result, "2 passed, 0 failed\n"))
 

@@ -46,7 +46,7 @@ def is_declared(symbol, api):
 
 
 def library_of(header):
-    """Which library has what a public header declares."""
+    """The library that implements a public header."""
     return "testing" if header.parent.name == "testing" else "prometheus" if header.name == "prometheus.hpp" else "norikv"
 
 
@@ -101,7 +101,7 @@ class Exports(unittest.TestCase):
         names = {plain_name(symbol) for symbol in exported(libraries["prometheus"])}
         for member in ("PrometheusExporter", "~PrometheusExporter", "observer", "Collect"):
             self.assertIn(f"norikv::PrometheusExporter::{member}", names)
-        # Who checks types at run time (`-fsanitize=vptr`) or asks for them needs the class itself.
+        # RTTI and `-fsanitize=vptr` need the class's typeinfo.
         self.assertIn("typeinfo for norikv::PrometheusExporter", exported(libraries["prometheus"]))
 
     def test_events(self):
@@ -121,7 +121,7 @@ class Exports(unittest.TestCase):
             self.assertIn("NODELETE", dynamic)
 
     def test_parser(self):
-        """the reader of headers sees classes, overloads, operators and namespaces"""
+        """the header parser recognises classes, overloads, operators and namespaces"""
         text = ("namespace a::b {\nclass [[nodiscard]] C {\n NORIKV_EXPORT C(); static NORIKV_EXPORT R<C> f(int);\n"
                 " NORIKV_EXPORT R f(); NORIKV_EXPORT C& operator=(C&&) noexcept; int g() { return 1; }\n};\nNORIKV_EXPORT int h();\n}")
         self.assertEqual(declared(text), ["a::b::C::C", "a::b::C::f", "a::b::C::f", "a::b::C::operator=", "a::b::h"])

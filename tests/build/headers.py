@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The public headers: each compiles alone, strictly, and brings nothing foreign into its user's program."""
+"""The public headers: each compiles alone, strictly, and exposes no third-party headers or names."""
 
 import os
 import re
@@ -17,7 +17,7 @@ import report  # noqa: E402
 FLAGS = ["-std=c++20", "-fno-exceptions", "-fno-rtti", "-Wall", "-Wextra", "-Wshadow", "-Wpedantic", "-Werror", "-fsyntax-only", "-x", "c++"]
 FOREIGN = re.compile(r"\b(uv_\w+|grpc\w*|protobuf|nghttp2\w*|fmt)\b")
 ALLOWED_FOREIGN = {"uv_loop_s", "uv_handle_s"}
-# The one public header that is of no use without a foreign library.
+# The only public header that requires a third-party library.
 ALLOWED_INCLUDES = {"norikv/prometheus.hpp": "prometheus/"}
 HEADERS = sorted((ROOT / "include").rglob("*.hpp"))
 include_paths = []
@@ -37,7 +37,7 @@ def foreign_includes(text, allowed="norikv/"):
 
 
 def foreign_names(text):
-    # A transport is named after what it is made of: that is a name of ours.
+    # `TransportKind::grpc` is this library's own name.
     ours = re.sub(r"enum class TransportKind\b[^}]*}|TransportKind::\w+\b(?!::)", "", without_comments(text))
     return [n for n in FOREIGN.findall(ours) if n not in ALLOWED_FOREIGN]
 
@@ -61,7 +61,7 @@ class Alone(unittest.TestCase):
         if compiler is None:
             self.skipTest(f"there is no {compilers[-1]}")
         with ThreadPoolExecutor(os.cpu_count()) as pool:
-            # Twice, to see the include guard. One that needs a foreign library, if it is there.
+            # Included twice to test the include guard. A header is skipped if its third-party library is missing.
             done = pool.map(lambda header: compile_alone(compiler, if_there(header, f"#include <{name(header)}>\n" * 2)), HEADERS)
         self.assertEqual([result.stderr for result in done if result.returncode != 0], [])
 
@@ -76,7 +76,7 @@ class Alone(unittest.TestCase):
 
 class Headers(unittest.TestCase):
     def test_macros(self):
-        """the public headers compile behind macros called min and max"""
+        """the public headers compile with macros named min and max defined"""
         macros = "#include <bits/stdc++.h>\n#include <tl/expected.hpp>\n#define min(a, b) no\n#define max(a, b) no\n"
         done = compile_alone("c++", macros + "#include <norikv/norikv.hpp>\n#include <norikv/testing/cluster.hpp>\n")
         self.assertEqual((done.returncode, done.stderr), (0, ""))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The arrows between the layers (docs/architecture.md): which folder may include what, checked by reading the includes."""
+"""Checks all includes against the permitted dependencies between layers (docs/architecture.md)."""
 
 import re
 import sys
@@ -29,7 +29,7 @@ LAYERS = {
     "src/prometheus": ([], ["prometheus/"]),
     "src/cli": (["src/util"], ["CLI/", "fmt/", "uv.h"]),
 }
-# The one public header that is of no use without a foreign library.
+# The only public header that requires a third-party library.
 FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"]}
 # Only these may include the headers of norikv-testing.
 USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
@@ -50,8 +50,8 @@ def matches(name, patterns):
 
 
 def refusal(layer, kind, name, also=()):
-    """Why a file of a layer may not include a name; None if it may. `also` is foreign and allowed to this file."""
-    arrows, foreign = LAYERS[layer][0], [*LAYERS[layer][1], *also]
+    """Why a file of a layer may not include a name; None if it may. `also`: extra headers allowed for this file."""
+    dependencies, foreign = LAYERS[layer][0], [*LAYERS[layer][1], *also]
     if name.startswith("norikv/testing/"):
         return None if layer in USES_TESTING else f"{layer} may not use norikv-testing"
     if name.startswith("norikv/") or name == "tl/expected.hpp":
@@ -64,7 +64,7 @@ def refusal(layer, kind, name, also=()):
         return None  # the standard library
     target = layer_of("src/" + name)
     if kind == '"' and target is not None:
-        return None if target == layer or target in arrows else f"{layer} -> {target} is not an arrow"
+        return None if target == layer or target in dependencies else f"{layer} -> {target} is not a permitted dependency"
     return f"{layer} may not include {name}"
 
 
@@ -81,8 +81,8 @@ def sources():
 
 
 class Layers(unittest.TestCase):
-    def test_arrows(self):
-        """every include follows an arrow of the table"""
+    def test_dependencies(self):
+        """every include is permitted by the table"""
         bad = [f"{name}: {reason}" for path, name in sources() if (layer := layer_of(name))
                for reason in complaints(layer, path.read_text(encoding="utf-8"), FOREIGN_BY_FILE.get(name, ()))]
         self.assertEqual(bad, [])
@@ -91,8 +91,8 @@ class Layers(unittest.TestCase):
         """every source file belongs to a layer"""
         self.assertEqual([name for _, name in sources() if layer_of(name) is None], [])
 
-    def test_upward_arrow_is_found(self):
-        """an arrow that points up is found"""
+    def test_upward_dependency_is_found(self):
+        """a dependency on a higher layer is found"""
         self.assertEqual(len(complaints("src/core", '#include "client/client_core.hpp"\n')), 1)
         self.assertEqual(len(complaints("src/loop", '#include "core/session.hpp"\n')), 1)
         self.assertEqual(len(complaints("src/cli", '#include "wire/wire.hpp"\n')), 1)

@@ -54,7 +54,7 @@ class WithoutGrpc(unittest.TestCase):
         (project / "subprojects").mkdir()
         wrap = wrap_of(ROOT / "README.md", f"file://{cls.folder / 'norikv.git'}")
         (project / "subprojects" / "norikv.wrap").write_text(wrap)
-        # Not for the speed of the result but of this test.
+        # An unoptimised build keeps this test fast.
         run("meson", "setup", cls.folder / "build", project, "--buildtype=plain", "--force-fallback-for=norikv",
             "-Dnorikv:cli=enabled")
         cls.command = cls.folder / "build" / "subprojects" / "norikv" / "src" / "cli" / "norikv"

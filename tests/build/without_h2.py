@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What is compiled differently without the h2 transport compiles without it too, as strictly as with it.
+"""Sources that depend on NORIKV_WITH_H2 also compile without it, with warnings as errors.
 
 usage: without_h2.py BUILD-DIRECTORY
 """

@@ -1,4 +1,4 @@
-// A user's program that names norikv alone, and has a loop. No server: it asks for what works without one.
+// A user's program that depends only on norikv and has a loop. It uses only functions that need no server.
 #include <cstdio>
 #include <cstring>
 

@@ -1,4 +1,4 @@
-// A user's program that links norikv-prometheus. No server: a client that was never created exports nothing but names.
+// A user's program that links norikv-prometheus. Without a client the exporter provides only the metric names.
 #include <cstdio>
 #include <memory>
 

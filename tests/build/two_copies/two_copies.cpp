@@ -1,5 +1,5 @@
-// A program that has its own copy of norikv.proto, for protobuf's full runtime, beside the lite ones inside of norikv
-// and norikv-testing. Two full copies in one process end it while it is being loaded.
+// A program with its own copy of norikv.proto for protobuf's full runtime, in addition to the lite copies in norikv and
+// norikv-testing. Two full copies would abort the process at load time.
 #include <cstdio>
 #include <cstdlib>
 #include <future>
