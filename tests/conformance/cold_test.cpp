@@ -2,8 +2,8 @@
 
 namespace norikv::cold_test {
 
-// The first touch of each shard, before anything else was asked: the contract's list, 23. On a server that was used
-// before the shards are warm, and it is easy.
+// The first use of each shard: conformance points 23 and 28. These cases run first. On a server that was used before,
+// the shards have leaders already and the cases pass trivially.
 using namespace norikv::test;
 
 TEST_CASE("(23) The first operations on every shard succeed, though a new shard has no leader for a while") {
@@ -23,7 +23,7 @@ TEST_CASE("(23) The first operations on every shard succeed, though a new shard 
 
 TEST_CASE("(28) Many operations at once on a shard whose leader is unknown cost one probe at a time") {
   ClientOptions options = endpoint().options();
-  options.connection.watch_topology = false;  // so that the leader has to be asked for
+  options.connection.watch_topology = false;  // forces a leader search
   Guest guest{options};
   constexpr std::size_t operations = 50;
   const std::string key = endpoint().key("many", endpoint().shards().back());
@@ -31,7 +31,7 @@ TEST_CASE("(28) Many operations at once on a shard whose leader is unknown cost 
   for (const GetOutcome& outcome : gets) guest->get(key, outcome.callback());
   REQUIRE(guest.wait(gets, 60s));
   for (const GetOutcome& outcome : gets) CHECK(ended(outcome) == "ok");
-  // An election of 0.4 s is worth a dozen probes; each of many operations asking for itself would be hundreds.
+  // An election of 0.4 s takes about a dozen probes. One search per operation would take hundreds.
   CHECK(guest->stats().attempts <= operations + 40 * endpoint().nodes().size());
 }
 

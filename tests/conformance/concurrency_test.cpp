@@ -8,15 +8,15 @@
 
 namespace norikv::concurrency_test {
 
-// Many at once: the contract's list, 33 and 34. Today's server loses writes of one shard that arrive together, and only
-// one client's writes are kept apart; so where several clients write, each has a shard of its own.
+// Concurrency: conformance points 33 and 34. NoriKV 0.1.0 loses concurrent writes to one shard, and a client serialises
+// only its own writes. So where several clients write, each has its own shard.
 using namespace norikv::test;
 
 namespace {
 
 std::string number_of(int thread, int step) { return std::to_string(thread) + ":" + std::to_string(step); }
 
-/// A get by a thread that waits for it.
+/// A blocking get.
 Result<std::optional<Entry>> get(Client& client, const std::string& key) {
   const GetOutcome outcome;
   client.get(key, outcome.callback());
@@ -150,7 +150,7 @@ TEST_CASE(
     Guest guest{endpoint().options()};
     REQUIRE(ended(guest.put(key, "0")) == "ok");
   }
-  // Who was told that a write on this version succeeded. Two of them: the server let both through.
+  // Successful writes per expected version. More than one means that the server's conditions are not atomic.
   std::mutex mutex;
   std::map<std::pair<std::uint64_t, std::uint64_t>, int> successes;
   std::atomic<int> raised{0};

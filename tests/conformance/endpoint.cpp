@@ -35,10 +35,10 @@ std::string random_hex() {
   return text.str();
 }
 
-/// What NORIKV_TEST_PROFILE names.
+/// The in-process cluster that NORIKV_TEST_PROFILE selects.
 struct Own {
   Profile profile = Profile::norikv;
-  bool restarted = false;  ///< Put and get count versions apart, as after a restart of the real server.
+  bool restarted = false;  ///< Put and get return different versions, as after a restart of the real server.
 };
 
 Own own_cluster() {
@@ -61,7 +61,7 @@ std::uint32_t shard_count(const std::string& text) {
 }  // namespace
 
 Endpoint& Endpoint::instance() {
-  static Endpoint one;  // begun in the first case, so it ends before gRPC's own statics do
+  static Endpoint one;  // constructed in the first case, so it is destroyed before gRPC's statics
   if (!one.failure_.empty()) FAIL(one.failure_);
   return one;
 }
@@ -111,7 +111,7 @@ void Endpoint::find_out() {
   const ReadyOutcome ready;
   client->wait_ready({.timeout = 15s}, ready.callback());
   if (!ready.wait(60s) || !ready.result()) failure_ = "no node of NORIKV_TEST_NODES answers";
-  // A lone node is not asked, because (23) wants to touch its shards first.
+  // Not checked for a single node, because case (23) must be the first to use its shards.
   if (!failure_.empty() || nodes_.size() < 2) return;
   const GetOutcome found;
   client->get(key("leader", 0), {.timeout = 15s}, found.callback());

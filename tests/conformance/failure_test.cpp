@@ -4,12 +4,12 @@
 
 namespace norikv::failure_test {
 
-// Errors, repeats and time: the contract's list, 19 to 25.
+// Errors, retries and timeouts: conformance points 19 to 25.
 using namespace norikv::test;
 
 namespace {
 
-/// A guest whose leaders are known: each shard was read once.
+/// Reads from each shard once, so that the client knows the leaders.
 void warm_up(Guest& guest) {
   for (const std::uint32_t shard : endpoint().shards())
     REQUIRE(ended(guest.get(endpoint().key("warm", shard))) == "ok");
@@ -21,7 +21,7 @@ bool is_node(const std::string& address) {
 
 }  // namespace
 
-TEST_CASE("(19) Each refusal that a server gives on purpose has its code, and is not an unknown outcome") {
+TEST_CASE("(19) Each rejection by the server has its error code and a definite outcome") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   const auto missing = guest.put(key, "value", {.precondition = at(Version{3, 3})});
@@ -38,7 +38,7 @@ TEST_CASE("(19) Each refusal that a server gives on purpose has its code, and is
   }
 }
 
-TEST_CASE("(20) What would fail again is not tried again") {
+TEST_CASE("(20) A permanent error is not retried") {
   Guest guest{endpoint().options()};
   warm_up(guest);
   const std::string key = fresh_key();
@@ -68,7 +68,7 @@ TEST_CASE("(21) An error carries its attempts, the last answer, the node and the
   CHECK(last.duration > 0ns);
 }
 
-TEST_CASE("(22) What succeeds at first is sent once") {
+TEST_CASE("(22) A successful request is sent once") {
   Guest guest{endpoint().options()};
   warm_up(guest);
   const std::string key = fresh_key();
@@ -81,7 +81,7 @@ TEST_CASE("(22) What succeeds at first is sent once") {
   CHECK(after.attempts == before.attempts + 20);
 }
 
-TEST_CASE("(22) What fails again and again is tried with pauses, not in a tight circle") {
+TEST_CASE("(22) Repeated failures are retried with back-off") {
   const DeadPeer nobody{DeadPeer::Kind::refusing};
   Guest guest{{.nodes = {nobody.address()}}};
   const auto found = guest.get("key", {.timeout = 1s});
@@ -90,7 +90,7 @@ TEST_CASE("(22) What fails again and again is tried with pauses, not in a tight 
   CHECK(found.error().attempts_made < 200);
 }
 
-TEST_CASE("(24) An operation never outlives its time, whoever stays silent") {
+TEST_CASE("(24) An operation ends at its deadline if the node does not answer") {
   const DeadPeer silent{DeadPeer::Kind::silent};
   for (const Duration time : {50ms, 400ms}) {
     Guest guest{{.nodes = {silent.address()}}};
@@ -103,7 +103,7 @@ TEST_CASE("(24) An operation never outlives its time, whoever stays silent") {
   }
 }
 
-TEST_CASE("(24) A cancelled operation ends at once, although nobody answers") {
+TEST_CASE("(24) A cancelled operation ends at once, although the node does not answer") {
   const DeadPeer silent{DeadPeer::Kind::silent};
   Guest guest{{.nodes = {silent.address()}, .timeout = 60s}};
   const GetOutcome found;
@@ -129,7 +129,7 @@ TEST_CASE(
   CHECK(ended(written) == "deadline_exceeded");
   CHECK(written.error().attempts_made <= 1);
   CHECK(written.error().maybe_applied == (written.error().attempts_made == 1));
-  // The lane is held until it surely has arrived or never will: the next write comes after it.
+  // The lane stays blocked until the write is applied or can no longer be, so the next write is ordered after it.
   REQUIRE(ended(guest.put(key, "last")) == "ok");
   CHECK(value_of(guest.get(key)) == "last");
 }

@@ -2,7 +2,7 @@
 
 namespace norikv::lifecycle_test {
 
-// Clients that come, use their connections and go: the contract's list, 5 to 7 and 32.
+// Client lifetime and connections: conformance points 5 to 7 and 32.
 using namespace norikv::test;
 
 TEST_CASE("(5) A client without nodes is refused") {
@@ -12,7 +12,7 @@ TEST_CASE("(5) A client without nodes is refused") {
   CHECK(refused.error().message.find("nodes") != std::string::npos);
 }
 
-TEST_CASE("(5) A client that is told its nodes and the number of shards alone works") {
+TEST_CASE("(5) A client needs only its nodes and the number of shards") {
   Guest guest{{.nodes = endpoint().nodes(), .total_shards = endpoint().total_shards()}};
   CHECK(ended(guest.ready()) == "ok");
   CHECK(ended(guest.get(fresh_key())) == "ok");
@@ -20,7 +20,7 @@ TEST_CASE("(5) A client that is told its nodes and the number of shards alone wo
   CHECK(ClientOptions{}.timeout == 5s);
 }
 
-TEST_CASE("(6) A client closes once, however often it is told, and then refuses what comes") {
+TEST_CASE("(6) Close is idempotent, and a closed client rejects operations") {
   Guest guest{endpoint().options()};
   REQUIRE(ended(guest.get(fresh_key())) == "ok");
   int closed = 0;
@@ -33,7 +33,7 @@ TEST_CASE("(6) A client closes once, however often it is told, and then refuses 
   CHECK(ended(guest.get(fresh_key())) == "closed");
 }
 
-TEST_CASE("(6) A client that goes out of scope gives everything back, on a loop of its own and on ours") {
+TEST_CASE("(6) A client that goes out of scope releases everything, on its own loop and on a borrowed one") {
   {
     const Client own = made(create(endpoint().options()));
     const GetOutcome found;
@@ -49,7 +49,7 @@ TEST_CASE("(6) A client that goes out of scope gives everything back, on a loop 
   CHECK(loop.close().empty());
 }
 
-TEST_CASE("(6) Several clients live side by side") {
+TEST_CASE("(6) Several clients can exist at the same time") {
   Guest first{endpoint().options()};
   Guest second{endpoint().options()};
   Client third = made(create(endpoint().options()));
@@ -76,7 +76,7 @@ TEST_CASE("(7) When no node can be reached an operation ends within its time and
   CHECK_FALSE(guest.put("key", "value", {.timeout = 500ms}).has_value());
 }
 
-TEST_CASE("(7) A node that is not there among those that are is tolerated") {
+TEST_CASE("(7) One unreachable node in the list is tolerated") {
   const DeadPeer bad{DeadPeer::Kind::refusing};
   ClientOptions options = endpoint().options();
   options.nodes.insert(options.nodes.begin(), bad.address());
@@ -123,7 +123,7 @@ TEST_CASE("(32) Gets and removes at the same time get an answer each") {
   CHECK(guest.get(key).value() == std::nullopt);
 }
 
-TEST_CASE("(32) A client that closes with operations on their way and streams open calls each back once") {
+TEST_CASE("(32) A client that closes with operations in flight and streams open calls each back once") {
   std::vector<PutOutcome> puts(8);
   std::vector<GetOutcome> gets(32);
   {
@@ -140,7 +140,7 @@ TEST_CASE("(32) A client that closes with operations on their way and streams op
   }
   for (const PutOutcome& outcome : puts) CHECK((ended(outcome) == "ok" || ended(outcome) == "closed"));
   for (const GetOutcome& outcome : gets) CHECK((ended(outcome) == "ok" || ended(outcome) == "closed"));
-  // The write that was on the wire may still arrive: the next case's must not meet it.
+  // The write that was in flight may still arrive, and must not overlap with a write of the next case.
   LoopFixture{}.run_for(500ms);
 }
 

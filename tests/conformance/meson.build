@@ -1,4 +1,4 @@
-# A user of the installed libraries: the public headers alone.
+# Uses only the public headers, like a user of the installed libraries.
 conformance_tests = executable('conformance_tests',
   files('cold_test.cpp', 'routing_test.cpp', 'lifecycle_test.cpp', 'storage_test.cpp', 'options_test.cpp',
         'failure_test.cpp', 'topology_test.cpp', 'concurrency_test.cpp', 'services_test.cpp', 'endpoint.cpp'),

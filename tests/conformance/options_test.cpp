@@ -2,12 +2,12 @@
 
 namespace norikv::options_test {
 
-// What operations can be told: the contract's list, 14 to 18.
+// Options of operations: conformance points 14 to 18.
 using namespace norikv::test;
 
 namespace {
 
-/// Whether a key disappears soon after a time. Real time, because times to live are.
+/// Whether the key disappears within the given time. Waits in real time, as the server's expiry does.
 bool disappears(Guest& guest, const std::string& key, Duration within) {
   const auto end = std::chrono::steady_clock::now() + within;
   while (std::chrono::steady_clock::now() < end) {
@@ -19,7 +19,7 @@ bool disappears(Guest& guest, const std::string& key, Duration within) {
   return false;
 }
 
-/// What the server itself says of a write.
+/// Options without write confirmation, which expose the server's own reply.
 ClientOptions unconfirmed() {
   ClientOptions options = endpoint().options();
   options.writes.confirm = Confirm::never;
@@ -35,9 +35,9 @@ Entry stored(Guest& guest, const std::string& key) {
 
 }  // namespace
 
-TEST_CASE("(14) A value with a time to live is there, and disappears") {
+TEST_CASE("(14) A value with a time to live is readable, and then expires") {
   // The server forgets times to live when it flushes a shard to disk, which it may do at the first write and at every
-  // hundredth after it. So a value that stayed has two more tries.
+  // hundredth after it. So the test tries up to three times.
   Guest guest{endpoint().options()};
   constexpr Duration ttl = 200ms;
   bool gone = false;
@@ -46,14 +46,14 @@ TEST_CASE("(14) A value with a time to live is there, and disappears") {
     const auto sent = std::chrono::steady_clock::now();
     REQUIRE(ended(guest.put(key, "value", {.ttl = ttl})) == "ok");
     const auto found = guest.get(key);
-    // On a busy machine the time may be over already.
+    // On a busy machine the value may have expired already.
     if (std::chrono::steady_clock::now() < sent + ttl) CHECK(value_of(found) == "value");
     gone = disappears(guest, key, 2s);
   }
   CHECK(gone);
 }
 
-TEST_CASE("(14) A put without a time to live, or with a long one, lifts the one that was there") {
+TEST_CASE("(14) A put without a time to live, or with a long one, replaces the previous time to live") {
   Guest guest{endpoint().options()};
   const std::string for_ever = fresh_key();
   const std::string for_long = fresh_key();
@@ -66,7 +66,7 @@ TEST_CASE("(14) A put without a time to live, or with a long one, lifts the one 
   for (const std::string& key : {for_ever, for_long}) CHECK(value_of(guest.get(key)) == "long");
 }
 
-TEST_CASE("(14) A time to live of ten years is one, and none of zero is taken") {
+TEST_CASE("(14) A time to live of ten years is accepted, and zero is rejected") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "value", {.ttl = max_duration})) == "ok");
@@ -77,7 +77,7 @@ TEST_CASE("(14) A time to live of ten years is one, and none of zero is taken") 
   CHECK(value_of(guest.get(key)) == "value");
 }
 
-TEST_CASE("(15) A put on the version that a get told succeeds") {
+TEST_CASE("(15) A put on the version that a get returned succeeds") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "0")) == "ok");
@@ -87,7 +87,7 @@ TEST_CASE("(15) A put on the version that a get told succeeds") {
   }
 }
 
-TEST_CASE("(15) A put on another version fails, tells both and writes nothing") {
+TEST_CASE("(15) A put on another version fails, reports both versions and writes nothing") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "value")) == "ok");
@@ -128,7 +128,7 @@ TEST_CASE("(15) A put on condition that the key is absent writes once") {
   CHECK(value_of(guest.get(key)) == "third");
 }
 
-TEST_CASE("(15) An update reads again when somebody else wrote in between") {
+TEST_CASE("(15) An update reads again when another client wrote in between") {
   Guest guest{endpoint().options()};
   Client other = made(create(endpoint().options()));
   const std::string key = fresh_key();
@@ -156,7 +156,7 @@ TEST_CASE("(15) An update reads again when somebody else wrote in between") {
   CHECK(value_of(guest.get(key)) == "11");
 }
 
-TEST_CASE("(15) An update writes a missing key, and nothing if it keeps what is there") {
+TEST_CASE("(15) An update writes a missing key, and nothing if it keeps the value") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   for (const bool missing : {true, false}) {
@@ -175,7 +175,7 @@ TEST_CASE("(15) An update writes a missing key, and nothing if it keeps what is 
   }
 }
 
-TEST_CASE("(16) A remove on condition needs a word that the server does not enforce it") {
+TEST_CASE("(16) A conditional remove requires the option unenforced") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "value")) == "ok");
@@ -185,7 +185,7 @@ TEST_CASE("(16) A remove on condition needs a word that the server does not enfo
   CHECK(value_of(guest.get(key)) == "value");
 }
 
-TEST_CASE("(16) An unenforced remove on condition compares, and removes only what matches") {
+TEST_CASE("(16) An unenforced conditional remove compares, and removes only what matches") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "value")) == "ok");
@@ -198,7 +198,7 @@ TEST_CASE("(16) An unenforced remove on condition compares, and removes only wha
   CHECK(guest.get(key).value() == std::nullopt);
 }
 
-TEST_CASE("(17) A repeated idempotency key brings the first version and writes nothing") {
+TEST_CASE("(17) A repeated idempotency key returns the first version and writes nothing") {
   Guest guest{unconfirmed()};
   const std::string key = fresh_key();
   const std::string token = unique_text();
@@ -226,7 +226,7 @@ TEST_CASE("(17) Different idempotency keys are different writes, and so are auto
 }
 
 TEST_CASE("(17) A remove with the idempotency key of a put of the same key removes nothing") {
-  // A hazard of the server, which keeps one list for all methods: a test that it is known, not that it is wanted.
+  // The server keeps one set of idempotency keys for all methods. This documents the hazard; it is not a requirement.
   Guest guest{unconfirmed()};
   const std::string key = fresh_key();
   const std::string token = unique_text();
@@ -251,7 +251,7 @@ TEST_CASE("(18) Every consistency level reads what was written") {
   }
 }
 
-TEST_CASE("(18) A level that the server does not know is an invalid argument in its own words") {
+TEST_CASE("(18) A level that the server does not know is an invalid argument, with the server's message") {
   Guest guest{endpoint().options()};
   const auto found = guest.get(fresh_key(), {.consistency_text = "as you like it"});
   REQUIRE(ended(found) == "invalid_argument");

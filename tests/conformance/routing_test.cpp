@@ -6,7 +6,7 @@
 
 namespace norikv::routing_test {
 
-// Where keys are: the contract's list, 1 to 4.
+// Hashes and shards: conformance points 1 to 4.
 using namespace norikv::test;
 using norikv::tests::from_hex;
 using norikv::tests::read_data;
@@ -14,7 +14,7 @@ using norikv::tests::read_data;
 namespace {
 
 std::string bytes_of(const std::string& hex) { return hex == "-" ? "" : from_hex(hex); }
-/// A key of a shard that the test needs. One of 262,144 is like that if there are 1024 shards.
+/// Searches for a key that satisfies `fits`. With 1024 shards, as few as one in 262,144 do.
 template <class Fits>
 std::string found_key(const Fits& fits) {
   for (std::uint64_t number = 0;; ++number) {
@@ -47,7 +47,7 @@ TEST_CASE("(1) Where the order of floating-point operations matters the shard is
 }
 
 TEST_CASE("(1) The server keeps a key in the shard that the client computes") {
-  if (!endpoint().knows_shards()) return skip("NORIKV_TEST_SHARDS does not tell the server's number of shards");
+  if (!endpoint().knows_shards()) return skip("NORIKV_TEST_SHARDS is not set to the server's number of shards");
   INFO("is NORIKV_TEST_SHARDS=" << endpoint().total_shards() << " the server's number?");
   const std::uint32_t shards = endpoint().total_shards();
   Guest guest{endpoint().options()};
@@ -58,13 +58,13 @@ TEST_CASE("(1) The server keeps a key in the shard that the client computes") {
             const bool in_use = shard_of(key, shards) < endpoint().shards().size();
             return (in_use || shards > 1024) && shard_of(key, shards + 1) == shards;
           }))) == "ok");
-  // A client that asks for nothing knows shards from the server's views alone; they come once a second.
+  // A client without operations learns of shards only from the server's views, which arrive once a second.
   Guest watching{endpoint().options()};
   CHECK(watching.loop().run_until([&] { return watching->cluster()->leader_of(shards - 1) != nullptr; }, 20s));
   CHECK(watching->stats().shard_count_mismatches == 0);
 }
 
-TEST_CASE("(2) No number of buckets leads out of range") {
+TEST_CASE("(2) The jump hash is in range for any number of buckets") {
   CHECK(jump_hash(12345678901234567890u, 0) == 0);
   for (const std::uint64_t hash : {0ull, 1ull, 12345678901234567890ull, ~0ull}) {
     CHECK(jump_hash(hash, 1) == 0);

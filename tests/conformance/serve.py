@@ -18,16 +18,16 @@ import report  # noqa: E402
 norikv = None
 conformance = None
 
-# With slow commits it takes half a minute; on a machine that does much else, a multiple.
+# Seconds. A run with slow commits takes half a minute, and several times that on a busy machine.
 LIMIT = 240
 
-# What one node can't be asked; one of the cases about vectors, for a server either has them or not; a shard that nobody
-# touched, if there is one. Whether profile norikv lets two conditional writes through is a matter of luck.
+# Points with skipped cases: those that need several nodes; one vector case, because a server either has vectors or not;
+# the case that needs an unused shard; and 34, if profile norikv happens to accept two conflicting writes.
 ONE_NODE = {"26", "31"}
 VECTORS = {"35"}
 UNTOUCHED = {"36"}
 LUCK = {"34"}
-# Large values, where nobody says that the server may be destroyed.
+# Large values, skipped unless the server is disposable.
 LARGE = {"11", "12"}
 
 
@@ -39,7 +39,7 @@ def environment(**variables):
 
 @contextlib.contextmanager
 def serving(*arguments, nodes=1):
-    """A server of its own: its addresses."""
+    """Starts a server and yields its addresses."""
     with subprocess.Popen([norikv, "serve", "--port", "0", "--nodes", str(nodes), *arguments], stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, text=True, env=environment()) as server:
         try:
@@ -49,7 +49,7 @@ def serving(*arguments, nodes=1):
 
 
 def ask(addresses, disposable="1", **variables):
-    """Runs the whole list: the finished program."""
+    """Runs the whole list and returns the completed process."""
     return subprocess.run([conformance], timeout=LIMIT, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           env=environment(NORIKV_TEST_NODES=", ".join(addresses) + "\n", NORIKV_TEST_DISPOSABLE=disposable,
                                           **variables))
@@ -85,12 +85,12 @@ class Serve(unittest.TestCase):
             self.check(ask(addresses, NORIKV_TEST_SHARDS="16"), VECTORS | UNTOUCHED)
 
     def test_unknown_shards(self):
-        """a server whose number of shards is not told is asked all the same, but not where it keeps its keys"""
+        """without NORIKV_TEST_SHARDS the list runs, except for the check of key placement"""
         with serving("--shards", "8") as addresses:
             self.check(ask(addresses), ONE_NODE | VECTORS | UNTOUCHED | {"1"}, LUCK)
 
     def test_not_disposable(self):
-        """a server that nobody calls disposable gets no value that could destroy it"""
+        """a server that is not marked as disposable gets no value that could destroy it"""
         with serving("--shards", "16") as addresses:
             self.check(ask(addresses, disposable="", NORIKV_TEST_SHARDS="16"), ONE_NODE | VECTORS | LARGE, LUCK)
 

@@ -6,14 +6,14 @@
 
 namespace norikv::services_test {
 
-// The Vector and Admin services: the contract's list, 35 and 36. NoriKV 0.1.0 has no Vector service.
+// The Vector and Admin services: conformance points 35 and 36. NoriKV 0.1.0 has no Vector service.
 using namespace norikv::test;
 
 namespace {
 
 using Vector = std::vector<float>;
 
-/// One operation, and the loop turned until it has ended.
+/// Starts one operation and runs the loop until it ends.
 template <class T, class Start>
 Result<T> run(Guest& guest, Start start) {
   const Outcome<T> outcome;
@@ -56,7 +56,7 @@ bool unsupported(const Result<T>& result) {
 
 }  // namespace
 
-TEST_CASE("(35) What no server takes as a vector is refused before it is sent") {
+TEST_CASE("(35) An invalid vector request is rejected before it is sent") {
   Guest guest{endpoint().options()};
   const auto attempts = guest->stats().attempts;
   const Vector vector{1, 2};
@@ -75,7 +75,7 @@ TEST_CASE("(35) What no server takes as a vector is refused before it is sent") 
   CHECK(guest->stats().attempts == attempts);
 }
 
-TEST_CASE("(35) A server without vectors says so, to each call and once") {
+TEST_CASE("(35) Without a Vector service each call ends with not_supported and is not retried") {
   Guest guest{endpoint().options()};
   const std::string name = "conformance/" + unique_text();
   const auto created = create(guest, name, {.dimensions = 2});
@@ -134,7 +134,7 @@ TEST_CASE("(36) A snapshot of a shard names it and the leader's replica") {
   }
 }
 
-TEST_CASE("(36) What was written before a snapshot is there after it, and so is what is written then") {
+TEST_CASE("(36) Writes before and after a snapshot are kept") {
   Guest guest{endpoint().options()};
   const std::uint32_t shard = endpoint().shards().back();
   const std::string before = endpoint().key("snapshot", shard);
@@ -155,7 +155,7 @@ TEST_CASE("(36) What was written before a snapshot is there after it, and so is 
 }
 
 TEST_CASE("(36) A snapshot of a shard that was never touched is not_found") {
-  // The last one is touched by the case that asks for the number of shards, and one by the empty key.
+  // Case (1) uses the last shard, and the empty key uses another one.
   std::uint32_t untouched = endpoint().total_shards() - 2;
   if (untouched == shard_of("", endpoint().total_shards())) --untouched;
   if (endpoint().total_shards() < 8 || !endpoint().knows_shards())
@@ -167,12 +167,12 @@ TEST_CASE("(36) A snapshot of a shard that was never touched is not_found") {
   CHECK_FALSE(refused.error().maybe_applied);
 }
 
-TEST_CASE("(36) A shard that there is not is refused before it is asked for") {
+TEST_CASE("(36) A shard number out of range is rejected before it is sent") {
   Guest guest{endpoint().options()};
   CHECK(ended(snapshot(guest, endpoint().total_shards())) == "invalid_argument");
 }
 
-TEST_CASE("(36) Moving a shard is not_supported, in the server's words") {
+TEST_CASE("(36) Moving a shard is not_supported, with the server's message") {
   Guest guest{endpoint().options()};
   REQUIRE(ended(guest.get(endpoint().key("transfer", 0))) == "ok");
   const auto moved =

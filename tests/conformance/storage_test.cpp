@@ -2,7 +2,7 @@
 
 namespace norikv::storage_test {
 
-// What can be stored and read back: the contract's list, 8 to 13.
+// Keys and values: conformance points 8 to 13.
 using namespace norikv::test;
 
 namespace {
@@ -13,7 +13,7 @@ std::string every_byte() {
   return bytes;
 }
 
-/// A value in which no two places look alike.
+/// A value without a repeating pattern.
 std::string numbers(std::size_t kibibytes) {
   std::string value;
   for (std::size_t i = 0; value.size() < kibibytes * 1024; ++i) value += std::to_string(i) + '\0';
@@ -27,7 +27,7 @@ void check_round_trip(Guest& guest, const std::string& key, const std::string& v
   const auto found = guest.get(key);
   REQUIRE(ended(found) == "ok");
   REQUIRE(found->has_value());
-  const bool same = (*found)->value == value;  // no mebibyte in a report
+  const bool same = (*found)->value == value;  // keeps large values out of the failure message
   CHECK(same);
 }
 
@@ -40,7 +40,7 @@ void check_refused(const Result<Written>& written, const char* what) {
 
 }  // namespace
 
-TEST_CASE("(8) What was put is what a get brings, until it is removed") {
+TEST_CASE("(8) A get returns the value that was put, until it is removed") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   check_round_trip(guest, key, "value");
@@ -54,7 +54,7 @@ TEST_CASE("(8) Keys and values hold any bytes") {
   check_round_trip(guest, fresh_key(std::string("\0\0", 2)), std::string("\0", 1));
 }
 
-TEST_CASE("(8) An empty value is there, and is not a missing key") {
+TEST_CASE("(8) An empty value differs from a missing key") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   CHECK(guest.get(key).value() == std::nullopt);
@@ -76,7 +76,7 @@ TEST_CASE("(9) A put over a value replaces it, and after a remove it brings the 
   check_round_trip(guest, key, "three");
 }
 
-TEST_CASE("(9) Removing again, or what never was, is a success") {
+TEST_CASE("(9) Removing a missing key succeeds, also repeatedly") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   for (int time = 0; time < 2; ++time) CHECK(ended(guest.remove(key)) == "ok");
@@ -92,7 +92,7 @@ TEST_CASE("(10) A get of a missing key is a success without an entry") {
   }
 }
 
-TEST_CASE("(11) A key of 1024 bytes is taken, and one of 1025 refused before it is sent") {
+TEST_CASE("(11) A key of 1024 bytes is accepted, and one of 1025 refused before it is sent") {
   Guest guest{endpoint().options()};
   std::string key;
   do key = fresh_key(), key.resize(1024, 'k');
@@ -105,7 +105,7 @@ TEST_CASE("(11) A key of 1024 bytes is taken, and one of 1025 refused before it 
   CHECK(guest->stats().attempts == attempts);
 }
 
-TEST_CASE("(11) A value of 1 MiB is taken") {
+TEST_CASE("(11) A value of 1 MiB is accepted") {
   if (!endpoint().disposable()) return skip(not_disposable);
   Guest guest{endpoint().options()};
   check_round_trip(guest, endpoint().key_of_large_value(), std::string(max_value_size, 'v'));
@@ -140,7 +140,7 @@ TEST_CASE("(12) A value of 512 KiB comes back whole") {
   check_round_trip(guest, endpoint().key_of_large_value(), numbers(512));
 }
 
-TEST_CASE("(12) Special characters and every script are texts like others") {
+TEST_CASE("(12) Special characters and non-Latin scripts are stored unchanged") {
   Guest guest{endpoint().options()};
   for (const std::string& text :
        {std::string("a b\t\r\n%2F/\\\"'`$(x)"), std::string("{\"json\": [1, 2]}"),
@@ -150,7 +150,7 @@ TEST_CASE("(12) Special characters and every script are texts like others") {
   }
 }
 
-TEST_CASE("(13) Each put gives its key a version that was not there before, and a greater one") {
+TEST_CASE("(13) Each put gives its key a new, greater version") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   std::vector<Version> written;
@@ -172,7 +172,7 @@ TEST_CASE("(13) Each put gives its key a version that was not there before, and 
   }
 }
 
-TEST_CASE("(13) A get tells the version of the put before it, as long as the server was not started again") {
+TEST_CASE("(13) A get returns the version of the preceding put, unless the server has restarted") {
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   const auto put = guest.put(key, "value");

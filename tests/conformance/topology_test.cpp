@@ -5,7 +5,7 @@
 
 namespace norikv::topology_test {
 
-// Leaders and views: the contract's list, 26 to 31.
+// Leaders and views: conformance points 26 to 31.
 using namespace norikv::test;
 
 namespace {
@@ -60,7 +60,7 @@ TEST_CASE("(26) A node that does not lead names the leader, and the client goes 
   SUCCEED("a hint was followed");
 }
 
-TEST_CASE("(27) Once a shard's leader is known it is asked alone") {
+TEST_CASE("(27) Once a shard's leader is known requests go only to it") {
   Guest guest{without_views()};
   touch_all(guest);
   CHECK(knows_leaders(guest.client()));
@@ -71,7 +71,7 @@ TEST_CASE("(27) Once a shard's leader is known it is asked alone") {
   CHECK(guest->stats().leader_changes == before.leader_changes);
 }
 
-TEST_CASE("(27) Each node may be the first one named") {
+TEST_CASE("(27) Each node may be the first in the list") {
   for (std::size_t turn = 0; turn < endpoint().nodes().size(); ++turn) {
     ClientOptions options = endpoint().options();
     std::rotate(options.nodes.begin(), options.nodes.begin() + static_cast<std::ptrdiff_t>(turn), options.nodes.end());
@@ -81,7 +81,7 @@ TEST_CASE("(27) Each node may be the first one named") {
   }
 }
 
-TEST_CASE("(29) A subscriber is told what is, then what changes, each change following from the one before") {
+TEST_CASE("(29) A subscriber receives the current state, then each change without gaps") {
   Guest guest{endpoint().options()};
   struct Seen {
     EventKind kind;
@@ -103,12 +103,12 @@ TEST_CASE("(29) A subscriber is told what is, then what changes, each change fol
   }
 }
 
-TEST_CASE("(29) Views that repeat themselves are fresh, and no event") {
+TEST_CASE("(29) An unchanged view counts as fresh and causes no event") {
   Guest guest{endpoint().options()};
   touch_all(guest);
   REQUIRE(ended(guest.ready({.need = Need::all_nodes})) == "ok");
   REQUIRE(guest.loop().run_until([&] { return knows_leaders(guest.client()); }, 20s));
-  // The views that tell of the shards touched just now. Real time: a view per second.
+  // Waits for views that include the shards just used. Real time: one view per second.
   const auto another = [&, nodes = endpoint().nodes().size()](std::uint64_t after) {
     return guest.loop().run_until([&] { return guest->stats().views >= after + 2 * nodes; }, 20s);
   };
@@ -128,7 +128,7 @@ TEST_CASE("(29) Views that repeat themselves are fresh, and no event") {
   }
 }
 
-TEST_CASE("(29) Subscribers come and go, each for itself") {
+TEST_CASE("(29) Subscriptions are independent of each other") {
   Guest guest{endpoint().options()};
   int stays = 0;
   int leaves = 0;
@@ -159,20 +159,20 @@ TEST_CASE("(30) A node is dialled by the address it was configured with, whateve
   }
 }
 
-TEST_CASE("(31) What several nodes tell is one view, in which each touched shard has a leader") {
+TEST_CASE("(31) The views of several nodes are merged into one, in which each used shard has a leader") {
   if (endpoint().nodes().size() < 2) return skip_without(Feature::several_nodes, "there is one node");
   {
     Guest guest{endpoint().options()};
     touch_all(guest);
   }
-  // It asks for nothing: what it knows it has from views.
+  // This client sends no requests, so it learns the leaders from views.
   Guest watching{endpoint().options()};
   REQUIRE(watching.loop().run_until([&] { return knows_leaders(watching.client()); }, 20s));
   REQUIRE(ended(watching.ready({.need = Need::all_nodes})) == "ok");
   std::set<std::string> ids;
   for (const NodeView& node : watching->cluster()->nodes) ids.insert(node.id);
   CHECK(ids.size() == endpoint().nodes().size());
-  // The leaders are right: those that they name answer.
+  // The leaders from the views must accept requests.
   touch_all(watching);
   CHECK(watching->stats().not_leader == 0);
 }
