@@ -169,7 +169,10 @@ BENCHMARK(session_get);
 
 /// The state that a leader search needs to choose the next node.
 struct Choice {
-  explicit Choice(std::size_t nodes) : cluster(bench::addresses(nodes), 1024), rounds(cluster, breakers) {}
+  explicit Choice(std::size_t nodes)
+      : cluster(bench::addresses(nodes), 1024),
+        breakers(nodes, core::Breaker{BreakerOptions{}}),
+        rounds(cluster, breakers) {}
   core::ClusterState cluster;
   std::vector<core::Breaker> breakers;
   core::Rounds rounds;

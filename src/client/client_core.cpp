@@ -111,7 +111,7 @@ void ClientCore::on_reply(core::Reply reply) noexcept { session_.on_reply(std::m
 void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
   session_.on_view(id, std::move(view), now());
 }
-void ClientCore::on_stream_end(core::StreamEnd end) noexcept { session_.on_stream_end(end, now()); }
+void ClientCore::on_stream_end(core::StreamEnd end) noexcept { session_.on_stream_end(std::move(end), now()); }
 
 void ClientCore::carry_out_actions() {
   if (forked()) return;  // a callback of this turn forked: the pending actions belong to the parent

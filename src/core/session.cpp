@@ -20,7 +20,8 @@ std::uint64_t number(OpId id) { return static_cast<std::uint64_t>(id); }
 Session::Session(const ClientOptions& options, std::uint64_t seed)
     : env_(options, seed),
       tokens_(options.tokens),
-      topology_(env_, tokens_),
+      topology_(env_),
+      streams_(env_),
       observer_(env_, topology_.cluster()),
       operations_(options.total_shards, env_.out, &env_.memory),
       calls_(env_, topology_.cluster().slot_count()),
@@ -28,10 +29,13 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       writes_(options.writes, env_.timers, &env_.memory),
       confirmer_(env_, topology_.cluster().slot_count()),
       readiness_(env_),
-      budget_(options.retry.budget) {}
+      budget_(options.retry.budget) {
+  const ClusterState& cluster = topology_.cluster();
+  for (std::size_t node = 0; node < cluster.slot_count(); ++node) streams_.add(node, cluster.address(node), {});
+}
 
 void Session::start(TimePoint now) {
-  topology_.start(now);
+  streams_.start(now);
   run(now);
 }
 
@@ -55,6 +59,8 @@ void Session::run(TimePoint now) {
   for (;;) {
     if (const std::optional<Topology::News> news = topology_.take_news()) {
       on_cluster_change(*news, now);
+    } else if (streams_.has_due()) {
+      open_stream(streams_.take_due(), now);
     } else if (const std::optional<std::uint32_t> lane = writes_.take_changed()) {
       start_writes(*lane, now);
     } else if (const std::optional<Calls::Turn> turn = calls_.next_turn(now)) {
@@ -232,14 +238,12 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::node_slot:
       return calls_.mark_changed(token.subject);
     case TimerKind::view:
-      return topology_.on_view_timer(token.subject, now);
+      topology_.on_view_timer(token.subject, now);
+      return after_view(now);
     case TimerKind::watch:
-      return topology_.on_stream_timer(token.subject, now);
+      return on_stream_timer(token.subject, now);
     case TimerKind::ready_deadline:
-      return readiness_.fail(token.subject, ErrorCode::deadline_exceeded,
-                             "not enough nodes answered in time" +
-                                 (tokens_.failure().empty() ? std::string{} : "; " + tokens_.failure()) +
-                                 topology_.troubles());
+      return readiness_.fail(token.subject, ErrorCode::deadline_exceeded, why_not_ready());
     case TimerKind::token:
       // Those whose token was refused come to wait again.
       if (tokens_.use(now) != nullptr) go_on_with_token(now);
@@ -252,6 +256,7 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
 void Session::close(Duration grace, TimePoint now) {
   const TimePoint ends = now + grace;
   if (!std::exchange(closing_.begun, true)) {
+    streams_.close();
     topology_.close();
     readiness_.fail_all(ErrorCode::closed, "the client was closed");
   } else if (ends >= closing_.grace_ends) {

@@ -17,6 +17,7 @@
 #include <norikv/options.hpp>
 
 #include "core/cluster/readiness.hpp"
+#include "core/cluster/streams.hpp"
 #include "core/cluster/topology.hpp"
 #include "core/environment.hpp"
 #include "core/operations/observer_feed.hpp"
@@ -61,7 +62,7 @@ class Session {
   void on_decided(Decide decided, Result<Change> change, std::string_view idempotency_key, TimePoint now);
   void on_reply(Reply&& reply, TimePoint now);
   void on_view(WatchId id, wire::LeaderView view, TimePoint now);
-  void on_stream_end(const StreamEnd& end, TimePoint now);
+  void on_stream_end(StreamEnd end, TimePoint now);
   /// What the token source says to an `AskToken`.
   void on_token(AskId id, tl::expected<Token, std::string> answer, TimePoint now);
   void advance_to(TimePoint now);
@@ -99,7 +100,7 @@ class Session {
   [[nodiscard]] const Counters& counters() const { return env_.counters; }
   [[nodiscard]] NodeCounterList node_counters() const;
   /// The state of each topology stream, for a new subscriber.
-  [[nodiscard]] std::vector<ConnectionEvent> connection_states() const { return topology_.connection_states(); }
+  [[nodiscard]] std::vector<ConnectionEvent> connection_states() const { return streams_.states(); }
 
  private:
   // session.cpp: an operation from its start to its end
@@ -165,9 +166,15 @@ class Session {
   void fail_condition(Operation& op, const std::optional<Entry>& found, TimePoint now);
   [[nodiscard]] bool trusts_leader(const Operation& op) const;
 
-  // session_cluster.cpp: leaders and nodes that come and go
+  // session_cluster.cpp: topology streams and changes of the cluster
+  void open_stream(const Streams::Due& due, TimePoint now);
+  void on_stream_timer(std::size_t node, TimePoint now);
+  void after_view(TimePoint now);
   void on_cluster_change(const Topology::News& news, TimePoint now);
   void forget_nodes(TimePoint now);
+  [[nodiscard]] std::string why_not_ready() const;
+
+  // session_search.cpp: the search for a leader
   void await_leader(Operation& op, TimePoint now);
   void settle_search(std::uint32_t shard, TimePoint now);
   void start_search(LeaderSearch::Search& search, std::uint32_t shard, TimePoint now);
@@ -189,6 +196,7 @@ class Session {
   TokenCache tokens_;
   TokenWaiters token_waiters_;
   Topology topology_;
+  Streams streams_;
   ObserverFeed observer_;
   Operations operations_;
   Calls calls_;

@@ -1,37 +1,60 @@
-#include <algorithm>
-#include <memory>
 #include <unordered_set>
 #include <utility>
 
 #include "core/session.hpp"
 
-// What the cluster's changes mean for operations, and the search for leaders that are not known.
+// Topology streams, and what changes of the cluster mean for operations.
 namespace norikv::core {
-namespace {
 
-// Vectors have no key. They are kept in shard 0, so the search for their leader asks for a key of that shard: this one
-// is in it whether there is one shard or 2^20, for jump hash moves keys to new shards only.
-constexpr std::string_view key_of_shard_0 = "vectors 266448";
-
-}  // namespace
+void Session::open_stream(const Streams::Due& due, TimePoint now) {
+  if (!tokens_.enabled()) {
+    streams_.open(due.node, {}, 0);
+  } else if (const TokenCache::Usable* const token = tokens_.use(now, due.refused_token)) {
+    streams_.open(due.node, {{tokens_.metadata_key(), token->value}}, token->generation);
+  } else {
+    return streams_.await_token(due.node);
+  }
+  topology_.on_stream_opened(due.node, now);
+}
 
 void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
-  topology_.on_view(id, std::move(view), now);
+  const std::optional<std::size_t> node = streams_.node_of(id);
+  if (!node) return;
+  tokens_.on_accepted(streams_.token(*node));
+  topology_.on_view(*node, std::move(view), now);
+  after_view(now);
+  streams_.on_view(*node, now);
   run(now);
 }
 
-void Session::on_stream_end(const StreamEnd& end, TimePoint now) {
-  topology_.on_stream_end(end, now);
+/// A view can add and remove nodes. All parts learn that at once, because other timers may use the nodes before `run`.
+void Session::after_view(TimePoint now) {
+  if (const std::optional<Topology::News> news = topology_.take_news()) on_cluster_change(*news, now);
+}
+
+void Session::on_stream_timer(std::size_t node, TimePoint now) {
+  if (const auto report = streams_.on_timer(node, now)) topology_.on_health(node, report->health, report->cause);
+}
+
+void Session::on_stream_end(StreamEnd end, TimePoint now) {
+  const std::optional<std::size_t> node = streams_.node_of(end.id);
+  if (!node) return;
+  tokens_.redact(end.message);
+  if (end.status == grpc_status::unauthenticated) tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
+  if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))
+    topology_.on_health(*node, report->health, report->cause);
+  streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
+  if (closing_.begun) return;
   topology_.set_nodes(addresses, now);
   run(now);
 }
 
 void Session::reopen_streams(TimePoint now) {
-  topology_.reopen_streams(now);
+  streams_.reopen(now);
   run(now);
 }
 
@@ -41,8 +64,14 @@ void Session::on_cluster_change(const Topology::News& news, TimePoint now) {
   confirmer_.add_nodes(cluster.slot_count());
   std::vector<OpId> waited;  // for nodes that are gone, or do not lead their shard any more
   const auto add = [&](const std::vector<OpId>& more) { waited.insert(waited.end(), more.begin(), more.end()); };
-  for (const std::size_t node : news.removed) add(calls_.take_queue(node));
-  for (const std::size_t node : news.added) calls_.start_afresh(node);
+  for (const std::size_t node : news.removed) {
+    streams_.remove(node);
+    add(calls_.take_queue(node));
+  }
+  for (const std::size_t node : news.added) {
+    streams_.add(node, cluster.address(node), now);
+    calls_.start_afresh(node);
+  }
   const std::unordered_set<std::uint32_t> shards{news.shards.begin(), news.shards.end()};
   if (!shards.empty()) add(calls_.take_queued(shards));
   const auto watch = [&](Operation& op) {
@@ -71,90 +100,23 @@ void Session::forget_nodes(TimePoint now) {
   if (gone.empty()) return;
   std::vector<bool> named(calls_.nodes());
   operations_.for_each([&](const Operation& op) { op.mark_nodes(named); });
-  topology_.mark_nodes(named);
   const std::vector<std::size_t> unused = calls_.forget(gone, std::move(named), now);
   for (const std::size_t node : unused) confirmer_.forget(node);
   topology_.give_up(unused);
 }
 
-// --- the search for a leader: one asks around for all ---
-
-void Session::await_leader(Operation& op, TimePoint now) {
-  if (op.in_flight.any()) return;  // its answer decides how to go on
-  const std::uint32_t shard = op.shard();
-  op.wait_for(Waits::leader);
-  // What a read for a write meets (a token that may only write, say) tells something else than that of a search.
-  const bool may_search = op.method() == wire::Method::get && op.request().proves_leader() && !op.reads_for_write();
-  const TimePoint half = now + (op.request().deadline - now) / 2;
-  search_.wait(shard, {op.id(), may_search}, half);
-  // The search may pause for longer than this one has time. (A server that is busy is left alone.)
-  const std::optional<OpId> searcher = search_.find(shard)->searcher;
-  if (!searcher) return;
-  const Operation& other = *operations_.find(*searcher);
-  if (!other.retries.throttled()) env_.timers.bring_forward(other.timers.wake, half);
-}
-
-void Session::settle_search(std::uint32_t shard, TimePoint now) {
-  LeaderSearch::Search* const search = search_.find(shard);
-  if (search == nullptr) return;
-  if (topology_.cluster().leader_is_confirmed(shard)) return end_search(*search_.end(shard), now);
-  if (!search->waiters.empty()) {
-    if (!search->searcher) start_search(*search, shard, now);
-  } else if (!search->searcher) {
-    search_.suspend(shard);
-  } else if (operations_.find(*search->searcher)->is_probe()) {
-    fail(*search->searcher, ErrorCode::cancelled, "nobody waits", now);
+std::string Session::why_not_ready() const {
+  constexpr std::size_t max_length = 1000;
+  const ClusterState& cluster = topology_.cluster();
+  std::string why = "not enough nodes answered in time";
+  if (!tokens_.failure().empty()) why += "; " + tokens_.failure();
+  for (std::size_t node = 0; node < cluster.slot_count(); ++node) {
+    const std::string error = streams_.last_error(node);
+    if (error.empty() || cluster.health(node) == NodeHealth::up) continue;
+    why += "; " + cluster.address(node) + ": " + error;
+    if (why.size() > max_length) return why + " ...";
   }
-}
-
-void Session::start_search(LeaderSearch::Search& search, std::uint32_t shard, TimePoint now) {
-  const std::optional<OpId> reader = LeaderSearch::take_searcher(search);
-  Operation& op = reader ? *operations_.find(*reader) : add_probe(search, shard, now);
-  search.searcher = op.id();
-  op.route.start_search(search.rotation);
-  for (const std::size_t node : op.route.refusals()) router_.rounds().count_in(node, op.route.rotation(), now);
-  if (search.next_round > now)
-    pause(op, search.next_round, Waits::pause);
-  else
-    operations_.resume(op);
-}
-
-/// A read of the session's own, for those that can't search themselves: a write might hang at a node that does not
-/// lead.
-Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now) {
-  Request request;
-  request.id = OpId{probe_id_bit | env_.counters.probes.value()};
-  request.method = wire::Method::get;
-  request.shard = shard;
-  const auto of_key = std::ranges::find_if(search.waiters, [this](const LeaderSearch::Waiter& waiter) {
-    return !wire::is_vector(operations_.find(waiter.id)->request().method);
-  });
-  request.payload = std::make_shared<const std::string>(
-      of_key != search.waiters.end() ? wire::encode_get_of(*operations_.find(of_key->id)->payload())
-                                     : wire::encode_get(key_of_shard_0));
-  request.submitted = now;
-  request.deadline = TimePoint::max();  // it ends when nobody waits any more
-  env_.counters.probes.add();
-  Operation& op = operations_.add(std::move(request), Callback{});
-  observer_.on_start(op, now);
-  return op;
-}
-
-void Session::end_search(const LeaderSearch::Search& search, TimePoint now) {
-  if (search.searcher) {
-    Operation& searcher = *operations_.find(*search.searcher);
-    searcher.route.stop_search();
-    if (searcher.is_probe()) {
-      fail(*search.searcher, ErrorCode::cancelled, "the leader is known", now);
-    } else {
-      schedule_second(searcher, now);
-      if (searcher.waits() == Waits::pause || searcher.waits() == Waits::slot) {
-        leave_queue(searcher);
-        operations_.resume(searcher);
-      }
-    }
-  }
-  for (const LeaderSearch::Waiter& waiter : search.waiters) operations_.resume(*operations_.find(waiter.id));
+  return why;
 }
 
 }  // namespace norikv::core

@@ -173,7 +173,8 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
   calls_.on_answer(node, now);
-  topology_.on_answer(node, now);
+  streams_.on_answer(node, now);
+  topology_.on_answer(node);
 }
 
 void Session::on_silence(const CallRecord& call, TimePoint now) {

@@ -22,7 +22,7 @@ void Session::await_token(Operation& op) {
 void Session::watch_token_source(TimePoint now) {
   if (const std::optional<TokenCache::Ask> ask = tokens_.take_ask()) env_.out.deliveries.emplace_back(AskToken{*ask});
   env_.timers.cancel(token_waiters_.timer);
-  if (token_waiters_.operations.empty() && !topology_.awaits_token()) return;
+  if (token_waiters_.operations.empty() && !streams_.awaits_token()) return;
   token_waiters_.timer = env_.timers.schedule(std::max(tokens_.next_step(), now), {TimerKind::token, 0});
 }
 
@@ -35,7 +35,7 @@ void Session::on_token(AskId id, tl::expected<Token, std::string> answer, TimePo
 
 void Session::go_on_with_token(TimePoint now) {
   for (const OpId id : std::exchange(token_waiters_.operations, {})) operations_.resume(*operations_.find(id));
-  topology_.on_token(now);
+  streams_.on_token(now);
 }
 
 void Session::end_without_token(TimePoint now) {
@@ -50,7 +50,7 @@ void Session::end_without_token(TimePoint now) {
     }
     fail(id, ErrorCode::unauthenticated, why, now);
   }
-  topology_.on_no_token(why, now);
+  streams_.on_no_token(why, now);
 }
 
 }  // namespace norikv::core

@@ -156,7 +156,7 @@ void Session::on_acknowledged(Operation& op, const CallRecord& call, Version ver
                                 now);
     return complete(op, version, now);
   }
-  op.write.on_acknowledged(confirmer_.acknowledgement(call, version, topology_.stream_to(call.node), now));
+  op.write.on_acknowledged(confirmer_.acknowledgement(call, version, streams_.stream_to(call.node), now));
   op.enter(Stage::read_back);
   operations_.resume(op);
 }

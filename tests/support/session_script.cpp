@@ -134,7 +134,8 @@ Submitted Script::update(std::uint32_t shard, std::function<Change(const std::op
   request.payload = std::make_shared<const std::string>();
   request.conditional.emplace();
   request.conditional->kind = core::Conditional::Kind::update;
-  request.conditional->key = locked.empty() ? key : locked;
+  request.conditional->key = key;
+  if (!locked.empty()) request.key = key_hash(locked);  // writes are ordered by the hash alone
   request.conditional->update = std::move(function);
   request.conditional->max_rounds = write.max_rounds;
   return submit(std::move(request), write.timeout, key);
@@ -151,7 +152,7 @@ Submitted Script::submit(core::Request request, Duration timeout, std::string ke
   state.deadline = request.deadline = now_ + timeout;
   request.submitted = now_;
   request.trace = trace;
-  request.key = key_hash(request.conditional ? request.conditional->key : key);
+  if (request.key == 0) request.key = key_hash(key);
   submitted_.push_back(submitted);
   core::Callback callback = callback_of(submitted);
   if (request.is_update()) {

@@ -217,6 +217,36 @@ TEST_CASE("The session takes a large view in over several moments, and says when
   CHECK(told == shards);
 }
 
+TEST_CASE("A node that a queued view adds can be used by a timer that is due at the same moment") {
+  ClientOptions options = test::watched_nodes(1);
+  options.total_shards = shards;
+  options.address_translator = [](std::string_view, std::string_view address) { return std::string{address}; };
+  Session session{options, 1};
+  session.start(start);
+  const WatchId stream = std::get<StartWatch>(session.take_actions().front()).id;
+  const auto leaderless = [](auto) { return -1; };
+  TimePoint now = start;
+  session.on_view(stream, view_of(0, 1, 0, leaderless), now);
+  while (!session.cluster()->nodes[0].shards_complete) session.advance_to(now += 1us);
+
+  Request get;
+  get.id = OpId{1};
+  get.method = wire::Method::get;
+  get.deadline = now + 5s;
+  session.submit(std::move(get), {}, now);
+  session.on_view(stream, view_of(0, 2, ClusterState::shards_per_slice + 1, leaderless), now);
+  wire::LeaderView queued = view_of(0, 3, 0, leaderless);
+  queued.nodes.push_back({name(1), "b:7447", "follower"});
+  session.on_view(stream, std::move(queued), now);
+  static_cast<void>(session.take_actions());
+
+  session.advance_to(now + options.retry.join_probe_after);
+  CHECK(std::ranges::any_of(session.take_actions(), [](const Action& action) {
+    return std::holds_alternative<Call>(action) && std::get<Call>(action).address == "b:7447";
+  }));
+  CHECK(session.node_counters().at(1)->in_flight.value() == 1);
+}
+
 TEST_CASE("A session that closes leaves the rest of a view alone") {
   ClientOptions options = test::watched_nodes(1);
   options.total_shards = shards;

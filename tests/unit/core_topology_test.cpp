@@ -8,8 +8,7 @@ namespace norikv::core_topology_test {
 using namespace norikv::core;
 
 struct Part : test::CoreParts {
-  TokenCache tokens{env.options.tokens};
-  Topology topology{env, tokens};
+  Topology topology{env};
 };
 
 TEST_CASE_METHOD(Part, "A new leader is news once") {
@@ -19,15 +18,12 @@ TEST_CASE_METHOD(Part, "A new leader is news once") {
   CHECK_FALSE(topology.take_news());
 }
 
-TEST_CASE_METHOD(Part, "Topology streams follow the set of nodes, and leave no timer behind") {
-  topology.start(start);
-  CHECK(topology.stream_to(1));
+TEST_CASE_METHOD(Part, "A new set of nodes is one event, and news of the added and removed nodes") {
   topology.set_nodes({"a:1", "d:1"}, start);
-  CHECK_FALSE(topology.stream_to(1));
-  CHECK(topology.stream_to(3));
-  CHECK(topology.take_news().value().removed == std::vector<std::size_t>{1, 2});
-  topology.close();
-  CHECK(env.timers.size() == 0);
+  const Topology::News news = topology.take_news().value();
+  CHECK(news.removed == std::vector<std::size_t>{1, 2});
+  CHECK(news.added == std::vector<std::size_t>{3});
+  CHECK(env.out.deliveries.size() == 1);
 }
 
 }  // namespace norikv::core_topology_test

@@ -58,6 +58,7 @@ unit_test_files = files(
   'core_session_services_test.cpp',
   'core_session_tokens_test.cpp',
   'core_status_policy_test.cpp',
+  'core_streams_test.cpp',
   'core_timer_queue_test.cpp',
   'core_token_cache_test.cpp',
   'core_topology_test.cpp',

@@ -12,7 +12,7 @@
 namespace norikv::core {
 
 /// The topology stream to one node: open, listen, and open another one after a pause when it ends or falls silent.
-/// Decides only; `Topology` carries out what `Step` says.
+/// Decides only; `Streams` carries out what `Step` says.
 class WatchOp {
  public:
   explicit WatchOp(const ConnectionOptions& options) : reconnect_(options.reconnect), silence_(options.silence) {}

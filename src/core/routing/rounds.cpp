@@ -53,7 +53,7 @@ std::optional<std::size_t> Rounds::other_replica(std::uint32_t shard, std::size_
 
 bool Rounds::fit(std::size_t node, TimePoint now) const {
   if (cluster_.health(node) == NodeHealth::down) return false;
-  return node >= breakers_.size() || breakers_[node].allows(now);
+  return breakers_[node].allows(now);
 }
 
 bool Rounds::anybody_fit(TimePoint now) const {

@@ -18,7 +18,7 @@ struct Rotation {
 /// breaker is open. It has no state.
 class Rounds {
  public:
-  /// `breakers`: by node; a missing one counts as closed.
+  /// `breakers`: by node.
   Rounds(const ClusterState& cluster, const std::vector<Breaker>& breakers) : cluster_(cluster), breakers_(breakers) {}
 
   /// The next node of the round, in an order that starts at another node for each shard; nodes that are unfit are left

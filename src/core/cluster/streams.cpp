@@ -1,0 +1,163 @@
+#include "core/cluster/streams.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/grpc_status.hpp"
+#include "util/text.hpp"
+
+namespace norikv::core {
+
+void Streams::add(std::size_t node, std::string address, TimePoint now) {
+  if (closed_ || !env_.options.connection.watch_topology) return;
+  if (node >= streams_.size()) streams_.resize(node + 1);
+  streams_[node] = Stream{std::move(address), WatchOp{env_.options.connection}};
+  if (started_) execute(node, streams_[node]->op.start(now));
+}
+
+void Streams::remove(std::size_t node) {
+  if (!has(node)) return;
+  cancel(node);
+  publish(node, ConnectionState::lost, "the node was removed");
+  streams_[node].reset();
+}
+
+void Streams::start(TimePoint now) {
+  started_ = true;
+  reopen(now);
+}
+
+void Streams::reopen(TimePoint now) {
+  if (!started_ || closed_) return;
+  for (std::size_t node = 0; node < streams_.size(); ++node) {
+    if (has(node) && !streams_[node]->awaits_token) execute(node, streams_[node]->op.start(now));
+  }
+}
+
+void Streams::close() {
+  closed_ = true;
+  for (std::size_t node = 0; node < streams_.size(); ++node) {
+    if (has(node)) cancel(node);
+  }
+}
+
+void Streams::execute(std::size_t node, const WatchOp::Step& step, const std::string& detail) {
+  if (step.open) {
+    cancel(node);
+    due_.push_back(node);
+  }
+  TimerId& timer = streams_[node]->timer;
+  env_.timers.cancel(timer);
+  if (step.wake_at) timer = env_.timers.schedule(*step.wake_at, {TimerKind::watch, node});
+  if (step.news) publish(node, *step.news, detail, step.retry_in);
+}
+
+void Streams::cancel(std::size_t node) {
+  Stream& stream = *streams_[node];
+  env_.timers.cancel(stream.timer);
+  stream.awaits_token = false;
+  std::erase(due_, node);
+  if (!stream.id) return;
+  nodes_.erase(*stream.id);
+  env_.out.actions.emplace_back(CancelWatch{*std::exchange(stream.id, std::nullopt)});
+}
+
+// --- opening ---
+
+Streams::Due Streams::take_due() {
+  const std::size_t node = due_.front();
+  due_.erase(due_.begin());
+  return {node, streams_[node]->refused_token};
+}
+
+void Streams::open(std::size_t node, Metadata metadata, std::uint64_t token) {
+  Stream& stream = *streams_[node];
+  if (std::exchange(stream.opened_before, true)) env_.counters.stream_reconnects.add();
+  stream.token = token;
+  stream.id = WatchId{next_id_++};
+  nodes_.emplace(*stream.id, node);
+  env_.out.actions.emplace_back(StartWatch{*stream.id, stream.address, std::move(metadata)});
+}
+
+void Streams::await_token(std::size_t node) {
+  streams_[node]->awaits_token = true;
+  env_.timers.cancel(streams_[node]->timer);  // this time does not count as silence of the node
+}
+
+bool Streams::awaits_token() const {
+  return std::ranges::any_of(streams_, [](const std::optional<Stream>& each) { return each && each->awaits_token; });
+}
+
+void Streams::on_token(TimePoint now) {
+  for (std::size_t node = 0; node < streams_.size(); ++node) {
+    if (has(node) && streams_[node]->awaits_token) execute(node, streams_[node]->op.open_again(now));
+  }
+}
+
+void Streams::on_no_token(const std::string& why, TimePoint now) {
+  for (std::size_t node = 0; node < streams_.size(); ++node) {
+    if (has(node) && std::exchange(streams_[node]->awaits_token, false)) back_off(node, why, now);
+  }
+}
+
+// --- open streams ---
+
+std::optional<std::size_t> Streams::node_of(WatchId id) const {
+  const auto found = nodes_.find(id);
+  return found == nodes_.end() ? std::nullopt : std::optional{found->second};
+}
+
+void Streams::on_view(std::size_t node, TimePoint now) {
+  if (has(node)) execute(node, streams_[node]->op.on_view(now));
+}
+
+std::optional<Streams::Report> Streams::on_timer(std::size_t node, TimePoint now) {
+  const WatchOp::Step step = streams_[node]->op.on_timer(now, env_.random.unit());
+  execute(node, step);
+  if (step.news != ConnectionState::silent) return std::nullopt;
+  return Report{NodeHealth::suspect, "silence of " + streams_[node]->address};
+}
+
+std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd& end, NodeHealth health,
+                                               TimePoint now) {
+  Stream& stream = *streams_[node];
+  nodes_.erase(end.id);
+  stream.id.reset();
+  stream.error = end.message.empty() ? "status " + std::to_string(end.status) : util::one_line(end.message);
+  if (stream.op.state() == ConnectionState::connected || stream.op.state() == ConnectionState::silent)
+    publish(node, ConnectionState::lost, stream.error);
+  if (end.status == grpc_status::unauthenticated) stream.refused_token = stream.token;
+  const bool has_answered = stream.answered > std::exchange(stream.ended, now);
+
+  // Any other status comes from the node or its proxy, which may well accept requests.
+  const bool unreachable = end.status == grpc_status::unavailable || end.status == grpc_status::deadline_exceeded ||
+                           end.status == grpc_status::cancelled;
+  if (!unreachable) return Report{NodeHealth::up, stream.address + " refuses its topology stream: " + stream.error};
+  // A node may answer requests behind a proxy that lets no stream through.
+  const bool again = stream.op.failures() > 0;
+  if (health == NodeHealth::down || (again && has_answered)) return std::nullopt;
+  return Report{again ? NodeHealth::down : NodeHealth::suspect,
+                "topology stream of " + stream.address + " ended: " + stream.error};
+}
+
+void Streams::back_off(std::size_t node, const std::string& why, TimePoint now) {
+  execute(node, streams_[node]->op.on_end(now, env_.random.unit()), why);
+}
+
+// --- events ---
+
+void Streams::publish(std::size_t node, ConnectionState state, const std::string& detail,
+                      std::optional<Duration> retry_in) {
+  env_.out.deliveries.emplace_back(
+      ConnectionEvent{EventKind::change, streams_[node]->address, state, detail, retry_in});
+}
+
+std::vector<ConnectionEvent> Streams::states() const {
+  std::vector<ConnectionEvent> events;
+  for (const std::optional<Stream>& stream : streams_) {
+    if (stream) events.push_back({EventKind::replay, stream->address, stream->op.state(), {}, std::nullopt});
+  }
+  return events;
+}
+
+}  // namespace norikv::core

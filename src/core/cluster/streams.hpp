@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "core/cluster/watch_op.hpp"
+#include "core/environment.hpp"
+
+namespace norikv::core {
+
+/// The topology stream to each node: when it is opened, its backoff and its silence. Publishes `ConnectionEvent`s. The
+/// session supplies tokens, and passes views and health reports on to `Topology`.
+class Streams {
+ public:
+  explicit Streams(Environment& environment) : env_(environment) {}
+
+  void add(std::size_t node, std::string address, TimePoint now);
+  void remove(std::size_t node);
+  void start(TimePoint now);
+  /// Replaces all streams, including those in backoff: the cause of their failure may be gone.
+  void reopen(TimePoint now);
+  void close();
+
+  /// A stream that has to be opened. The session answers with `open` or `await_token`.
+  struct Due {
+    std::size_t node = 0;
+    std::uint64_t refused_token = 0;  ///< The generation of the last token that the node refused.
+  };
+  [[nodiscard]] bool has_due() const { return !due_.empty(); }
+  [[nodiscard]] Due take_due();
+  /// `token`: the generation of the token in `metadata`; 0 = none.
+  void open(std::size_t node, Metadata metadata, std::uint64_t token);
+  void await_token(std::size_t node);
+  [[nodiscard]] bool awaits_token() const;
+  void on_token(TimePoint now);
+  void on_no_token(const std::string& why, TimePoint now);
+
+  /// The node of an open stream; none if the stream was cancelled, so that its messages are ignored.
+  [[nodiscard]] std::optional<std::size_t> node_of(WatchId id) const;
+  [[nodiscard]] std::optional<WatchId> stream_to(std::size_t node) const {
+    return has(node) ? streams_[node]->id : std::nullopt;
+  }
+  [[nodiscard]] std::uint64_t token(std::size_t node) const { return streams_[node]->token; }
+
+  /// What a stream shows about its node.
+  struct Report {
+    NodeHealth health{};
+    std::string cause;
+  };
+  void on_view(std::size_t node, TimePoint now);
+  /// The node has answered a request.
+  void on_answer(std::size_t node, TimePoint now) {
+    if (has(node)) streams_[node]->answered = now;
+  }
+  [[nodiscard]] std::optional<Report> on_timer(std::size_t node, TimePoint now);
+  /// `health`: the node's current one. `back_off` follows once the report has been published.
+  [[nodiscard]] std::optional<Report> on_end(std::size_t node, const StreamEnd& end, NodeHealth health, TimePoint now);
+  void back_off(std::size_t node, const std::string& why, TimePoint now);
+
+  /// Why the node's stream ended last; empty if it never did.
+  [[nodiscard]] std::string last_error(std::size_t node) const {
+    return has(node) ? streams_[node]->error : std::string{};
+  }
+  /// The state of each stream, for a new subscriber.
+  [[nodiscard]] std::vector<ConnectionEvent> states() const;
+
+ private:
+  struct Stream {
+    std::string address;
+    WatchOp op;
+    std::optional<WatchId> id{};
+    TimerId timer{};
+    bool opened_before = false;
+    bool awaits_token = false;
+    std::uint64_t token = 0;
+    std::uint64_t refused_token = 0;
+    std::string error{};
+    TimePoint ended{};
+    TimePoint answered{};  // when the node last answered a request
+  };
+
+  [[nodiscard]] bool has(std::size_t node) const { return node < streams_.size() && streams_[node]; }
+  void execute(std::size_t node, const WatchOp::Step& step, const std::string& detail = {});
+  void cancel(std::size_t node);
+  void publish(std::size_t node, ConnectionState state, const std::string& detail,
+               std::optional<Duration> retry_in = {});
+
+  Environment& env_;
+  std::vector<std::optional<Stream>> streams_;      // by node
+  std::unordered_map<WatchId, std::size_t> nodes_;  // of the open streams
+  std::vector<std::size_t> due_;
+  std::uint64_t next_id_ = 1;
+  bool started_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace norikv::core
