@@ -44,7 +44,7 @@ void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   Operation& op = operations_.add(std::move(request), std::move(callback));
   observer_.on_start(op, now);
   if (closing_.begun) return fail(id, ErrorCode::closed, "the client is closed; the operation ended", now);
-  env_.counters.submitted.add();
+  env_.counters.operations.submitted.add();
   if (op.request().deadline <= now) return fail(id, ErrorCode::deadline_exceeded, "out of time", now);
   op.timers.deadline = env_.timers.schedule(op.request().deadline, {TimerKind::operation_deadline, number(id)});
   if (op.writes())

@@ -149,7 +149,7 @@ class Session {
   void await_turn(Operation& op, TimePoint now);
   void start_writes(std::uint32_t lane, TimePoint now);
   void start_write(Operation& op, TimePoint now);
-  void leave_place(const WritePipeline::Place& place, bool outcome_unknown, TimePoint now);
+  void leave_place(const Place& place, bool outcome_unknown, TimePoint now);
   void begin_stages(Operation& op, TimePoint now);
   void on_key_read(Operation& op, const CallRecord& call, std::optional<Entry> found, TimePoint now);
   void on_first_read(Operation& op, std::optional<Entry> found, TimePoint now);

@@ -143,9 +143,9 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   }
   switch (verdict.failure) {
     case Failure::not_leader:
-      env_.counters.not_leader.add();
+      env_.counters.requests.not_leader.add();
       if (!hint) return topology_.forget_leader(shard, call.node, "refusal of", call.started, now);
-      env_.counters.hints_followed.add();
+      env_.counters.requests.hints_followed.add();
       return topology_.on_hint(shard, *hint, call.started, now);
     case Failure::unavailable:
       if (!verdict.node_answered) topology_.forget_leader(shard, call.node, "no connection to", call.started, now);
@@ -214,7 +214,7 @@ void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
   const Duration patience = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
   const TimePoint allowed = budget_.take(wanted, std::min(now + patience, deadline), now);
   if (allowed >= deadline) return fail(op, op.last_error(), now);
-  if (allowed > wanted) env_.counters.budget_waits.add();
+  if (allowed > wanted) env_.counters.requests.budget_waits.add();
   pause(op, allowed, Waits::pause);
 }
 

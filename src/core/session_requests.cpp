@@ -75,20 +75,20 @@ void Session::send_second(Operation& op, TimePoint now) {
   if (op.route.searching()) {
     const std::size_t node = router_.next_in_round(op, now);
     if (!router_.takes(op, node, now)) return;
-    counters.joined_probes.add();
+    counters.requests.joined_probes.add();
     return launch(op, node, AttemptReason::joined, now);
   }
   if (op.route.wants_leader()) {
     if (!router_.hangs_at_old_leader(op)) return;
     const std::size_t leader = *topology_.cluster().known_leader(op.shard());
     if (op.effect() == Effect::read && !router_.takes(op, leader, now)) return schedule_second(op, now);
-    counters.moved_attempts.add();
+    counters.requests.moved_attempts.add();
     if (op.effect() == Effect::write) return calls_.cancel(op.in_flight.first());
     return launch(op, leader, AttemptReason::moved, now);
   }
   const std::optional<std::size_t> node = router_.rounds().other_replica(op.shard(), *op.route.last_node(), now);
   if (!node || !router_.takes(op, *node, now) || !budget_.try_take(now)) return;
-  counters.hedges.add();
+  counters.requests.hedges.add();
   launch(op, *node, AttemptReason::hedge, now);
 }
 

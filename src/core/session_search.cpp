@@ -58,7 +58,7 @@ void Session::start_search(LeaderSearch::Search& search, std::uint32_t shard, Ti
 /// lead.
 Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now) {
   Request request;
-  request.id = OpId{probe_id_bit | env_.counters.probes.value()};
+  request.id = OpId{probe_id_bit | env_.counters.requests.probes.value()};
   request.method = wire::Method::get;
   request.shard = shard;
   const auto of_key = std::ranges::find_if(search.waiters, [this](const LeaderSearch::Waiter& waiter) {
@@ -69,7 +69,7 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
                                      : wire::encode_get(key_of_shard_0));
   request.submitted = now;
   request.deadline = TimePoint::max();  // it ends when nobody waits any more
-  env_.counters.probes.add();
+  env_.counters.requests.probes.add();
   Operation& op = operations_.add(std::move(request), Callback{});
   observer_.on_start(op, now);
   return op;

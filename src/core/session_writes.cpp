@@ -58,8 +58,8 @@ void Session::start_write(Operation& op, TimePoint now) {
   pause(op, now + settle, Waits::turn);
 }
 
-void Session::leave_place(const WritePipeline::Place& place, bool outcome_unknown, TimePoint now) {
-  if (outcome_unknown && !writes_.unlimited()) env_.counters.lanes_settling.add();
+void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {
+  if (outcome_unknown && !writes_.unlimited()) env_.counters.writes.lanes_settling.add();
   writes_.leave(place, outcome_unknown ? WritePipeline::Leave::settle : WritePipeline::Leave::at_once, now);
 }
 
@@ -181,7 +181,7 @@ void Session::on_read_back(Operation& op, const CallRecord& call, const std::opt
     case Fate::lost:
       op.write.on_not_applied(now);
       if (!acknowledged) return write(op);
-      env_.counters.lost_writes_repeated.add();
+      env_.counters.writes.lost_writes_repeated.add();
       writes_.on_lost(request.place(), now);
       if (request.has_idempotency_key) op.replace_idempotency_key(env_.random.token());
       return begin_stages(op, now);

@@ -105,14 +105,14 @@ TEST_CASE("The scenario meets what it is meant to meet") {
   Scenario scenario{script};
   scenario.run(scenario.size());
   const core::Counters& counters = script.counters();
-  CHECK(counters.probes.value() >= 1);
-  CHECK(counters.not_leader.value() >= 3);
-  CHECK(counters.retries.value() >= 2);
-  CHECK(counters.lanes_settling.value() >= 2);
-  CHECK(counters.cancelled.value() == 2);
-  CHECK(counters.deadline_exceeded.value() == 1);
-  CHECK(counters.maybe_applied.value() >= 1);
-  CHECK(counters.stream_reconnects.value() == 1);
+  CHECK(counters.requests.probes.value() >= 1);
+  CHECK(counters.requests.not_leader.value() >= 3);
+  CHECK(counters.requests.retries.value() >= 2);
+  CHECK(counters.writes.lanes_settling.value() >= 2);
+  CHECK(counters.operations.cancelled.value() == 2);
+  CHECK(counters.operations.deadline_exceeded.value() == 1);
+  CHECK(counters.operations.maybe_applied.value() >= 1);
+  CHECK(counters.cluster.stream_reconnects.value() == 1);
   CHECK(script.pending() > 0);
 }
 

@@ -42,7 +42,7 @@ TEST_CASE("A put is called back when it was read back, with the version that was
   CHECK(put.succeeded());
   CHECK(put.version() == Version{0, 11});
   CHECK(script.quiet());
-  CHECK(script.counters().confirmations.value() == 2);
+  CHECK(script.counters().writes.confirmations.value() == 2);
 }
 
 TEST_CASE("A put that was acknowledged and lost is sent again, under another idempotency key") {
@@ -57,8 +57,8 @@ TEST_CASE("A put that was acknowledged and lost is sent again, under another ide
   CHECK_FALSE(script.acknowledge(5).suffix.empty());
   script.read_back(found("value", 4));
   CHECK(put.succeeded());
-  CHECK(script.counters().lost_writes_repeated.value() == 1);
-  CHECK(script.counters().write_collisions.value() == 0);
+  CHECK(script.counters().writes.lost_writes_repeated.value() == 1);
+  CHECK(script.counters().writes.write_collisions.value() == 0);
   CHECK(script.warnings.empty());
 }
 
@@ -515,7 +515,7 @@ TEST_CASE("Puts that want new keys are all sent, however long their reads take, 
       }
       script.wait(1ms);
     }
-    CHECK(script.counters().succeeded.value() == 40);
+    CHECK(script.counters().operations.succeeded.value() == 40);
   }
 }
 
@@ -635,7 +635,7 @@ TEST_CASE("A burst of writes is not refused because the client begins with a car
       script.answer(request, request.method == a_get ? missing() : written(++index, 1));
     script.wait(1ms);
   }
-  CHECK(script.counters().failed.value() == 0);
+  CHECK(script.counters().operations.failed.value() == 0);
 }
 
 }  // namespace norikv::core_session_confirm_test

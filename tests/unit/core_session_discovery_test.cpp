@@ -27,7 +27,7 @@ TEST_CASE("A write to a shard without a known leader sends one probe for its key
   CHECK(probe.is_about(write));
   CHECK(probe.level.empty());
   CHECK(script.quiet());
-  CHECK(script.counters().probes.value() == 1);
+  CHECK(script.counters().requests.probes.value() == 1);
 }
 
 TEST_CASE("The answer to a probe sends the write to the node that answered") {
@@ -115,7 +115,7 @@ TEST_CASE("A get that waits probes itself: its answer is no extra request") {
   REQUIRE(read.entry());
   CHECK(read.entry()->value == "value");
   CHECK(script.quiet());
-  CHECK(script.counters().probes.value() == 0);
+  CHECK(script.counters().requests.probes.value() == 0);
 }
 
 TEST_CASE("A get that any replica may answer does not wait for a leader") {
@@ -130,7 +130,7 @@ TEST_CASE("A get with a level of its own text proves no leader, so it does not p
   Script script{nodes(1)};
   const auto read = script.get(2, {.text = "whatever"});
   CHECK(script.expect(a_get).level.empty());  // a probe of the session's own
-  CHECK(script.counters().probes.value() == 1);
+  CHECK(script.counters().requests.probes.value() == 1);
 }
 
 TEST_CASE("When a prober is cancelled the next one who waits probes") {

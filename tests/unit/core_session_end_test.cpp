@@ -48,7 +48,7 @@ TEST_CASE("Cancelling ends an operation in every phase, and says how far it was"
     CHECK(operation.error().maybe_applied == (phase == Phase::sent || phase == Phase::backing_off));
   }
   CHECK(script.session().held().operations == 0);
-  CHECK(script.counters().cancelled.value() == 4);
+  CHECK(script.counters().operations.cancelled.value() == 4);
 }
 
 TEST_CASE("Closing ends an operation in every phase, in the order of submission") {
@@ -140,9 +140,9 @@ TEST_CASE("What was refused before it became an operation is told in its turn, a
   session.defer([&] { told.push_back(3); });
   script.wait(0ms);
   CHECK(told == std::vector<int>{1, 2, 3});
-  CHECK(script.counters().failed.value() == 1);
-  CHECK(script.counters().overloaded.value() == 1);
-  CHECK(script.counters().submitted.value() == 0);
+  CHECK(script.counters().operations.failed.value() == 1);
+  CHECK(script.counters().operations.overloaded.value() == 1);
+  CHECK(script.counters().operations.submitted.value() == 0);
 }
 
 TEST_CASE("A drain with nothing pending calls back at once") {
@@ -351,13 +351,13 @@ TEST_CASE("What is counted adds up") {
   static_cast<void>(script.get(0, {.timeout = 1ms}));
   script.wait(1ms);
   const core::Counters& counters = script.counters();
-  CHECK(counters.submitted.value() == 3);
-  CHECK(counters.succeeded.value() == 1);
-  CHECK(counters.failed.value() == 2);
-  CHECK(counters.deadline_exceeded.value() == 1);
-  CHECK(counters.maybe_applied.value() == 1);
-  CHECK(counters.reads.snapshot().count == 1);
-  CHECK(counters.writes.snapshot().count == 0);
+  CHECK(counters.operations.submitted.value() == 3);
+  CHECK(counters.operations.succeeded.value() == 1);
+  CHECK(counters.operations.failed.value() == 2);
+  CHECK(counters.operations.deadline_exceeded.value() == 1);
+  CHECK(counters.operations.maybe_applied.value() == 1);
+  CHECK(counters.operations.reads.snapshot().count == 1);
+  CHECK(counters.operations.writes.snapshot().count == 0);
 }
 
 }  // namespace norikv::core_session_end_test

@@ -29,7 +29,7 @@ TEST_CASE("A view that repeats itself is no event, but it is fresh") {
   CHECK(script.topology.size() == 1);
   CHECK(script.session().cluster()->nodes[0].last_view == script.now());
   CHECK(script.session().cluster()->generation == 1);
-  CHECK(script.counters().views.value() == 2);
+  CHECK(script.counters().cluster.views.value() == 2);
 }
 
 TEST_CASE("A leader that moves is one event for each node's news, and the events form a chain") {
@@ -41,7 +41,7 @@ TEST_CASE("A leader that moves is one event for each node's news, and the events
   REQUIRE(script.topology.size() == 4);  // the script checks the chain
   CHECK(script.topology[2].leaders_changed.at(0).after.empty());
   CHECK(script.topology[3].leaders_changed.at(0).after == address_of(1));
-  CHECK(script.counters().leader_changes.value() == 3);
+  CHECK(script.counters().cluster.leader_changes.value() == 3);
 }
 
 TEST_CASE("State comes first, users last: who waited is on the wire before the event is delivered") {
@@ -75,7 +75,7 @@ TEST_CASE("A stream that ends is lost, then tried again after a pause that it te
   script.wait(pause);
   CHECK(script.streaming(0));
   CHECK(script.connections.back().state == ConnectionState::connecting);
-  CHECK(script.counters().stream_reconnects.value() == 1);
+  CHECK(script.counters().cluster.stream_reconnects.value() == 1);
 }
 
 TEST_CASE("A stream that ends with OK is tried again too") {
@@ -153,15 +153,15 @@ TEST_CASE("A silent stream gives way to a new one after a pause, and is silent u
   script.wait(3s);
   REQUIRE(script.connections.back().state == ConnectionState::silent);
   const auto told = script.connections.size();
-  CHECK(script.counters().stream_reconnects.value() == 0);
+  CHECK(script.counters().cluster.stream_reconnects.value() == 0);
   script.wait(100ms);
-  CHECK(script.counters().stream_reconnects.value() == 1);
+  CHECK(script.counters().cluster.stream_reconnects.value() == 1);
   REQUIRE(script.streaming(0));
   CHECK(script.open_streams() == 2);  // the old one has not completed
   script.end_cancelled_streams();
   script.wait(20s);
-  CHECK(script.counters().stream_reconnects.value() > 3);
-  CHECK(script.counters().stream_reconnects.value() < 8);
+  CHECK(script.counters().cluster.stream_reconnects.value() > 3);
+  CHECK(script.counters().cluster.stream_reconnects.value() < 8);
   CHECK(script.connections.size() == told);
   CHECK(script.leader(1) == 0);
   script.claims(0, {1});

@@ -67,7 +67,7 @@ TEST_CASE("A definite refusal frees the lane at once") {
   const auto next = script.put(0);
   script.answer(script.expect(a_put), status(9, "CAS failed: key does not exist"));
   CHECK(script.expect(a_put).is_about(next));
-  CHECK(script.counters().lanes_settling.value() == 0);
+  CHECK(script.counters().writes.lanes_settling.value() == 0);
 }
 
 TEST_CASE("After an unknown outcome the lane settles before the next write") {
@@ -79,7 +79,7 @@ TEST_CASE("After an unknown outcome the lane settles before the next write") {
   CHECK(script.quiet());
   script.wait(1ms);
   CHECK(script.expect(a_put).is_about(next));
-  CHECK(script.counters().lanes_settling.value() == 1);
+  CHECK(script.counters().writes.lanes_settling.value() == 1);
 }
 
 TEST_CASE("A write that was cancelled on the wire keeps its lane until it completed and settled") {
@@ -196,7 +196,7 @@ TEST_CASE("Without lanes all writes start at once, and nothing settles") {
   Led script{with_writes({.in_flight_per_shard = 0})};
   for (int i = 0; i < 100; ++i) static_cast<void>(script.put(0));
   for (int i = 0; i < 100; ++i) script.answer(script.expect(a_put), lost());
-  CHECK(script.counters().lanes_settling.value() == 0);
+  CHECK(script.counters().writes.lanes_settling.value() == 0);
 }
 
 TEST_CASE("Spacing keeps the starts of two writes apart") {
@@ -215,7 +215,7 @@ TEST_CASE("A full queue refuses one more write") {
   const auto refused = script.put(0);
   CHECK(refused.failed_with(ErrorCode::overloaded));
   CHECK_FALSE(refused.error().maybe_applied);
-  CHECK(script.counters().overloaded.value() == 1);
+  CHECK(script.counters().operations.overloaded.value() == 1);
 }
 
 TEST_CASE("A write that could not make its deadline behind the queue is refused at once") {
@@ -284,7 +284,7 @@ TEST_CASE("Two acknowledged writes of one version that overlapped are reported")
   CHECK(warning.version == Version{0, 5});
   CHECK(warning.operations[0] == static_cast<std::uint64_t>(a.id()));
   CHECK(warning.operations[1] == static_cast<std::uint64_t>(b.id()));
-  CHECK(script.counters().write_collisions.value() == 1);
+  CHECK(script.counters().writes.write_collisions.value() == 1);
 }
 
 TEST_CASE("Writes are remembered for collisions only while others of their shard are under way") {

@@ -20,7 +20,7 @@ TEST_CASE("A search without an answer for 250 ms asks a second node, and no thir
   const auto second = script.expect(a_get, 1);
   script.wait(500ms);
   CHECK(script.quiet());
-  CHECK(script.counters().joined_probes.value() == 1);
+  CHECK(script.counters().requests.joined_probes.value() == 1);
   script.answer(second, missing());
   CHECK(get.succeeded());
   CHECK(script.leader(0) == 1);
@@ -69,7 +69,7 @@ TEST_CASE("A stale read is hedged to another node that has the shard, and the fi
   const auto first = script.expect(a_get, 0);
   script.wait(30ms);
   const auto hedge = script.expect(a_get, 2);  // node 1 does not have the shard
-  CHECK(script.counters().hedges.value() == 1);
+  CHECK(script.counters().requests.hedges.value() == 1);
   script.answer(hedge, found("value"));
   CHECK(get.succeeded());
   CHECK(script.leader(4) == 0);
@@ -105,7 +105,7 @@ TEST_CASE("Hedges take from the retry budget, and without a token there is none"
   for (int i = 0; i < 2; ++i) static_cast<void>(script.get(4, {.consistency = Consistency::stale}));
   script.wait(30ms);
   CHECK(script.unanswered().size() == 3);
-  CHECK(script.counters().hedges.value() == 1);
+  CHECK(script.counters().requests.hedges.value() == 1);
 }
 
 TEST_CASE("A node takes so many requests, and the rest waits in order") {
@@ -304,7 +304,7 @@ TEST_CASE("A read that hangs at a node which lost the shard is asked of the new 
   CHECK(get.succeeded());
   CHECK(script.cancelled(hanging));
   script.answer(hanging, called_off());
-  CHECK(script.counters().moved_attempts.value() == 1);
+  CHECK(script.counters().requests.moved_attempts.value() == 1);
 }
 
 TEST_CASE("A write without key that hangs at a node which lost the shard is not repeated") {
@@ -358,7 +358,7 @@ TEST_CASE("An old leader that answers in time is not given up") {
   script.wait(50ms);
   script.answer(request, missing());
   CHECK(get.succeeded());
-  CHECK(script.counters().moved_attempts.value() == 0);
+  CHECK(script.counters().requests.moved_attempts.value() == 0);
 }
 
 TEST_CASE("Nodes that are named later are connected and asked, and those that are not any more are dropped") {
@@ -494,7 +494,7 @@ TEST_CASE("A client that goes on writing is told of a wrong number of shards too
     }
     script.claims(0, {0});
   }
-  CHECK(script.counters().shard_count_mismatches.value() == 1);
+  CHECK(script.counters().cluster.shard_count_mismatches.value() == 1);
 }
 
 TEST_CASE("A view that has the shard, a while after the write, is no reason to warn") {

@@ -75,7 +75,8 @@ TEST_CASE("All leaders of a cold cluster are found as soon as one") {
   CHECK(script.now() - start <= 400ms + 250ms + 10ms);
 }
 
-TEST_CASE("Who joins a search that pauses for long is asked for within half of its time") {
+TEST_CASE(
+    "Without shortening the long pause of a search, a read with a short timeout would fail on a recovered cluster") {
   Script script{nodes(1)};
   const auto patient = script.get(7, {.timeout = 60s});
   const TimePoint start = script.now();

@@ -13,7 +13,7 @@ TEST_CASE("A read is repeated after an unknown outcome") {
   script.wait(25ms);
   script.answer(script.expect(a_get), found("value"));
   CHECK(read.succeeded());
-  CHECK(script.counters().retries.value() == 1);
+  CHECK(script.counters().requests.retries.value() == 1);
 }
 
 TEST_CASE("A read is repeated after its connection was lost") {
@@ -53,7 +53,7 @@ TEST_CASE("A write without idempotency key is not repeated after an unknown outc
     CHECK(write.error().attempts_made == 1);
     script.wait(10s);
     CHECK(script.quiet());
-    CHECK(script.counters().maybe_applied.value() == 1);
+    CHECK(script.counters().operations.maybe_applied.value() == 1);
   }
 }
 

@@ -37,7 +37,7 @@ TEST_CASE("A leader that refuses is no leader any more, and the shard is searche
   script.answer(script.expect(a_get, 1), missing());
   script.answer(script.expect(a_put, 1), written(1));
   CHECK(write.succeeded());
-  CHECK(script.counters().not_leader.value() == 2);
+  CHECK(script.counters().requests.not_leader.value() == 2);
 }
 
 TEST_CASE("A hint with a configured address is followed at once") {
@@ -145,7 +145,7 @@ TEST_CASE("An operation follows hints at once, but never back, and only so many"
   script.answer(script.expect(a_put, 1), not_leader(address_of(2)));
   script.answer(script.expect(a_put, 2), not_leader(address_of(3)));
   CHECK(script.expect(a_get).probe);  // the third hint is one too many: a search
-  CHECK(script.counters().hints_followed.value() == 2);
+  CHECK(script.counters().requests.hints_followed.value() == 2);
 }
 
 TEST_CASE("A leader that is only hinted at is tried by one operation, not by all that come") {

@@ -82,7 +82,7 @@ TEST_CASE("A vector's request whose leader is unknown lets a get of a key of sha
   const auto request = script.expect(reads ? a_search : an_insert, 1);
   script.answer(request, reads ? no_matches() : inserted(1));
   CHECK(operation.succeeded());
-  CHECK(script.counters().probes.value() == 1);
+  CHECK(script.counters().requests.probes.value() == 1);
 }
 
 TEST_CASE("A search for shard 0's leader is shared by keys and vectors") {
@@ -238,7 +238,7 @@ TEST_CASE("A snapshot asks for itself who leads, for a search would bring the sh
   script.answer(third, shard_info(3));
   CHECK(snapshot.succeeded());
   CHECK(script.leader(3) == static_cast<std::int32_t>(third.node));
-  CHECK(script.counters().probes.value() == 0);
+  CHECK(script.counters().requests.probes.value() == 0);
 }
 
 TEST_CASE("A snapshot that waits for the space between writes passes no node by") {

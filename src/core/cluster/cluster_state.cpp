@@ -39,7 +39,6 @@ std::size_t ClusterState::slot_of(const std::string& address) {
   Node& node = nodes_.emplace_back();
   node.view.address = address;
   node.claims.assign(shards_.size(), unlisted);
-  places_.push_back(-1);  // until it is shown
   return known->second;
 }
 
@@ -142,7 +141,7 @@ ClusterState::Change ClusterState::on_leader_answer(std::uint32_t shard, std::si
   if (leader(shard) == static_cast<std::int32_t>(node)) {
     shards_[shard].changed = asked;  // a refusal of what was asked earlier is old news from here on
     const LeaderSource source = std::exchange(shards_[shard].view.source, LeaderSource::answer);
-    if (source != LeaderSource::answer) shown_shards_.set(shard, shown(shards_[shard].view));
+    if (source != LeaderSource::answer) snapshots_.set_shard(shard, shards_[shard].view);
     if (source == LeaderSource::hint) change.confirmed.push_back(shard);
     return change;
   }
@@ -175,7 +174,7 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
   NodeView& node = nodes_[index].view;
   if (node.health == health || !nodes_[index].present) return change;
   node.health = health;
-  show_node(index);
+  snapshots_.set_node(index, node);
   change.cause = std::move(cause);
   change.nodes.push_back(index);
   return change;
@@ -208,7 +207,7 @@ void ClusterState::forget_unlisted(std::uint32_t shard) {
   if (!listed || std::ranges::any_of(nodes_, [shard](const Node& node) { return node.claims[shard] != unlisted; }))
     return;
   listed = false;
-  shown_shards_.set(shard, shown(shards_[shard].view));
+  snapshots_.set_shard(shard, shards_[shard].view);
 }
 
 void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSource source, TimePoint now,
@@ -219,7 +218,7 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   const LeaderSource source_before = std::exchange(entry.view.source, source);
   // Who led the shard last still has what is submitted for it, as long as nobody else does.
   if (leader >= 0) table_.set(shard, leader);
-  shown_shards_.set(shard, shown(entry.view));
+  snapshots_.set_shard(shard, entry.view);
   if (before == leader) {
     if (source_before == LeaderSource::hint && source != source_before) change.confirmed.push_back(shard);
     return;
@@ -230,32 +229,10 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   change.leaders.push_back({shard, name(before), name(leader), source});
 }
 
-// --- the snapshot for users ---
-
 void ClusterState::publish(const Change& change) {
-  const bool counts =
-      !change.nodes.empty() || !change.leaders.empty() || !change.added.empty() || !change.removed.empty();
-  auto next = std::make_shared<ClusterView>();
-  next->generation = snapshot_ == nullptr ? 0 : snapshot_->generation + (counts ? 1 : 0);
-  if (!change.added.empty() || !change.removed.empty()) show_all();
-  next->nodes = shown_nodes_.share();
-  next->shards = shown_shards_.share();
-  snapshot_ = std::move(next);
-}
-
-void ClusterState::show_node(std::size_t slot) {
-  if (places_[slot] >= 0) shown_nodes_.set(static_cast<std::size_t>(places_[slot]), nodes_[slot].view);
-}
-
-// When places have changed. Nodes seldom come and go.
-void ClusterState::show_all() {
-  std::vector<std::size_t> present;
-  for (std::size_t slot = 0; slot < nodes_.size(); ++slot) {
-    places_[slot] = nodes_[slot].present ? static_cast<std::int32_t>(present.size()) : -1;
-    if (nodes_[slot].present) present.push_back(slot);
-  }
-  shown_nodes_.assign(present.size(), [&](std::size_t place) { return nodes_[present[place]].view; });
-  shown_shards_.assign(shards_.size(), [&](std::size_t shard) { return shown(shards_[shard].view); });
+  const bool membership = !change.added.empty() || !change.removed.empty();
+  if (membership) snapshots_.rebuild(nodes_, shards_);
+  snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty());
 }
 
 }  // namespace norikv::core

@@ -13,6 +13,7 @@
 #include <norikv/options.hpp>
 
 #include "core/cluster/leader_table.hpp"
+#include "core/cluster/snapshots.hpp"
 #include "wire/view.hpp"
 
 namespace norikv::core {
@@ -112,7 +113,7 @@ class ClusterState {
   [[nodiscard]] std::int32_t find(std::string_view address_or_id) const;
 
   /// The state as users see it. Never null; a new one after each change, and after each view (its age is part of it).
-  [[nodiscard]] const std::shared_ptr<const ClusterView>& snapshot() const { return snapshot_; }
+  [[nodiscard]] const std::shared_ptr<const ClusterView>& snapshot() const { return snapshots_.latest(); }
   /// Builds the new snapshot after an input; `changed` counts the generation up.
   void publish(const Change& change);
 
@@ -185,16 +186,6 @@ class ClusterState {
   void forget_unlisted(std::uint32_t shard);
   void set_leader(std::uint32_t shard, std::int32_t leader, LeaderSource source, TimePoint now, Change& change);
 
-  // What users are shown: nodes by their place among those that are present.
-  [[nodiscard]] std::int32_t place(std::int32_t slot) const {
-    return slot < 0 ? -1 : places_[static_cast<std::size_t>(slot)];
-  }
-  [[nodiscard]] ShardView shown(const ShardView& shard) const {
-    return {place(shard.leader), shard.source, shard.listed};
-  }
-  void show_node(std::size_t slot);
-  void show_all();
-
   const Translator translator_;
   std::vector<Node> nodes_;                             // by slot
   std::unordered_map<std::string, std::size_t> slots_;  // by address
@@ -204,10 +195,7 @@ class ClusterState {
   std::vector<Shard> shards_;
   LeaderTable table_;
   std::unordered_map<std::string, std::size_t> ids_;
-  std::vector<std::int32_t> places_;  // by slot
-  decltype(ClusterView::nodes)::Editor shown_nodes_;
-  decltype(ClusterView::shards)::Editor shown_shards_;
-  std::shared_ptr<const ClusterView> snapshot_;
+  Snapshots snapshots_;
 };
 
 }  // namespace norikv::core

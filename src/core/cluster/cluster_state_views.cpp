@@ -59,7 +59,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
     node.view.health = NodeHealth::up;
     if (change.nodes.empty()) change.nodes.push_back(index);
   }
-  show_node(index);
+  snapshots_.set_node(index, node.view);
   node.reading = std::make_unique<Reading>();
   node.reading->claims.assign(view.leaders.size(), not_looked_up);
   node.reading->listed.resize(shards_.size());
@@ -149,7 +149,7 @@ void ClusterState::take_slice(std::size_t index, Change& change) {
                    [](const LeaderChange& a, const LeaderChange& b) { return a.shard < b.shard; });
   if (!listed_all || (reading.first_of_stream && reading.next_to_confirm < shards_.size())) return;
   if (!reading.first_of_stream && !reading.view.shards.empty()) check_writes(node, reading.previous_view, change);
-  if (!std::exchange(node.view.shards_complete, true)) show_node(index);
+  if (!std::exchange(node.view.shards_complete, true)) snapshots_.set_node(index, node.view);
   const std::unique_ptr<Reading> over = std::move(node.reading);
   if (over->successor) begin_view(index, std::move(over->successor->view), over->successor->arrived, change);
 }
@@ -192,7 +192,7 @@ void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32
   std::int32_t& last = nodes_[node].claims[shard];
   const std::int32_t before = std::exchange(last, claim);
   if (before == claim) return;
-  if (!std::exchange(shards_[shard].view.listed, true)) shown_shards_.set(shard, shown(shards_[shard].view));
+  if (!std::exchange(shards_[shard].view.listed, true)) snapshots_.set_shard(shard, shards_[shard].view);
   if (shards_[shard].changed > arrived) return;  // something newer was learned before this slice had its turn
   if (claim >= 0) {
     set_leader(shard, claim, LeaderSource::view, arrived, change);

@@ -72,7 +72,7 @@ Streams::Due Streams::take_due() {
 
 void Streams::open(std::size_t node, Metadata metadata, std::uint64_t token) {
   Stream& stream = *streams_[node];
-  if (std::exchange(stream.opened_before, true)) env_.counters.stream_reconnects.add();
+  if (std::exchange(stream.opened_before, true)) env_.counters.cluster.stream_reconnects.add();
   stream.token = token;
   stream.id = WatchId{next_id_++};
   nodes_.emplace(*stream.id, node);

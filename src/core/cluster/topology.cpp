@@ -19,7 +19,7 @@ void Topology::on_stream_opened(std::size_t node, TimePoint now) {
 }
 
 void Topology::on_view(std::size_t node, wire::LeaderView view, TimePoint now) {
-  env_.counters.views.add();
+  env_.counters.cluster.views.add();
   apply_slice(node, cluster_.on_view(node, std::move(view), now), now);
 }
 
@@ -42,7 +42,7 @@ void Topology::apply_slice(std::size_t node, const ClusterState::Change& change,
 }
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string_view what) {
-  env_.counters.shard_count_mismatches.add();
+  env_.counters.cluster.shard_count_mismatches.add();
   WarningEvent event;
   event.kind = WarningKind::shard_count_mismatch;
   event.node = cluster_.address(node);
@@ -96,7 +96,7 @@ void Topology::apply(const ClusterState::Change& change) {
   event.nodes_added = addresses(change.added);
   event.nodes_removed = addresses(change.removed);
   event.leaders_changed = change.leaders;
-  env_.counters.leader_changes.add(change.leaders.size());
+  env_.counters.cluster.leader_changes.add(change.leaders.size());
   env_.out.deliveries.emplace_back(std::move(event));
   if (!change.added.empty() || !change.removed.empty()) env_.out.actions.emplace_back(Retain{cluster_.addresses()});
   slice_timers_.resize(cluster_.slot_count());

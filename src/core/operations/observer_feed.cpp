@@ -53,19 +53,19 @@ void ObserverFeed::on_refusal(OperationKind kind, ErrorCode error, TimePoint now
 
 void ObserverFeed::count_end(const Operation& op, const Outcome& outcome, TimePoint now) {
   if (outcome) {
-    counters_.succeeded.add();
-    (op.writes() ? counters_.writes : counters_.reads).record(now - op.request().submitted);
+    counters_.operations.succeeded.add();
+    (op.writes() ? counters_.operations.writes : counters_.operations.reads).record(now - op.request().submitted);
     return;
   }
   count_failure(outcome.error().code);
-  if (outcome.error().maybe_applied) counters_.maybe_applied.add();
+  if (outcome.error().maybe_applied) counters_.operations.maybe_applied.add();
 }
 
 void ObserverFeed::count_failure(ErrorCode code) {
-  counters_.failed.add();
-  if (code == ErrorCode::overloaded) counters_.overloaded.add();
-  if (code == ErrorCode::cancelled) counters_.cancelled.add();
-  if (code == ErrorCode::deadline_exceeded) counters_.deadline_exceeded.add();
+  counters_.operations.failed.add();
+  if (code == ErrorCode::overloaded) counters_.operations.overloaded.add();
+  if (code == ErrorCode::cancelled) counters_.operations.cancelled.add();
+  if (code == ErrorCode::deadline_exceeded) counters_.operations.deadline_exceeded.add();
 }
 
 void ObserverFeed::tell_start(const Operation& op, TimePoint now) {

@@ -21,9 +21,9 @@ class ObserverFeed {
     if (on_) tell_start(op, now);
   }
   void on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
-    counters_.attempts.add();
-    if (op.reads_for_write()) counters_.confirmations.add();
-    if (op.failures.count() > 0 || op.in_flight.two()) counters_.retries.add();
+    counters_.requests.attempts.add();
+    if (op.reads_for_write()) counters_.writes.confirmations.add();
+    if (op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
     if (on_) tell_attempt(op, call, reason);
   }
   void on_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now) {

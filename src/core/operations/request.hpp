@@ -50,7 +50,7 @@ struct Request {
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
   /// Where it stands among the writes.
-  [[nodiscard]] WritePipeline::Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key}; }
+  [[nodiscard]] Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key}; }
   /// What it takes of the lane: administration can harm every write that is under way.
   [[nodiscard]] WritePipeline::Share share() const {
     return wire::is_admin(method) ? WritePipeline::Share::all : WritePipeline::Share::one;

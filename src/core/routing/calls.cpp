@@ -54,7 +54,7 @@ void Calls::on_answer(std::size_t node, TimePoint now) {
 }
 
 void Calls::on_no_answer(std::size_t node, TimePoint now) {
-  if (breakers_[node].on_failure(now, env_.random.unit())) env_.counters.breaker_opens.add();
+  if (breakers_[node].on_failure(now, env_.random.unit())) env_.counters.requests.breaker_opens.add();
   count_breaker(node);
 }
 
@@ -98,7 +98,7 @@ std::optional<CallRecord> Calls::take(CallId id) {
   return call;
 }
 
-void Calls::abandon(CallId id, std::optional<WritePipeline::Place> place) {
+void Calls::abandon(CallId id, std::optional<Place> place) {
   CallRecord& call = calls_.at(id);
   call.operation.reset();
   call.place = place;

@@ -15,7 +15,7 @@
 #include "core/operations/consistency.hpp"
 #include "core/routing/breaker.hpp"
 #include "core/routing/node_counters.hpp"
-#include "core/writes/write_pipeline.hpp"
+#include "core/writes/place.hpp"
 
 namespace norikv::core {
 
@@ -28,10 +28,10 @@ struct CallRecord {
   Dialect dialect = Dialect::server;
   std::uint32_t number = 0;  ///< Among the attempts of its operation.
   TimePoint started{};
-  std::uint64_t token = 0;                      ///< Which token it carries; 0 = none.
-  bool trial = false;                           ///< One of the few that are sent to a node that does not answer.
-  bool cancelled = false;                       ///< The transport was told to end it.
-  std::optional<WritePipeline::Place> place{};  ///< That an abandoned write holds until it is answered.
+  std::uint64_t token = 0;       ///< Which token it carries; 0 = none.
+  bool trial = false;            ///< One of the few that are sent to a node that does not answer.
+  bool cancelled = false;        ///< The transport was told to end it.
+  std::optional<Place> place{};  ///< That an abandoned write holds until it is answered.
 };
 
 /// The requests on the wire, and what is known of each node by them. A node has `limits.in_flight_per_node` slots for
@@ -75,7 +75,7 @@ class Calls {
   /// The transport is told to end it; its answer still comes.
   void cancel(CallId id);
   /// Its operation has ended, and if it writes leaves it the place among the writes of its shard.
-  void abandon(CallId id, std::optional<WritePipeline::Place> place);
+  void abandon(CallId id, std::optional<Place> place);
   /// An abandoned write may still be carried out until then.
   void settle(std::size_t node, TimePoint until) { nodes_[node].settling.push_back(until); }
 

@@ -98,7 +98,7 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
     // With a wrong number of shards the differences of several shards are mixed up.
-    if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.shard_count_mismatches.value() > 0))
+    if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.cluster.shard_count_mismatches.value() > 0))
       return {Fate::unknown};
   }
 
@@ -141,7 +141,7 @@ void Confirmer::detect_collision(const Operation& op, const CallRecord& call, co
 
 void Confirmer::warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
                                   const CollisionDetector::Write& other) {
-  env_.counters.write_collisions.add();
+  env_.counters.writes.write_collisions.add();
   WarningEvent event;
   event.kind = WarningKind::write_collision;
   event.node = node;

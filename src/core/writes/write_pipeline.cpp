@@ -4,13 +4,6 @@
 #include <utility>
 
 namespace norikv::core {
-namespace {
-
-// How long a conflict is remembered, and to how many commits writers spread at most: to two and a half seconds.
-constexpr Duration remembered = std::chrono::seconds{4};
-constexpr std::uint32_t most_commits = 16;
-
-}  // namespace
 
 WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
   const Place place = normal(write.place);
@@ -144,40 +137,18 @@ void WritePipeline::on_lost(const Place& place, TimePoint now) {
   pace_.on_lost();
   on_conflict(place, now);
   // It may have met a write of another key. Those of other keys do not wait for long because of that.
-  if (const Place shared = normal(place); shared != place) spread(shared, most_commits / 4, now);
+  if (const Place shared = normal(place); shared != place)
+    contention_.on_conflict(shared, now, Contention::max_commits / 4);
 }
 
 void WritePipeline::on_kept(const Place& place, bool late) {
   late ? pace_.on_late() : pace_.on_kept();
-  if (contended_.empty()) return;
-  const auto calm = [this](const Place& each) {
-    const auto found = contended_.find(each);
-    if (found != contended_.end()) found->second.commits = std::max(found->second.commits / 2, 1U);
-  };
-  calm(place);
-  if (const Place shared = normal(place); shared != place) calm(shared);
-}
-
-void WritePipeline::on_conflict(const Place& place, TimePoint now) { spread(place, most_commits, now); }
-
-void WritePipeline::spread(const Place& place, std::uint32_t most, TimePoint now) {
-  if (now - tidied_ > remembered) {
-    std::erase_if(contended_, [now](const auto& each) { return each.second.until <= now; });
-    tidied_ = now;
-  }
-  Contention& contention = contended_[place];
-  const bool again = contention.until > now;
-  contention = {again ? std::min(contention.commits * 2, most) : 1, now + remembered};
+  contention_.on_success(place);
+  if (const Place shared = normal(place); shared != place) contention_.on_success(shared);
 }
 
 std::uint32_t WritePipeline::contention(const Place& place, TimePoint now) const {
-  if (contended_.empty()) return 0;
-  std::uint32_t commits = 0;
-  for (const Place& each : {place, normal(place)}) {
-    const auto found = contended_.find(each);
-    if (found != contended_.end() && found->second.until > now) commits = std::max(commits, found->second.commits);
-  }
-  return commits;
+  return std::max(contention_.commits(place, now), contention_.commits(normal(place), now));
 }
 
 std::size_t WritePipeline::queued(std::uint32_t lane) const {
@@ -191,7 +162,7 @@ std::size_t WritePipeline::taken(std::uint32_t lane) const {
 }
 
 // With one write in flight per shard its writes share one place.
-WritePipeline::Place WritePipeline::normal(const Place& place) const {
+Place WritePipeline::normal(const Place& place) const {
   return options_.in_flight_per_shard == 1 ? Place{place.lane, 0} : place;
 }
 

@@ -12,13 +12,10 @@
 
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
+#include "core/writes/contention.hpp"
 #include "core/writes/write_pace.hpp"
 
 namespace norikv::core {
-
-/// The lane of all writes of vectors, beside those of the shards: they share shard 0 with some keys, and do not wait
-/// for these.
-inline constexpr std::uint32_t vector_lane = 0xffffffff;
 
 /// Who writes when: the order and the pace of a client's writes.
 ///
@@ -36,12 +33,6 @@ class WritePipeline {
                 std::pmr::memory_resource* memory = std::pmr::get_default_resource())
       : options_(options), timers_(timers), lanes_(memory), places_(memory) {}
 
-  /// Where a write belongs: its shard (vectors have a lane of their own), and the hash of its key.
-  struct Place {
-    std::uint32_t lane = 0;
-    std::uint64_t key = 0;
-    friend bool operator==(const Place&, const Place&) = default;
-  };
   enum class Share : std::uint8_t { one, all };
   struct Write {
     OpId id{};
@@ -89,7 +80,7 @@ class WritePipeline {
   void on_lost(const Place& place, TimePoint now);
   void on_reliable_server() { pace_.lift(); }
   /// Somebody else writes here too.
-  void on_conflict(const Place& place, TimePoint now);
+  void on_conflict(const Place& place, TimePoint now) { contention_.on_conflict(place, now); }
   /// To how many commits of the server writers of this place should spread, so that about half of their writes meet
   /// nobody else's; 0 = nobody else has been noticed for some seconds.
   [[nodiscard]] std::uint32_t contention(const Place& place, TimePoint now) const;
@@ -128,17 +119,7 @@ class WritePipeline {
     TimePoint next_send{};
     Duration typical_write{};  // moving average while it is busy; 0 = nothing known yet
   };
-  struct Contention {
-    std::uint32_t commits = 0;
-    TimePoint until{};
-  };
-  struct Hash {
-    std::size_t operator()(const Place& place) const noexcept {
-      return static_cast<std::size_t>(place.key ^ (place.lane * 0x9e3779b97f4a7c15));
-    }
-  };
 
-  void spread(const Place& place, std::uint32_t most, TimePoint now);
   void start_ready(std::uint32_t id, Lane& lane, Turns& turns, TimePoint now);
   [[nodiscard]] Place normal(const Place& place) const;
   void settle(std::uint32_t id, Lane& lane, TimePoint now);
@@ -155,9 +136,8 @@ class WritePipeline {
   TimerQueue& timers_;
   WritePace pace_;
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;
-  std::pmr::unordered_map<Place, Taken, Hash> places_;
-  std::unordered_map<Place, Contention, Hash> contended_;
-  TimePoint tidied_{};                                // `contended_`
+  std::pmr::unordered_map<Place, Taken, PlaceHash> places_;
+  Contention contention_;
   std::vector<std::uint32_t> changed_;                // lanes
   std::unordered_map<std::uint32_t, TimerId> wakes_;  // by lane
 };

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace norikv::core {
+
+/// A lane is the write queue of one shard. Vectors are stored in shard 0 but have this lane, so that they do not wait
+/// for the keys of that shard.
+inline constexpr std::uint32_t vector_lane = 0xffffffff;
+
+/// The unit of write ordering: writes of the same place run one at a time, in the order of submission.
+struct Place {
+  std::uint32_t lane = 0;
+  std::uint64_t key = 0;  ///< The hash of the key.
+  friend bool operator==(const Place&, const Place&) = default;
+};
+
+struct PlaceHash {
+  std::size_t operator()(const Place& place) const noexcept {
+    return static_cast<std::size_t>(place.key ^ (place.lane * 0x9e3779b97f4a7c15));
+  }
+};
+
+}  // namespace norikv::core
