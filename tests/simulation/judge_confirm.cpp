@@ -63,6 +63,7 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
   // Under a key that its user chose the server may have taken it for another write.
   const Confirmation not_applied = operation.users_key || expired ? Confirmation::unknown : Confirmation::lost;
 
+  if (!gone && before && read.version->index < before->index) return Confirmation::unknown;
   if (operation.method == wire::Method::remove && gone) return Confirmation::kept;
   const bool there = operation.method == wire::Method::put && read.value == write.value;
   const bool recognised = there && (write.version == read.version || (write.version->index < read.version->index &&
@@ -71,7 +72,6 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
   if (there && (!unchanged || submitted_before)) return Confirmation::kept;
   if (gone && expired) return Confirmation::kept;
   if (unchanged && (!gone || news)) return not_applied;
-  if (!gone && before && read.version->index < before->index) return Confirmation::unknown;
   const bool commits_at_once = usual_write_.value_or(150ms) < 40ms || agenda_.now() - write.started < 40ms;
   const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
   if (is_conditional(operation)) return news && !may_follow ? Confirmation::conflict : Confirmation::unknown;
@@ -103,7 +103,8 @@ Confirmation Judge::told_by_silent(const OperationRecord& operation, const Attem
   const AttemptRecord& look = *operation.look_answered();
   const bool expired = operation.ttl && *read.ended >= write.started + *operation.ttl;
   if (read.version == look.version) return expired ? Confirmation::unknown : Confirmation::absent;
-  if (is_conditional(operation)) return Confirmation::unknown;
+  const bool older = read.version && look.version && read.version->index < look.version->index;
+  if (is_conditional(operation) || older) return Confirmation::unknown;
   const Value own = operation.method == wire::Method::put ? write.value : missing;
   return read.value == own ? Confirmation::kept : Confirmation::unknown;
 }

@@ -148,6 +148,12 @@ TEST_CASE("An entry that is older than the first read's has replaced nothing") {
     CHECK(fate(write, entry("older", 1)) == Fate::unknown);
 }
 
+TEST_CASE("An older entry with the bytes of a put does not confirm it") {
+  WriteFacts write = put();
+  write.answered = GENERATE(false, true);
+  CHECK(fate(write, entry("mine", 1)) == Fate::unknown);
+}
+
 TEST_CASE("A write that may have expired is not repeated") {
   WriteFacts write = put();
   write.ttl = 100ms;

@@ -54,6 +54,9 @@ bool was_recognised(const WriteFacts& write, const Entry& found, TimePoint now) 
 }  // namespace
 
 Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now) {
+  // An entry that expires uncovers an older one. That is neither this write, whatever its bytes, nor a later one.
+  if (found && write.before && found->version.index < write.before->version.value_or(Version{}).index)
+    return Fate::unknown;
   if (!write.answered) return fate_of_unanswered(write, found, own, now);
   const bool unchanged = write.before && is_unchanged(*write.before, found);
   const bool conclusive = is_conclusive(write, now);
@@ -65,9 +68,6 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
   if (own && write.has_user_key && (!write.ttl || was_recognised(write, *found, now))) return Fate::kept;
   // A key that is missing still may have been written and removed; one with the same version has not been written.
   if (unchanged && (found || conclusive)) return lost;
-  // An entry that expires uncovers an older one, which has replaced nothing.
-  if (found && write.before && found->version.index < write.before->version.value_or(Version{}).index)
-    return Fate::unknown;
   if (write.conditional) return conclusive && !may_follow_at_once(write, found, now) ? Fate::conflict : Fate::unknown;
   if (!found) return conclusive ? lost : Fate::unknown;
   if (!write.before) return Fate::unknown;
