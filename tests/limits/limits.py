@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Clients in a process that may have few descriptors or threads, as in a small container: they work, or say what is missing.
 
-usage: limits.py NORIKV WRITER [unittest's arguments]
+usage: limits.py NORIKV WRITER SLOW_THREADS [unittest's arguments]
 
 NORIKV is the command, whose client has a loop of its own; WRITER a program with the client on its loop (tests/writers).
+SLOW_THREADS is the library built from slow_threads.cpp.
 """
 
 import os
@@ -19,6 +20,7 @@ import report  # noqa: E402
 
 norikv = None
 writer = None
+slow_threads = None
 
 NOBODY = "64321"  # a user without other processes, because threads are counted per user
 TRANSPORTS = ("grpc", "h2")
@@ -62,6 +64,10 @@ class Limits(unittest.TestCase):
                 self.assertTrue(worked[-1])
                 self.assertFalse(worked[0])
 
+    def test_slow_threads(self):
+        """threads that start late are not mistaken for missing ones"""
+        self.assertTrue(self.check([], [writer, "--nodes", self.address, "counter"], 0, "^$", env=os.environ | {"LD_PRELOAD": slow_threads}))
+
     @unittest.skipUnless(os.geteuid() == 0 and shutil.which("setpriv"), "needs root, to become a user without other processes")
     def test_threads(self):
         """without threads a client works or names them"""
@@ -84,8 +90,8 @@ class Limits(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
+    if len(sys.argv) < 4:
         sys.exit(__doc__)
-    norikv, writer = (str(Path(path).resolve()) for path in sys.argv[1:3])
-    del sys.argv[1:3]
+    norikv, writer, slow_threads = (str(Path(path).resolve()) for path in sys.argv[1:4])
+    del sys.argv[1:4]
     report.main()

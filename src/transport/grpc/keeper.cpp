@@ -69,8 +69,8 @@ class Keeper {
     return last + interval;
   }
 
-  /// Waits up to a second for the first call to complete, which shows that gRPC has threads.
-  [[nodiscard]] bool works() const { return first_end_.wait_for(std::chrono::seconds{1}) == std::future_status::ready; }
+  /// Waits for the first call to complete, which shows that gRPC has threads.
+  [[nodiscard]] bool works(Duration timeout) const { return first_end_.wait_for(timeout) == std::future_status::ready; }
 
   [[nodiscard]] std::uint64_t count() const noexcept { return count_.load(std::memory_order_relaxed); }
 
@@ -119,7 +119,10 @@ std::string start_grpc() {
     }
     started = true;
   }
-  if (Keeper::instance().works()) return {};
+  const Keeper& keeper = Keeper::instance();
+  if (keeper.works(std::chrono::seconds{1})) return {};
+  // If the process may create threads, those of gRPC are probably only slow to start.
+  if (try_threads(1) && keeper.works(std::chrono::seconds{10})) return {};
   return "gRPC has no threads: it could not create any at startup (check ulimit -u and the "
          "container's process limit); TransportKind::h2 needs none";
 }
