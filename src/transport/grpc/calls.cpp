@@ -29,9 +29,13 @@ grpc::Slice slice_of(const wire::Payload& payload) {
   if (payload->size() <= largest_copied) return grpc::Slice(payload->data(), payload->size());
   // gRPC never writes to a slice. It may release it on one of its own threads, even after the call has ended if the
   // connection is still sending it. That only frees memory.
-  return grpc::Slice(
-      const_cast<char*>(payload->data()), payload->size(),
-      [](void* owner) { delete static_cast<wire::Payload*>(owner); }, new wire::Payload(payload));
+  const auto release = [](void* pointer) {
+    out_of_grpc(pointer);
+    delete static_cast<wire::Payload*>(pointer);
+  };
+  auto* const owner = new wire::Payload(payload);
+  into_grpc(owner);
+  return grpc::Slice(const_cast<char*>(payload->data()), payload->size(), release, owner);
 }
 
 grpc::ByteBuffer request_of(const wire::Payload& payload, const std::string& suffix) {

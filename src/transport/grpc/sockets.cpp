@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "transport/grpc/tsan.hpp"
+
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
 // from gRPC 1.36 on.
 struct grpc_socket_mutator_vtable {
@@ -31,13 +33,18 @@ struct Watcher : grpc_socket_mutator {
 };
 
 bool on_socket(int descriptor, grpc_socket_mutator* mutator) {
+  out_of_grpc(mutator);
   const auto sockets = static_cast<Watcher*>(mutator)->sockets.lock();
+  into_grpc(mutator);
   return sockets != nullptr && sockets->add(descriptor);
 }
 
 int compare(grpc_socket_mutator* one, grpc_socket_mutator* other) { return one < other ? -1 : one > other ? 1 : 0; }
 
-void destroy(grpc_socket_mutator* mutator) { delete static_cast<Watcher*>(mutator); }
+void destroy(grpc_socket_mutator* mutator) {
+  out_of_grpc(mutator);
+  delete static_cast<Watcher*>(mutator);
+}
 
 constexpr grpc_socket_mutator_vtable functions{on_socket, compare, destroy, nullptr};
 
@@ -48,6 +55,7 @@ grpc_socket_mutator* ChannelSockets::watcher(const std::shared_ptr<ChannelSocket
   watcher->vtable = &functions;
   gpr_ref_init(&watcher->references, 1);
   watcher->sockets = sockets;
+  into_grpc(watcher);
   return watcher;
 }
 
