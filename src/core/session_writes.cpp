@@ -271,7 +271,7 @@ void Session::complete(Operation& op, Version version, TimePoint now) {
 
 void Session::fail_condition(Operation& op, const std::optional<Entry>& found, TimePoint now) {
   const std::optional<Version>& expected = op.request().expected;
-  const char* const message = !found     ? "the key is not there"
+  const char* const message = !found     ? "the key does not exist"
                               : expected ? "the key has another version"
                                          : "the key already exists";
   Error error = op.error(ErrorCode::precondition_failed, message);

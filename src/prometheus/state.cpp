@@ -51,13 +51,14 @@ constexpr Definition clients{"norikv_client_clients", MetricType::Gauge, "Client
 constexpr Definition info{"norikv_client_info", MetricType::Gauge, "1; the library's version."};
 constexpr Definition pending{"norikv_client_pending_operations", MetricType::Gauge,
                              "Operations submitted and not called back."};
-constexpr Definition pending_bytes{"norikv_client_pending_bytes", MetricType::Gauge, "Their keys and values."};
+constexpr Definition pending_bytes{"norikv_client_pending_bytes", MetricType::Gauge,
+                                   "Bytes in the keys and values of pending operations."};
 constexpr Definition health{"norikv_client_node_health", MetricType::Gauge, "1 for the health that the node has."};
 constexpr Definition breaker{"norikv_client_node_breaker_open", MetricType::Gauge,
                              "1 while requests that can go to another node avoid this one."};
 constexpr Definition in_flight{"norikv_client_node_in_flight", MetricType::Gauge, "Requests on their way to the node."};
 constexpr Definition ghosts{"norikv_client_node_ghosts", MetricType::Gauge,
-                            "Of these, abandoned requests that have not ended yet."};
+                            "Abandoned requests that are still in flight."};
 constexpr Definition queued{"norikv_client_node_queued", MetricType::Gauge, "Operations that wait for the node."};
 
 void collect_node(const NodeStats& node, Families& families) {

@@ -181,7 +181,7 @@ std::string Error::describe() const {
       fmt::format("{}: {}", to_string(code), message.empty() ? facts(code).meaning : util::one_line(message, 1024));
   if (mismatch) {
     line += mismatch->expected ? fmt::format("; expected version {}, ", to_text(*mismatch->expected)) : "; ";
-    line += mismatch->actual ? "found " + to_text(*mismatch->actual) : "the key is not there";
+    line += mismatch->actual ? "found " + to_text(*mismatch->actual) : "the key does not exist";
   }
   if (ended_from_outside(code)) line += fmt::format("; {}", while_it(phase));
   if (!node.empty()) line += fmt::format("; node {}", util::one_line(node));

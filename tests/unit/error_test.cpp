@@ -128,7 +128,7 @@ TEST_CASE("A version mismatch is described with both versions") {
   CHECK(error.describe() == "precondition_failed: the key has another version; expected version 7:9, found 0:3");
   error.mismatch = VersionMismatch{Version{7, 9}, std::nullopt};
   CHECK(error.describe() ==
-        "precondition_failed: the key has another version; expected version 7:9, the key is not there");
+        "precondition_failed: the key has another version; expected version 7:9, the key does not exist");
 }
 
 TEST_CASE("Where an operation stood when its time ran out is described") {
