@@ -46,7 +46,7 @@ inline std::string view_bytes(std::uint32_t shards, std::size_t nodes, std::uint
 /// Applies a whole view slice by slice, publishing a snapshot after each slice.
 inline void take_view(core::ClusterState& cluster, std::size_t node, wire::LeaderView view) {
   cluster.publish(cluster.on_view(node, std::move(view), begin));
-  while (cluster.amid_view(node)) cluster.publish(cluster.on_next_slice(node));
+  while (cluster.has_pending_slices(node)) cluster.publish(cluster.on_next_slice(node));
 }
 
 /// A session with a fake transport that answers on demand. Runs 10,000 operations per second of simulated time.

@@ -82,10 +82,10 @@ void ClientCore::on_turn() noexcept {
   in_turn_ = true;
   if (!std::exchange(started_, true) && !shutdown_.begun()) session_.start(time);
   advance_to(time);
-  carry_out_actions();
+  execute_actions();
   view_.update();
   deliver_some();
-  carry_out_actions();
+  execute_actions();
   view_.update();
   in_turn_ = false;
   set_loop_state();
@@ -94,7 +94,7 @@ void ClientCore::on_turn() noexcept {
 
 void ClientCore::after_input() {
   if (in_turn_) return;  // on_turn does the following itself
-  carry_out_actions();
+  execute_actions();
   view_.update();
   set_loop_state();
 }
@@ -113,7 +113,7 @@ void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
 }
 void ClientCore::on_stream_end(core::StreamEnd end) noexcept { session_.on_stream_end(std::move(end), now()); }
 
-void ClientCore::carry_out_actions() {
+void ClientCore::execute_actions() {
   if (forked()) return;  // a callback of this turn forked: the pending actions belong to the parent
   for (core::Action& action : session_.take_actions()) {
     if (auto* call = std::get_if<core::Call>(&action)) {
@@ -180,7 +180,7 @@ void ClientCore::deliver(core::Completion& completion) {
     admission_.release(*completion.ticket);
     made_room();
   }
-  core::tell(completion.callback, std::move(completion.outcome));
+  core::invoke_callback(completion.callback, std::move(completion.outcome));
 }
 
 void ClientCore::deliver(core::ReadyResult& ready) {

@@ -117,7 +117,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   // client_core.cpp: turns, deliveries and closing
   void after_input();
   void advance_to(TimePoint time);
-  void carry_out_actions();
+  void execute_actions();
   void deliver_some();
   void start_observer();
   void deliver_first();
@@ -128,7 +128,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void deliver(TopologyEvent& event) { events_.publish(std::move(event)); }
   void deliver(ConnectionEvent& event) { events_.publish(event); }
   void deliver(WarningEvent& event) { events_.publish(event); }
-  void deliver(core::Observation& observation) { observer_.tell(observation); }
+  void deliver(core::Observation& observation) { observer_.notify(observation); }
   void deliver(core::AskToken& request);
   void on_token(core::AskId id, tl::expected<Token, std::string> answer);
   void run_user_code(const std::function<void()>& run);

@@ -48,7 +48,7 @@ class Gathering {
 }  // namespace
 
 std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core::Callback&& callback) {
-  if (forked()) return core::tell(callback, tl::make_unexpected(closed_by_fork())), 0;
+  if (forked()) return core::invoke_callback(callback, tl::make_unexpected(closed_by_fork())), 0;
   if (member != nullptr && member->scope_ended()) return refuse(draft.request, scope_ended, std::move(callback)), 0;
   if (draft.invalid)
     return refuse(
@@ -66,7 +66,7 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
       [this, id, member, request = std::move(draft.request), callback = std::move(callback)](Context context) mutable {
         if (context == Context::after_close) {
           admission_.withdraw(request.ticket);
-          return core::tell(callback, tl::make_unexpected(closed()));
+          return core::invoke_callback(callback, tl::make_unexpected(closed()));
         }
         if (!join(member, {Tied::Kind::operations, id})) return reject_for_ended_scope(request, std::move(callback));
         session_.submit(std::move(request), std::move(callback), now());
@@ -92,7 +92,7 @@ void ClientCore::refuse(core::Request& request, MakeError error, core::Callback 
   const OperationKind kind = request.kind();
   request.conditional.reset();  // leaves the callback as last owner of the update function, to destroy it on the loop
   enter_later([this, kind, error = std::move(error), callback = std::move(callback)](Context context) mutable {
-    if (context == Context::after_close) return core::tell(callback, tl::make_unexpected(closed()));
+    if (context == Context::after_close) return core::invoke_callback(callback, tl::make_unexpected(closed()));
     session_.refuse(std::move(callback), error(), kind, now());
     made_room();  // its brief reservation may have blocked a when_room waiter
   });

@@ -33,7 +33,7 @@ void ObserverLink::on_start(std::function<std::optional<Stats>()> stats, TimePoi
   observer_->on_client_start(start);
 }
 
-void ObserverLink::tell(core::Observation& observation) const {
+void ObserverLink::notify(core::Observation& observation) const {
   if (state_ == State::closed) return;  // for operations submitted after on_client_end
   std::visit(
       [this](auto& facts) {

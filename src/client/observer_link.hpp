@@ -21,7 +21,7 @@ class ObserverLink {
   [[nodiscard]] bool is_open() const { return state_ == State::open; }
 
   void on_start(std::function<std::optional<Stats>()> stats, TimePoint now);
-  void tell(core::Observation& observation) const;
+  void notify(core::Observation& observation) const;
   void on_turn(const loop::Turn& turn, std::size_t deliveries, TimePoint now) const;
   void on_end(Stats stats, TimePoint now);
 

@@ -12,16 +12,16 @@
 
 namespace norikv::detail {
 
-/// What other threads may read of a client: the state of the cluster, and its statistics.
+/// The client state that other threads may read: the cluster view and the statistics.
 class SharedView {
  public:
   SharedView(const core::Session& session, const core::Admission& admission)
       : session_(session), admission_(admission), shared_{session.cluster(), session.node_counters()} {}
 
-  /// [loop thread] Takes over the session's latest state.
+  /// [loop thread] Publishes the session's latest state.
   void update();
 
-  // [any thread] Without nodes in a forked child, where the mutex may be held by a thread that does not exist.
+  // [any thread] In a forked child the results list no nodes, because a thread of the parent may have held the mutex.
   [[nodiscard]] std::shared_ptr<const ClusterView> cluster() const;
   [[nodiscard]] Stats stats() const;
 

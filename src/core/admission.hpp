@@ -17,45 +17,43 @@
 
 namespace norikv::core {
 
-/// What admission counted for one operation, and gives back at its end.
+/// The capacity that one operation has reserved in `Admission`.
 struct Ticket {
   std::size_t bytes = 0;
-  std::int32_t node = -1;  ///< Whose share it counts in; -1 = no leader was known.
-  bool beyond = false;     ///< It waits for a full node and takes none of the client's own places.
-  bool refused = false;    ///< It was turned away later than here, by others that are still there.
+  std::int32_t node = -1;  ///< The node that it is counted for; -1 = none.
+  bool beyond = false;     ///< It exceeds its node's limit, so it does not count against the client's.
+  bool refused = false;    ///< A write queue rejected it after admission.
 };
 
-/// Counts what the client holds, against its limits. `try_admit` and the readers are for any thread; the waiters are
-/// the loop's.
+/// Admission control: counts pending operations and their bytes against the client's limits.
 ///
-/// An operation counts for the node that was believed to lead its shard when it was submitted. What a node has beyond
-/// its limit is counted apart, up to a limit of its own: a node that hangs fills that, and not the client.
+/// An operation is counted for the node that was believed to lead its shard at submission. Operations above a node's
+/// limit are counted separately, up to `queued_per_node`, so that a hung node cannot fill the whole client.
 class Admission {
  public:
   Admission(const LimitOptions& limits, const LeaderTable& leaders, std::size_t nodes)
       : limits_(limits), leaders_(leaders), several_nodes_(nodes > 1) {}
 
-  /// Why an operation was not admitted: the client is full, or the part of it that one node may take, of operations or
-  /// of bytes.
+  /// The limit that was reached: the client's, or one node's share of operations or of bytes.
   enum class Full : std::uint8_t { client, node, node_bytes };
 
-  /// [any thread] Takes a place for an operation of so many bytes. An error: nothing was taken.
+  /// [any thread] Reserves capacity for one operation. Reserves nothing on error.
   [[nodiscard]] tl::expected<Ticket, Full> try_admit(std::size_t bytes, std::uint32_t shard) {
-    // Read first: whatever is in the way now is released after it.
+    // Loaded first, so that a release after a failed attempt is not missed.
     const std::uint64_t released = released_.load(std::memory_order_acquire);
     const tl::expected<Ticket, Full> ticket = try_take(bytes, shard);
     if (!ticket) awaited_release_.store(released + 1, std::memory_order_relaxed);
     return ticket;
   }
 
-  /// [any thread] Gives back the place of an operation that the loop will never see.
+  /// [any thread] Returns the capacity of an operation that will never reach the loop.
   void withdraw(const Ticket& ticket) {
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
     bytes_.fetch_sub(ticket.bytes, std::memory_order_relaxed);
-    if (ticket.node >= 0) give_share_back(ticket);
+    if (ticket.node >= 0) release_share(ticket);
   }
-  /// [loop thread] Gives a place back, just before its callback runs: the callback sees the room that it made. Who was
-  /// `refused` made none for its like.
+  /// [loop thread] Returns capacity just before the operation's callback runs, so that the callback can use it. A
+  /// `refused` ticket wakes no waiter, because the queue that rejected it is still full.
   void release(const Ticket& ticket) {
     withdraw(ticket);
     const std::uint64_t next = released_.load(std::memory_order_relaxed) + 1;
@@ -65,7 +63,7 @@ class Admission {
       released_.store(next, std::memory_order_release);
   }
 
-  /// [loop thread] An admitted operation turns out to be larger. It is not refused for that: its place is taken.
+  /// [loop thread] Raises the size of an admitted operation. Never fails, even above the limit.
   void grow(Ticket& ticket, std::size_t bytes) {
     if (bytes <= ticket.bytes) return;
     const std::size_t more = bytes - ticket.bytes;
@@ -74,23 +72,22 @@ class Admission {
     ticket.bytes = bytes;
   }
 
-  /// [loop thread] How many nodes there are from now on.
+  /// [loop thread]
   void set_nodes(std::size_t nodes) { several_nodes_.store(nodes > 1, std::memory_order_relaxed); }
 
-  /// [any thread] All that were admitted and not released.
-  [[nodiscard]] std::size_t operations() const { return places() + beyond_.load(std::memory_order_relaxed); }
+  /// [any thread] Operations that were admitted and not yet released.
+  [[nodiscard]] std::size_t operations() const { return counted() + beyond_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool has_room(std::size_t operations = 1) const {
     const std::size_t held = bytes();
-    // The next operations are taken to be as large as the largest of late; an empty client has room for whatever fits
-    // at all.
-    return places() + operations <= limits_.operations &&
+    // Assumes that the next operations are as large as the largest recent one. An empty client skips this estimate.
+    return counted() + operations <= limits_.operations &&
            (held == 0 || held + operations * largest_.load(std::memory_order_relaxed) <= limits_.bytes);
   }
-  /// [any thread] Whether enough has ended to call the client free again: three quarters of both limits, so that a
-  /// producer at the limit does not flap.
+  /// [any thread] Whether usage has fallen to three quarters of both limits. The hysteresis keeps a producer at the
+  /// limit from flapping.
   [[nodiscard]] bool has_recovered() const {
-    return places() <= limits_.operations - (limits_.operations + 3) / 4 &&
+    return counted() <= limits_.operations - (limits_.operations + 3) / 4 &&
            bytes() <= limits_.bytes - limits_.bytes / 4;
   }
 
@@ -107,16 +104,16 @@ class Admission {
   void wait(std::size_t operations, ReadyCallback callback) {
     waiters_.push_back({std::min(operations, limits_.operations), std::move(callback)});
   }
-  /// [loop thread] Takes the first waiter if there is room for it now, and something was released since an operation
-  /// was refused: there may be room in all of the client and none for what its producer has at hand, because one node
-  /// is full or it is large. Such a producer is called as often as operations end, and not all the time.
+  /// [loop thread] Removes and returns the first waiter if there is room for it and an operation has ended since the
+  /// last rejection; otherwise empty. Without the second condition a producer would spin when the client has room but
+  /// its operation is too large or its node is full.
   [[nodiscard]] ReadyCallback take_satisfied() {
     if (waiters_.empty() || !has_room(waiters_.front().operations)) return {};
     const bool released = released_.load(std::memory_order_relaxed) >= awaited_release_.load(std::memory_order_relaxed);
     if (!released && bytes() > 0) return {};
     return take_waiter();
   }
-  /// [loop thread] Takes the first waiter whatever the room; empty if there is none.
+  /// [loop thread] Removes and returns the first waiter unconditionally; empty if there is none.
   [[nodiscard]] ReadyCallback take_waiter() {
     if (waiters_.empty()) return {};
     ReadyCallback callback = std::move(waiters_.front().callback);
@@ -125,30 +122,31 @@ class Admission {
   }
 
  private:
-  [[nodiscard]] std::atomic<std::size_t>& counter_of(const Ticket& ticket) { return ticket.beyond ? beyond_ : places_; }
-  /// The client's own places that are taken.
-  [[nodiscard]] std::size_t places() const { return places_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::atomic<std::size_t>& counter_of(const Ticket& ticket) {
+    return ticket.beyond ? beyond_ : counted_;
+  }
+  [[nodiscard]] std::size_t counted() const { return counted_.load(std::memory_order_relaxed); }
   [[nodiscard]] tl::expected<Ticket, Full> try_take(std::size_t bytes, std::uint32_t shard) {
-    // The only node there is has all of the client, and no part of it.
+    // A single node may use the client's whole capacity.
     const std::int32_t node = several_nodes_.load(std::memory_order_relaxed) ? leaders_.leader(shard) : -1;
     Ticket ticket{bytes, node, false};
     if (ticket.node >= 0) {
       if (const std::optional<Full> full = try_take_share(ticket)) return tl::make_unexpected(*full);
     }
-    const bool place = counter_of(ticket).fetch_add(1, std::memory_order_relaxed) < limits_.operations || ticket.beyond;
-    if (place && bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes <= limits_.bytes) {
-      // An estimate, which many threads may set at once: it forgets a large one after some thousand smaller ones.
+    const bool fits = counter_of(ticket).fetch_add(1, std::memory_order_relaxed) < limits_.operations || ticket.beyond;
+    if (fits && bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes <= limits_.bytes) {
+      // A decaying maximum: a large operation is forgotten after a few thousand smaller ones.
       const std::size_t largest = largest_.load(std::memory_order_relaxed);
       largest_.store(std::max(bytes, largest - largest / 1024), std::memory_order_relaxed);
       return ticket;
     }
-    if (place) bytes_.fetch_sub(bytes, std::memory_order_relaxed);
+    if (fits) bytes_.fetch_sub(bytes, std::memory_order_relaxed);
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
-    if (ticket.node >= 0) give_share_back(ticket);
+    if (ticket.node >= 0) release_share(ticket);
     return tl::make_unexpected(Full::client);
   }
 
-  // Counted by a node's number modulo the size: more nodes than that share their places.
+  // Shares are indexed by node index modulo this, so further nodes share their counters.
   static constexpr std::size_t max_shares = 256;
   struct Share {
     std::atomic<std::size_t> operations{0};
@@ -157,7 +155,7 @@ class Admission {
   [[nodiscard]] Share& share(const Ticket& ticket) {
     return shares_[static_cast<std::size_t>(ticket.node) % max_shares];
   }
-  // One node of several has at most half of the bytes, so that large values for a node that hangs leave room too.
+  // One node of several gets at most half of the bytes, so that large values for a hung node leave room for others.
   [[nodiscard]] std::optional<Full> try_take_share(Ticket& ticket) {
     Share& taken = share(ticket);
     const std::size_t before = taken.operations.fetch_add(1, std::memory_order_relaxed);
@@ -166,10 +164,10 @@ class Admission {
     const bool too_many = ticket.beyond && before - limits_.in_flight_per_node >= limits_.queued_per_node;
     const bool too_large = before > 0 && bytes > limits_.bytes - limits_.bytes / 2;
     if (!too_many && !too_large) return std::nullopt;
-    give_share_back(ticket);
+    release_share(ticket);
     return too_many ? Full::node : Full::node_bytes;
   }
-  void give_share_back(const Ticket& ticket) {
+  void release_share(const Ticket& ticket) {
     share(ticket).operations.fetch_sub(1, std::memory_order_relaxed);
     share(ticket).bytes.fetch_sub(ticket.bytes, std::memory_order_relaxed);
   }
@@ -184,13 +182,12 @@ class Admission {
   std::atomic<bool> several_nodes_;
   std::atomic<bool> full_{false};
   std::array<Share, max_shares> shares_;
-  std::atomic<std::size_t> places_{0};  // operations that count against the client's limit
-  std::atomic<std::size_t> beyond_{0};  // the others
+  std::atomic<std::size_t> counted_{0};  // operations that count against the client's limit
+  std::atomic<std::size_t> beyond_{0};   // operations above their node's limit
   std::atomic<std::size_t> bytes_{0};
-  std::atomic<std::size_t> largest_{
-      0};  // of all operations so far; a guess at the next one, so a lost race is harmless
-  std::atomic<std::uint64_t> released_{0};         // places given back so far; only the loop counts
-  std::atomic<std::uint64_t> awaited_release_{0};  // the first one after the latest refusal
+  std::atomic<std::size_t> largest_{0};            // recent maximum size; races are harmless
+  std::atomic<std::uint64_t> released_{0};         // number of releases; only the loop writes it
+  std::atomic<std::uint64_t> awaited_release_{0};  // the first release after the latest rejection
   std::deque<Waiter> waiters_;
 };
 

@@ -5,7 +5,7 @@
 
 namespace norikv::core {
 
-/// What the session counts; see the fields of the same names in `Stats`. Written by the loop's thread, read by any.
+/// The session's counters; see the fields of the same names in `Stats`. Written by the loop's thread, read by any.
 struct Counters {
   struct {
     util::Counter submitted, succeeded, failed, overloaded, cancelled, deadline_exceeded, maybe_applied;

@@ -12,11 +12,11 @@
 
 namespace norikv::core {
 
-/// What all parts of a session share.
+/// The state that all parts of a session share.
 struct Environment {
   Environment(const ClientOptions& what, std::uint64_t seed) : options(what), random(seed), out(&memory) {}
 
-  util::Recycler memory;  ///< For what every operation needs.
+  util::Recycler memory;  ///< For per-operation allocations.
   const ClientOptions options;
   util::Random random;
   Counters counters;

@@ -20,7 +20,7 @@
 
 namespace norikv::core {
 
-// What the session asks of the transport.
+// Actions: commands for the transport.
 struct StartWatch {
   WatchId id{};
   std::string address;
@@ -32,51 +32,51 @@ struct CancelCall {
 struct CancelWatch {
   WatchId id{};
 };
-/// Connections to these nodes, and to no others.
+/// Keeps the connections to these nodes and drops all others.
 struct Retain {
   std::vector<std::string> addresses;
 };
 using Action = std::variant<Call, StartWatch, CancelCall, CancelWatch, Retain>;
 
-// What the session has for users, in the order in which it came about.
+// Deliveries: callbacks and events for the user, in the order in which they arose.
 struct Completion {
   Callback callback;
   Outcome outcome;
-  std::optional<Ticket> ticket;  ///< What admission gives back; none if it refused.
+  std::optional<Ticket> ticket;  ///< To be released in `Admission`; none if it was not admitted.
 };
 struct ReadyResult {
   ReadyCallback callback;
   Result<void> result;
 };
-/// A task that keeps its place among the deliveries: a drain barrier, a new subscriber's replay.
+/// A task that runs in order with the other deliveries: a drain barrier, or a new subscriber's replay.
 struct Deferred {
   Task task;
 };
-/// An update asks its user what to store. The driver runs `update` with `found` unless `undecided` says that the
-/// operation has ended, and hands both back to `on_decided`.
+/// A call of the user's update function. The driver runs `update` with `found`, unless `Session::undecided` shows that
+/// the operation has ended, and passes the result to `Session::on_decided`.
 struct Decide {
   OpId operation{};
   std::optional<Entry> found;
   UpdateFunction update;
-  bool wants_idempotency_key = false;  ///< A fresh one, for what is stored in this round.
+  bool wants_idempotency_key = false;  ///< The driver must generate a new one for this round's put.
   std::size_t key_size = 0;
 };
-/// For the observer, in its place before the callback that it is about.
+/// An event for the observer. It precedes the callback of its operation.
 using Observation = std::variant<OperationStart, AttemptStart, AttemptEnd, RetryPlan, OperationEnd>;
-/// The token source has to be asked, unless nobody awaits it any more.
+/// A call of the token source. The driver skips it if `Session::awaits` is false.
 struct AskToken {
   TokenCache::Ask ask;
 };
 using Delivery = std::variant<Completion, ReadyResult, Deferred, Decide, TopologyEvent, ConnectionEvent, WarningEvent,
                               Observation, AskToken>;
 
-/// What a session has for the outside. Its parts append; the driver carries it out after the input has returned, so
-/// nothing is ever re-entered.
+/// The session's outputs. Its parts append to them, and the driver executes them after the input has returned, so the
+/// session is never re-entered.
 class Output {
  public:
   explicit Output(std::pmr::memory_resource* memory) : deliveries(memory) {}
 
-  /// Kept until the next time.
+  /// The result is valid until the next call.
   [[nodiscard]] std::span<Action> take_actions() {
     taken_.clear();
     taken_.swap(actions);

@@ -6,11 +6,11 @@
 
 #include "util/text.hpp"
 
-// An operation is submitted, advances whenever it can go on, and ends.
+// The life cycle of an operation: submit, advance, finish.
 namespace norikv::core {
 namespace {
 
-// A loop that serves its timers so late is held up by its program.
+// A timer that fires this late means that the application has blocked the loop.
 constexpr Duration noticeable_delay = std::chrono::milliseconds{100};
 
 std::uint64_t number(OpId id) { return static_cast<std::uint64_t>(id); }
@@ -24,14 +24,14 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       streams_(env_),
       observer_(env_, topology_.cluster()),
       operations_(options.total_shards, env_.out, &env_.memory),
-      calls_(env_, topology_.cluster().slot_count()),
+      calls_(env_, topology_.cluster().index_count()),
       router_(env_, topology_.cluster(), calls_),
       writes_(options.writes, env_.timers, &env_.memory),
-      confirmer_(env_, topology_.cluster().slot_count()),
+      confirmer_(env_, topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
   const ClusterState& cluster = topology_.cluster();
-  for (std::size_t node = 0; node < cluster.slot_count(); ++node) streams_.add(node, cluster.address(node), {});
+  for (std::size_t node = 0; node < cluster.index_count(); ++node) streams_.add(node, cluster.address(node), {});
 }
 
 void Session::start(TimePoint now) {
@@ -54,11 +54,11 @@ void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   run(now);
 }
 
-/// Works off what an input has made possible, until nobody can go on any more.
+/// Processes all work that an input has made ready, until none is left.
 void Session::run(TimePoint now) {
   for (;;) {
-    if (const std::optional<Topology::News> news = topology_.take_news()) {
-      on_cluster_change(*news, now);
+    if (const std::optional<Topology::Changes> changes = topology_.take_changes()) {
+      on_cluster_change(*changes, now);
     } else if (streams_.has_due()) {
       open_stream(streams_.take_due(), now);
     } else if (const std::optional<std::uint32_t> lane = writes_.take_changed()) {
@@ -68,7 +68,7 @@ void Session::run(TimePoint now) {
       op.leave_queue();
       advance(op, now, turn->node);
     } else if (const std::optional<std::uint32_t> shard = search_.take_changed()) {
-      settle_search(*shard, now);
+      update_search(*shard, now);
     } else if (Operation* const op = operations_.next()) {
       advance(*op, now);
     } else {
@@ -76,22 +76,22 @@ void Session::run(TimePoint now) {
     }
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
-  if (tokens_.enabled()) watch_token_source(now);
+  if (tokens_.enabled()) poll_token_cache(now);
 }
 
-/// Takes an operation that can go on as far as it gets: to a node, or to the next thing that it has to wait for.
-/// `admitted_at`: the node at which it has waited for a slot.
+/// Sends the operation's next request, or makes it wait for the first thing that is missing. `admitted_at`: the node
+/// whose queue has just granted it a slot.
 void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at) {
   env_.timers.cancel(op.timers.wake);
   leave_queue(op);  // it waits for one thing at a time
-  // Both its answers, or its deadline, come next.
+  // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
-  // Before a node is chosen, which would count as asked.
+  // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
   if (op.effect() == Effect::write && !keep_pace(op, now, admitted_at)) return;
   const Router::Target target = router_.next_target(op, now, admitted_at);
   if (target.node) return send(op, *target.node, now, admitted_at);
-  op.write.release_interval();  // what it saw may be old when it goes on
+  op.write.release_interval();  // its first read may be stale after the wait
   if (target.at) return pause(op, *target.at, Waits::pause);
   await_leader(op, now);
 }
@@ -124,7 +124,7 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   operations_.leave_generation(op);
 }
 
-/// Whoever keeps it forgets it.
+/// Removes the operation from the leader search, the token waiters and its node's queue.
 void Session::stop_waiting(Operation& op) {
   const OpId id = op.id();
   if (op.route.searching()) stop_searching(op);
@@ -142,7 +142,7 @@ void Session::leave_queue(Operation& op) {
   if (const std::optional<std::size_t> node = op.leave_queue()) calls_.leave_queue(*node, op.id());
 }
 
-/// Its requests stay on the wire; a write keeps its place until it is answered.
+/// Cancels the operation's requests, which stay in `Calls` until they complete. A write keeps its place until then.
 void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
   while (op.in_flight.any()) {
     const CallId id = op.in_flight.first();
@@ -169,21 +169,22 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
     record_attempt(*op, unanswered.back(), code, "no answer yet", now);
   }
   const bool out_of_time = code == ErrorCode::deadline_exceeded;
-  // Who searches pauses until the end, for somebody else may name the leader: what it has met is what is wrong.
+  // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
+  // more than a timeout would.
   const bool tried_all = out_of_time && op->route.searching() && !op->in_flight.any() && op->failures.count() > 0 &&
                          env_.timers.pending(op->timers.wake);
   Error error = tried_all ? op->last_error() : op->error(code, why);
   if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
   const bool answer_is_late = out_of_time && now - op->request().deadline < noticeable_delay;
   fail(*op, std::move(error), now);
-  if (!answer_is_late) return;  // or it may lie here unread
+  if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
   for (const CallRecord& call : unanswered) {
     calls_.on_no_answer(call.node, now);
-    on_silence(call, now);
+    on_request_timeout(call, now);
   }
 }
 
-void Session::run_out_of_time(OpId id, TimePoint now) {
+void Session::on_deadline(OpId id, TimePoint now) {
   const Operation* const op = operations_.find(id);
   if (op == nullptr) return;
   std::string why = "out of time";
@@ -209,7 +210,7 @@ void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoi
 std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback callback) {
   const std::uint64_t id = readiness_.wait(need, deadline, std::move(callback));
   if (closing_.begun) readiness_.fail(id, ErrorCode::closed, "the client is closed");
-  readiness_.on_nodes(topology_.cluster().nodes_heard_of(), topology_.cluster().node_count());
+  readiness_.on_nodes(topology_.cluster().nodes_up(), topology_.cluster().node_count());
   return id;
 }
 
@@ -221,7 +222,7 @@ void Session::advance_to(TimePoint now) {
 void Session::on_timer(const TimerToken& token, TimePoint now) {
   switch (token.kind) {
     case TimerKind::operation_deadline:
-      return run_out_of_time(OpId{token.subject}, now);
+      return on_deadline(OpId{token.subject}, now);
     case TimerKind::operation_wake:
       if (Operation* op = operations_.find(OpId{token.subject})) {
         if (op->waits() == Waits::pause) op->route.on_pause_end();
@@ -245,8 +246,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::ready_deadline:
       return readiness_.fail(token.subject, ErrorCode::deadline_exceeded, why_not_ready());
     case TimerKind::token:
-      // Those whose token was refused come to wait again.
-      if (tokens_.use(now) != nullptr) go_on_with_token(now);
+      // Operations for which this token was refused will wait again.
+      if (tokens_.use(now) != nullptr) resume_token_waiters(now);
       return;
     case TimerKind::close_grace:
       return fail_all(now);
@@ -260,7 +261,7 @@ void Session::close(Duration grace, TimePoint now) {
     topology_.close();
     readiness_.fail_all(ErrorCode::closed, "the client was closed");
   } else if (ends >= closing_.grace_ends) {
-    return;  // the shortest grace counts
+    return;  // the earliest end applies
   }
   closing_.grace_ends = ends;
   env_.timers.cancel(closing_.timer);

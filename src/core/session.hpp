@@ -32,67 +32,67 @@
 
 namespace norikv::core {
 
-/// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists,
-/// actions and deliveries, which the driver carries out after the input has returned. [one thread]
+/// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists, actions
+/// and deliveries, which the driver (`ClientCore`, or a test) executes after the input has returned. [one thread]
 ///
-/// An operation passes `submit`, then `advance` as often as it can go on, then `finish`. Its parts keep those
-/// who wait, and say who can go on; they never call the session.
+/// An operation passes through `submit`, then `advance` after each wait, then `finish`. The parts (the members below)
+/// hold the waiting operations and report which can continue; they never call the session.
 class Session {
  public:
   Session(const ClientOptions& options, std::uint64_t seed);
 
-  // Inputs. Time only comes from here, and never goes back.
+  // Inputs. `now` is the only source of time, and must never decrease.
   void start(TimePoint now);
   void submit(Request&& request, Callback&& callback, TimePoint now);
   void cancel(OpId id, TimePoint now);
-  /// Its number, for `cancel_wait`.
+  /// Returns an id for `cancel_wait`.
   std::uint64_t wait_ready(Need need, TimePoint deadline, ReadyCallback callback);
   void cancel_wait(std::uint64_t id) { readiness_.fail(id, ErrorCode::cancelled, "cancelled"); }
-  /// The nodes the user names from now on; at least one, all well-formed.
+  /// Replaces the configured nodes. Requires at least one address, all well-formed.
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
-  /// Connections are made in another way from now on: topology streams move to new ones.
+  /// Moves the topology streams to new connections, after the TLS settings have changed.
   void reopen_streams(TimePoint now);
-  /// `callback` is delivered when everything submitted so far has been.
+  /// Delivers `callback` after the results of all operations submitted so far.
   void drain(Task callback) { operations_.drain(std::move(callback)); }
-  /// An operation that was refused before it became one.
+  /// Delivers the error of an operation that was rejected before `submit`.
   void refuse(Callback callback, Error error, OperationKind kind, TimePoint now);
-  /// Delivers `task` after everything that is to be delivered now.
+  /// Delivers `task` after all pending deliveries.
   void defer(Task task) { env_.out.deliveries.emplace_back(Deferred{std::move(task)}); }
-  /// What the user decided, or why that can't be stored.
+  /// The reply to a `Decide`: the update function's result, or why it is invalid.
   void on_decided(Decide decided, Result<Change> change, std::string_view idempotency_key, TimePoint now);
   void on_reply(Reply&& reply, TimePoint now);
   void on_view(WatchId id, wire::LeaderView view, TimePoint now);
   void on_stream_end(StreamEnd end, TimePoint now);
-  /// What the token source says to an `AskToken`.
+  /// The token source's reply to an `AskToken`.
   void on_token(AskId id, tl::expected<Token, std::string> answer, TimePoint now);
+  /// Fires all timers that are due.
   void advance_to(TimePoint now);
-  /// No operation is accepted from now on; what is pending may finish until `grace` is over. Again: the shorter grace
-  /// counts.
+  /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the grace period.
   void close(Duration grace, TimePoint now);
 
   // Outputs.
-  /// Kept until the next time.
+  /// The result is valid until the next call.
   [[nodiscard]] std::span<Action> take_actions() { return env_.out.take_actions(); }
   [[nodiscard]] std::pmr::deque<Delivery>& deliveries() { return env_.out.deliveries; }
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return env_.timers.next_deadline(); }
 
-  /// What admission has counted for an operation that waits for the user's decision; null if it has ended.
+  /// The ticket of an operation that waits for its update function; null if the operation has ended.
   [[nodiscard]] Ticket* undecided(OpId id);
-  /// Whether something is pending that a callback waits for.
+  /// Whether any callback is outstanding.
   [[nodiscard]] bool busy() const;
-  /// Whether an answer to this request for a token is of use.
+  /// Whether this token request is still needed.
   [[nodiscard]] bool awaits(AskId id) const {
     return tokens_.asking(id) && !(closing_.begun && operations_.size() == 0);
   }
-  /// Closing, and nothing that was promised is left: the transport may go.
+  /// Whether `close` was called and no operation or waiter is left, so that the transport can be closed.
   [[nodiscard]] bool closed() const { return closing_.begun && operations_.size() == 0 && readiness_.empty(); }
 
-  /// What is kept at this moment: without topology streams all of it is 0 once every request was answered.
+  /// Table sizes, for leak checks. Without topology streams all are 0 once every request has completed.
   struct Held {
     std::size_t operations = 0, calls = 0, searches = 0, timers = 0, remembered_writes = 0, queued = 0, keys = 0;
   };
   [[nodiscard]] Held held() const;
-  /// Nodes that are kept account of, those included that were removed and may come back.
+  /// The size of the per-node tables, including removed nodes that may return.
   [[nodiscard]] std::size_t nodes_kept() const { return calls_.nodes(); }
 
   [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
@@ -109,7 +109,7 @@ class Session {
   void finish(OpId id, Outcome&& outcome, TimePoint now);
   void fail(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   void fail(const Operation& op, Error error, TimePoint now);
-  void run_out_of_time(OpId id, TimePoint now);
+  void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);
   void leave_queue(Operation& op);
@@ -124,26 +124,26 @@ class Session {
   void schedule_second(Operation& op, TimePoint now);
   void send_second(Operation& op, TimePoint now);
 
-  // session_tokens.cpp: who waits for a token
+  // session_tokens.cpp: operations that wait for a token
   [[nodiscard]] bool may_send(const Operation& op, TimePoint now);
   void await_token(Operation& op);
-  void watch_token_source(TimePoint now);
-  void go_on_with_token(TimePoint now);
-  void end_without_token(TimePoint now);
+  void poll_token_cache(TimePoint now);
+  void resume_token_waiters(TimePoint now);
+  void fail_token_waiters(TimePoint now);
 
-  // session_replies.cpp: what an answer means
-  void take_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now);
-  void take_abandoned(const CallRecord& call, Reply& reply, TimePoint now);
+  // session_replies.cpp: replies and retries
+  void handle_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now);
+  void handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now);
   void on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now);
   void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
                   TimePoint now);
   void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                          std::optional<std::size_t> hint, bool is_over, TimePoint now);
-  void carry_out(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now);
+                          std::optional<std::size_t> hint, bool is_final, TimePoint now);
+  void apply_decision(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now);
   void retry_at(Operation& op, TimePoint wanted, TimePoint now);
   void on_node_answer(std::size_t node, TimePoint now);
-  void on_silence(const CallRecord& call, TimePoint now);
+  void on_request_timeout(const CallRecord& call, TimePoint now);
 
   // session_writes.cpp: the turns and the stages of writes
   void await_turn(Operation& op, TimePoint now);
@@ -170,20 +170,20 @@ class Session {
   void open_stream(const Streams::Due& due, TimePoint now);
   void on_stream_timer(std::size_t node, TimePoint now);
   void after_view(TimePoint now);
-  void on_cluster_change(const Topology::News& news, TimePoint now);
+  void on_cluster_change(const Topology::Changes& changes, TimePoint now);
   void forget_nodes(TimePoint now);
   [[nodiscard]] std::string why_not_ready() const;
 
   // session_search.cpp: the search for a leader
   void await_leader(Operation& op, TimePoint now);
-  void settle_search(std::uint32_t shard, TimePoint now);
+  void update_search(std::uint32_t shard, TimePoint now);
   void start_search(LeaderSearch::Search& search, std::uint32_t shard, TimePoint now);
   Operation& add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now);
   void end_search(const LeaderSearch::Search& search, TimePoint now);
 
   struct TokenWaiters {
     std::set<OpId> operations;
-    TimerId timer;  // while somebody waits
+    TimerId timer;  // set while an operation or a stream waits
   };
 
   struct Closing {

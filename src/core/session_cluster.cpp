@@ -29,7 +29,7 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
 
 /// A view can add and remove nodes. All parts learn that at once, because other timers may use the nodes before `run`.
 void Session::after_view(TimePoint now) {
-  if (const std::optional<Topology::News> news = topology_.take_news()) on_cluster_change(*news, now);
+  if (const std::optional<Topology::Changes> changes = topology_.take_changes()) on_cluster_change(*changes, now);
 }
 
 void Session::on_stream_timer(std::size_t node, TimePoint now) {
@@ -58,21 +58,21 @@ void Session::reopen_streams(TimePoint now) {
   run(now);
 }
 
-void Session::on_cluster_change(const Topology::News& news, TimePoint now) {
+void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now) {
   const ClusterState& cluster = topology_.cluster();
-  calls_.add_nodes(cluster.slot_count());
-  confirmer_.add_nodes(cluster.slot_count());
-  std::vector<OpId> waited;  // for nodes that are gone, or do not lead their shard any more
+  calls_.add_nodes(cluster.index_count());
+  confirmer_.add_nodes(cluster.index_count());
+  std::vector<OpId> waited;  // queued at a removed node, or for a shard whose leader changed
   const auto add = [&](const std::vector<OpId>& more) { waited.insert(waited.end(), more.begin(), more.end()); };
-  for (const std::size_t node : news.removed) {
+  for (const std::size_t node : changes.removed) {
     streams_.remove(node);
     add(calls_.take_queue(node));
   }
-  for (const std::size_t node : news.added) {
+  for (const std::size_t node : changes.added) {
     streams_.add(node, cluster.address(node), now);
-    calls_.start_afresh(node);
+    calls_.reset_node(node);
   }
-  const std::unordered_set<std::uint32_t> shards{news.shards.begin(), news.shards.end()};
+  const std::unordered_set<std::uint32_t> shards{changes.shards.begin(), changes.shards.end()};
   if (!shards.empty()) add(calls_.take_queued(shards));
   const auto watch = [&](Operation& op) {
     if (router_.hangs_at_old_leader(op) && !env_.timers.pending(op.timers.second)) schedule_second(op, now);
@@ -86,23 +86,23 @@ void Session::on_cluster_change(const Topology::News& news, TimePoint now) {
     op.leave_queue();
     operations_.resume(op);
   }
-  if (news.nodes_changed) {  // a leader's node may not be down any more
+  if (changes.nodes_changed) {  // a leader's node may not be down any more
     search_.mark_all_changed();
     operations_.for_each(watch);
   }
-  if (!news.removed.empty()) forget_nodes(now);
-  readiness_.on_nodes(cluster.nodes_heard_of(), cluster.node_count());
+  if (!changes.removed.empty()) forget_nodes(now);
+  readiness_.on_nodes(cluster.nodes_up(), cluster.node_count());
 }
 
-/// Gives up the slots of nodes that are long gone. What still names one keeps it until a later node is removed.
+/// Frees the indices of the oldest removed nodes. One that is still referenced is tried again at the next removal.
 void Session::forget_nodes(TimePoint now) {
-  const std::vector<std::size_t> gone = topology_.cluster().long_gone();
+  const std::vector<std::size_t> gone = topology_.cluster().reclaimable_indices();
   if (gone.empty()) return;
-  std::vector<bool> named(calls_.nodes());
-  operations_.for_each([&](const Operation& op) { op.mark_nodes(named); });
-  const std::vector<std::size_t> unused = calls_.forget(gone, std::move(named), now);
+  std::vector<bool> referenced(calls_.nodes());
+  operations_.for_each([&](const Operation& op) { op.mark_nodes(referenced); });
+  const std::vector<std::size_t> unused = calls_.forget(gone, std::move(referenced), now);
   for (const std::size_t node : unused) confirmer_.forget(node);
-  topology_.give_up(unused);
+  topology_.reclaim_indices(unused);
 }
 
 std::string Session::why_not_ready() const {
@@ -110,7 +110,7 @@ std::string Session::why_not_ready() const {
   const ClusterState& cluster = topology_.cluster();
   std::string why = "not enough nodes answered in time";
   if (!tokens_.failure().empty()) why += "; " + tokens_.failure();
-  for (std::size_t node = 0; node < cluster.slot_count(); ++node) {
+  for (std::size_t node = 0; node < cluster.index_count(); ++node) {
     const std::string error = streams_.last_error(node);
     if (error.empty() || cluster.health(node) == NodeHealth::up) continue;
     why += "; " + cluster.address(node) + ": " + error;

@@ -6,11 +6,11 @@
 #include "core/session.hpp"
 #include "util/text.hpp"
 
-// What an answer means for its operation, and for what is known of the cluster.
+// Replies: their effect on the operation and on the state of the cluster.
 namespace norikv::core {
 namespace {
 
-// What a read brings back that found nothing.
+// The result of a read that found nothing.
 Success nothing(wire::Method method) {
   if (method == wire::Method::vector_get) return std::optional<std::vector<float>>{};
   return std::optional<Entry>{};
@@ -25,15 +25,15 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
     op->in_flight.remove(reply.id);
-    take_reply(*op, *call, reply, now);
+    handle_reply(*op, *call, reply, now);
   } else {
-    take_abandoned(*call, reply, now);
+    handle_abandoned_reply(*call, reply, now);
   }
   run(now);
 }
 
-/// Nobody waits for this answer. It tells whether its node answers, and what became of a write.
-void Session::take_abandoned(const CallRecord& call, Reply& reply, TimePoint now) {
+/// The operation has ended, but the reply still shows whether the node is reachable and a write's outcome is known.
+void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now) {
   const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method);
   if (reply.status == 0 || verdict.node_answered) {
     on_node_answer(call.node, now);
@@ -48,14 +48,13 @@ void Session::take_abandoned(const CallRecord& call, Reply& reply, TimePoint now
   if (call.place) leave_place(*call.place, unknown, now);
 }
 
-void Session::take_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now) {
+void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now) {
   op.wait_for(Waits::answer);
   const Effect effect = effect_of(call.method);
   if (reply.status != 0) {
     Verdict verdict = classify(reply, call.method);
     if (tokens_.enabled() && !reply.message.empty()) {
-      // Nobody else sees what a server says of a token. All of it is looked at: what is left of one at a cut is
-      // unknown.
+      // Servers may echo a token. Redact the full message, because a truncated token might not be recognised.
       tokens_.redact(reply.message);
       verdict.detail = util::one_line(reply.message);
     }
@@ -120,9 +119,9 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   if (!verdict.node_answered) calls_.on_no_answer(call.node, now);
 
   learn_from_failure(op, call, verdict, hint, decision.kind == Kind::finish, now);
-  // A node that has tried to serve the shard leads it: there is nothing to search for any more.
+  // A node that has tried to serve the shard is its leader, so the search is complete.
   if (op.route.searching() && !op.is_probe() && topology_.cluster().leader_is_confirmed(op.shard())) stop_searching(op);
-  carry_out(op, call, decision, now);
+  apply_decision(op, call, decision, now);
 }
 
 void Session::record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail,
@@ -133,9 +132,9 @@ void Session::record_attempt(Operation& op, const CallRecord& call, ErrorCode co
   op.failures.add(std::move(attempt));
 }
 
-/// What a failed attempt says of its node and of the shard's leader. `is_over`: it ends the operation.
+/// Updates the node's health and the shard's leader after a failed attempt. `is_final`: there will be no retry.
 void Session::learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                                 std::optional<std::size_t> hint, bool is_over, TimePoint now) {
+                                 std::optional<std::size_t> hint, bool is_final, TimePoint now) {
   const std::uint32_t shard = op.shard();
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) tokens_.on_accepted(call.token);
@@ -152,8 +151,8 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
       return;
     case Failure::ambiguous:
       if (verdict.node_answered) break;
-      // A lost connection says so at once; silence only the second time.
-      if (verdict.code == ErrorCode::deadline_exceeded) return on_silence(call, now);
+      // A lost connection invalidates the leader at once, a timeout only when it is the second in a row.
+      if (verdict.code == ErrorCode::deadline_exceeded) return on_request_timeout(call, now);
       return topology_.forget_leader(shard, call.node, "no answer of", call.started, now);
     case Failure::throttled:
       return;
@@ -163,11 +162,11 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
     case Failure::missing:
       break;
     case Failure::permanent:
-      if (!is_over) return;  // the search asks other nodes
+      if (!is_final) return;  // the search asks other nodes
       break;
   }
-  // A node that fails a search in any other way has at least tried to serve the shard: let those who wait ask it
-  // themselves.
+  // After any other failure the node has at least tried to serve the shard. Treat it as the leader, so that the waiting
+  // operations send their own requests.
   if (op.route.searching()) topology_.on_leader_answer(shard, call.node, call.started, now);
 }
 
@@ -177,20 +176,20 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
   topology_.on_answer(node);
 }
 
-void Session::on_silence(const CallRecord& call, TimePoint now) {
+void Session::on_request_timeout(const CallRecord& call, TimePoint now) {
   if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
 }
 
-void Session::carry_out(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now) {
-  // Another request of it is on the wire, and brings the answer; a search goes on beside it, and so does a request
-  // whose level has another name there.
-  const bool goes_on = op.route.searching() || decision.kind == Decision::Kind::repeat;
-  if (op.in_flight.any() && (!goes_on || decision.kind == Decision::Kind::finish)) return schedule_second(op, now);
+void Session::apply_decision(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now) {
+  // If another request is in flight, wait for its reply. Only a search, or a repeat with the other name of the
+  // consistency level, continues in parallel.
+  const bool in_parallel = op.route.searching() || decision.kind == Decision::Kind::repeat;
+  if (op.in_flight.any() && (!in_parallel || decision.kind == Decision::Kind::finish)) return schedule_second(op, now);
   switch (decision.kind) {
     case Decision::Kind::reroute:
       return operations_.resume(op);
     case Decision::Kind::repeat:
-      // The node may have been removed while it was asked.
+      // The node may have been removed while the request was in flight.
       return topology_.cluster().present(call.node) ? send(op, call.node, now) : operations_.resume(op);
     case Decision::Kind::wait:
       return retry_at(op, decision.until, now);
@@ -208,11 +207,11 @@ void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
     const TimePoint at = search_.end_round(op.shard(), wanted, now, env_.random.unit());
     return pause(op, at, Waits::pause);
   }
-  // Without a token of the budget it goes after half of the time that is left, but not again and again as its deadline
-  // comes near.
+  // An exhausted budget delays the retry by at most half of the remaining time. The lower bound prevents ever faster
+  // retries as the deadline approaches.
   const TimePoint deadline = op.request().deadline;
-  const Duration patience = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
-  const TimePoint allowed = budget_.take(wanted, std::min(now + patience, deadline), now);
+  const Duration max_delay = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
+  const TimePoint allowed = budget_.take(wanted, std::min(now + max_delay, deadline), now);
   if (allowed >= deadline) return fail(op, op.last_error(), now);
   if (allowed > wanted) env_.counters.requests.budget_waits.add();
   pause(op, allowed, Waits::pause);

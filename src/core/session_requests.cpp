@@ -3,12 +3,12 @@
 
 #include "core/session.hpp"
 
-// From an operation to a request on the wire.
+// Sending the requests of an operation.
 namespace norikv::core {
 
 void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at) {
-  // The answer to come says how to go on, or the deadline does.
-  if (router_.asks(op, node) || op.request().deadline <= now) return;
+  // The pending reply or the deadline timer continues the operation.
+  if (router_.has_request_at(op, node) || op.request().deadline <= now) return;
   if (!may_send(op, now)) return await_token(op);
   leave_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
@@ -23,7 +23,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
     if (!trusts_leader(op)) confirmer_.on_sent(now);
   }
   launch(op, node, op.take_reason(), now);
-  // A write goes to a node that does not lead on purpose: it may know the idempotency key.
+  // Not for a write, which may go to a former leader on purpose: that node may know the idempotency key.
   if (op.effect() == Effect::read) schedule_second(op, now);
 }
 
@@ -46,7 +46,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
 
   CallRecord record{request.id, node, request.shard, call.method, dialect, op.in_flight.total() + 1, now};
   if (tokens_.enabled()) {
-    const TokenCache::Usable& token = *tokens_.use(now);  // there is one: whoever sends has asked `may_send`
+    const TokenCache::Usable& token = *tokens_.use(now);  // not null: callers have checked `may_send`
     call.metadata.emplace_back(tokens_.metadata_key(), token.value);
     record.token = token.generation;
   }
@@ -57,7 +57,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   observer_.on_attempt(op, record, reason);
 }
 
-// --- a request that has had no answer for a while, and a second one beside it ---
+// --- second requests, for a first one that is slow ---
 
 void Session::schedule_second(Operation& op, TimePoint now) {
   env_.timers.cancel(op.timers.second);
@@ -66,28 +66,28 @@ void Session::schedule_second(Operation& op, TimePoint now) {
         env_.timers.schedule(now + *after, {TimerKind::operation_second, static_cast<std::uint64_t>(op.id())});
 }
 
-/// A search asks another node, a read that any replica may answer another replica, and any other read the new leader if
-/// its shard has one. A write is not sent twice at once: if it may be repeated its request is given up.
+/// A search tries the next node, a replica read another replica, and any other read the shard's new leader. A write is
+/// never in flight twice: its request is cancelled, which leads to a retry.
 void Session::send_second(Operation& op, TimePoint now) {
   if (!op.in_flight.any() || op.in_flight.two() || op.request().deadline <= now) return;
   if (!may_send(op, now)) return schedule_second(op, now);
   Counters& counters = env_.counters;
   if (op.route.searching()) {
     const std::size_t node = router_.next_in_round(op, now);
-    if (!router_.takes(op, node, now)) return;
+    if (!router_.can_send_to(op, node, now)) return;
     counters.requests.joined_probes.add();
     return launch(op, node, AttemptReason::joined, now);
   }
   if (op.route.wants_leader()) {
     if (!router_.hangs_at_old_leader(op)) return;
     const std::size_t leader = *topology_.cluster().known_leader(op.shard());
-    if (op.effect() == Effect::read && !router_.takes(op, leader, now)) return schedule_second(op, now);
+    if (op.effect() == Effect::read && !router_.can_send_to(op, leader, now)) return schedule_second(op, now);
     counters.requests.moved_attempts.add();
     if (op.effect() == Effect::write) return calls_.cancel(op.in_flight.first());
     return launch(op, leader, AttemptReason::moved, now);
   }
   const std::optional<std::size_t> node = router_.rounds().other_replica(op.shard(), *op.route.last_node(), now);
-  if (!node || !router_.takes(op, *node, now) || !budget_.try_take(now)) return;
+  if (!node || !router_.can_send_to(op, *node, now) || !budget_.try_take(now)) return;
   counters.requests.hedges.add();
   launch(op, *node, AttemptReason::hedge, now);
 }

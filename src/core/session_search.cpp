@@ -8,28 +8,29 @@
 namespace norikv::core {
 namespace {
 
-// Vectors have no key. They are kept in shard 0, so the search for their leader asks for a key of that shard: this one
-// is in it whether there is one shard or 2^20, for jump hash moves keys to new shards only.
+// Vectors have no key but are stored in shard 0, so the search for their leader reads this key. It is in shard 0 for
+// any number of shards up to 2^20, because jump hash moves keys only to new shards.
 constexpr std::string_view key_of_shard_0 = "vectors 266448";
 
 }  // namespace
 
 void Session::await_leader(Operation& op, TimePoint now) {
-  if (op.in_flight.any()) return;  // its answer decides how to go on
+  if (op.in_flight.any()) return;  // the pending reply continues the operation
   const std::uint32_t shard = op.shard();
   op.wait_for(Waits::leader);
-  // What a read for a write meets (a token that may only write, say) tells something else than that of a search.
+  // A read that confirms a write can't search, because it handles failures differently (a write-only token, say).
   const bool may_search = op.method() == wire::Method::get && op.request().proves_leader() && !op.reads_for_write();
   const TimePoint half = now + (op.request().deadline - now) / 2;
   search_.wait(shard, {op.id(), may_search}, half);
-  // The search may pause for longer than this one has time. (A server that is busy is left alone.)
+  // Shorten the searcher's backoff, which may exceed this operation's timeout, unless the server is throttling.
   const std::optional<OpId> searcher = search_.find(shard)->searcher;
   if (!searcher) return;
   const Operation& other = *operations_.find(*searcher);
   if (!other.retries.throttled()) env_.timers.bring_forward(other.timers.wake, half);
 }
 
-void Session::settle_search(std::uint32_t shard, TimePoint now) {
+/// Starts, ends or suspends the shard's search after its waiters, its searcher or the leader have changed.
+void Session::update_search(std::uint32_t shard, TimePoint now) {
   LeaderSearch::Search* const search = search_.find(shard);
   if (search == nullptr) return;
   if (topology_.cluster().leader_is_confirmed(shard)) return end_search(*search_.end(shard), now);
@@ -47,15 +48,15 @@ void Session::start_search(LeaderSearch::Search& search, std::uint32_t shard, Ti
   Operation& op = reader ? *operations_.find(*reader) : add_probe(search, shard, now);
   search.searcher = op.id();
   op.route.start_search(search.rotation);
-  for (const std::size_t node : op.route.refusals()) router_.rounds().count_in(node, op.route.rotation(), now);
+  for (const std::size_t node : op.route.refusals()) router_.rounds().mark_asked(node, op.route.rotation(), now);
   if (search.next_round > now)
     pause(op, search.next_round, Waits::pause);
   else
     operations_.resume(op);
 }
 
-/// A read of the session's own, for those that can't search themselves: a write might hang at a node that does not
-/// lead.
+/// Adds an internal read that searches when no waiting operation can. Writes can't, because they might hang at a node
+/// that is not the leader.
 Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now) {
   Request request;
   request.id = OpId{probe_id_bit | env_.counters.requests.probes.value()};
@@ -68,7 +69,7 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
       of_key != search.waiters.end() ? wire::encode_get_of(*operations_.find(of_key->id)->payload())
                                      : wire::encode_get(key_of_shard_0));
   request.submitted = now;
-  request.deadline = TimePoint::max();  // it ends when nobody waits any more
+  request.deadline = TimePoint::max();  // it is cancelled when its last waiter leaves
   env_.counters.requests.probes.add();
   Operation& op = operations_.add(std::move(request), Callback{});
   observer_.on_start(op, now);

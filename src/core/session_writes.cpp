@@ -6,13 +6,14 @@
 #include "core/writes/stage_policy.hpp"
 
 // The stages of a write: it waits for its turn, reads its key, writes, and reads the key again, because NoriKV 0.1.0
-// acknowledges writes that it loses. It holds its place all the time.
+// acknowledges writes that it loses. It holds its `Place` in the write order throughout.
 namespace norikv::core {
 namespace {
 
-// Writes of several clients that start at random moments rarely meet. The server commits every 150 ms and is asked for
-// it every 50 ms: this long after an answer a write does not run into the next commit, where the server compares
-// against what the commit is about to change. That leaves 40 ms for the first read and for a busy machine.
+// The maximum jitter of a contended write, so that writes of several clients rarely collide. The server commits every
+// 150 ms and polls for the commit every 50 ms. A write that starts within this time after a reply avoids the next
+// commit, during which the server would compare against an outdated version. That leaves 40 ms for the first read and
+// for a busy machine.
 constexpr Duration spread = std::chrono::milliseconds{60};
 
 std::string advice(const WriteOptions& options) {
@@ -54,7 +55,7 @@ void Session::start_write(Operation& op, TimePoint now) {
   op.write.on_turn();
   const Duration settle = env_.options.writes.lane_settle;
   if (op.request().method != wire::Method::snapshot_shard || settle == Duration{0}) return begin_stages(op, now);
-  // The server acknowledges a write before it applies it, and a snapshot cuts off what is not applied.
+  // The server acknowledges a write before it applies it, and a snapshot discards unapplied writes.
   pause(op, now + settle, Waits::turn);
 }
 
@@ -69,6 +70,7 @@ bool Session::trusts_leader(const Operation& op) const {
   return confirmer_.trusts(topology_.cluster().known_leader(op.shard()));
 }
 
+/// Starts or restarts a write that holds its place, after a random delay if other clients compete with it.
 void Session::begin_stages(Operation& op, TimePoint now) {
   op.enter(reads_first(op, trusts_leader(op)) ? Stage::first_read : Stage::request);
   const std::uint32_t commits = confirmer_.commits_to_spread(op, topology_.cluster().known_leader(op.shard()),
@@ -80,7 +82,7 @@ void Session::begin_stages(Operation& op, TimePoint now) {
 
 /// The answer to the first read or to the read-back.
 void Session::on_key_read(Operation& op, const CallRecord& call, std::optional<Entry> found, TimePoint now) {
-  // A second request for it may be on the wire, or planned: that has nothing to say to what follows.
+  // A second request for this read may be in flight or scheduled. Its reply must not reach the next stage.
   env_.timers.cancel(op.timers.wake);
   env_.timers.cancel(op.timers.second);
   abandon_calls(op, ErrorCode::cancelled, now);
@@ -124,21 +126,21 @@ void Session::write(Operation& op) {
   operations_.resume(op);
 }
 
-/// Keeps the writes of a shard apart; false: this one has to wait. If its first read has become too old meanwhile it
-/// uses its turn to read again.
+/// Enforces the send interval between the writes of a shard; returns false if this one has to wait. A write whose first
+/// read has become stale uses its interval to read again.
 bool Session::keep_pace(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at) {
   const std::uint32_t lane = op.request().place().lane;
   const TimePoint earliest = writes_.next_send(lane);
   const bool has_read_again = op.write.interval_ends().has_value();
-  // After that it is sent at once: if it is lost beside another one, its read-back tells. Without a read-back it has to
-  // keep its distance.
+  // After reading again it is sent at once, because the read-back detects a loss. Without a read-back it must still
+  // keep the interval.
   const bool is_next =
       has_read_again && (env_.options.writes.confirm != Confirm::never || earliest == op.write.interval_ends());
   if (now < earliest && !is_next) {
     pause(op, earliest, Waits::turn);
     return false;
   }
-  // (In the queue of a busy node it would wait again and again.)
+  // Not after waiting for a slot: at a busy node the read would become stale again each time.
   if (!admitted_at && (is_next || !has_read_again) && first_read_is_stale(op, trusts_leader(op), now)) {
     writes_.sent(lane, now);
     if (const TimePoint ends = writes_.next_send(lane); ends != TimePoint{})
@@ -240,7 +242,7 @@ void Session::on_read_forbidden(Operation& op) {
   confirmer_.warn_unconfirmed(op.shard(), topology_.cluster().address(*op.route.last_node()));
 }
 
-/// The first read is not tried again. If the node itself has refused it, the write goes on without.
+/// Called when the first read will not be retried. If the node itself has failed it, the write proceeds without it.
 void Session::on_first_read_failed(Operation& op, TimePoint now) {
   const Verdict& verdict = op.retries.last_verdict();
   const bool server_fails = verdict.failure == Failure::permanent || verdict.failure == Failure::ambiguous;
@@ -249,8 +251,8 @@ void Session::on_first_read_failed(Operation& op, TimePoint now) {
   write(op);
 }
 
-/// The read-back is not tried again, as when the node has died and no leader is found in time: the write ends with
-/// `maybe_applied`. Only if the server forbids reading does it go on without.
+/// Called when the read-back will not be retried, as when the node has died and no leader is found in time: the write
+/// ends with `maybe_applied`. Only if the server forbids reading does the write proceed unconfirmed.
 void Session::on_read_back_failed(Operation& op, TimePoint now) {
   if (op.retries.last_verdict().code != ErrorCode::permission_denied) {
     Error error = op.write.acknowledged() ? op.last_error() : op.error_of(*op.write.unknown_outcome());

@@ -8,15 +8,15 @@
 
 namespace norikv::core {
 
-/// What a timer is about; the queue only carries it.
+/// The purpose of a timer; the queue does not interpret it.
 enum class TimerKind : std::uint8_t {
   operation_deadline,
   operation_wake,
-  operation_second,  // a second request beside the first
-  loop_check,        // tells whether the loop is blocked
+  operation_second,  // sends a second request
+  loop_check,        // detects a blocked loop
   lane,
   node_slot,
-  view,  // the next slice of one
+  view,  // processes the next slice of a view
   watch,
   ready_deadline,
   close_grace,
@@ -25,11 +25,11 @@ enum class TimerKind : std::uint8_t {
 
 struct TimerToken {
   TimerKind kind{};
-  std::uint64_t subject = 0;  ///< An id of the kind's own numbering.
+  std::uint64_t subject = 0;  ///< The operation, lane, node or waiter, depending on `kind`.
   friend bool operator==(const TimerToken&, const TimerToken&) = default;
 };
 
-/// Names a scheduled timer. A stale id is harmless: it never names a later timer.
+/// Identifies a scheduled timer. A stale id is harmless: it never matches a later timer.
 struct TimerId {
   std::uint32_t slot = 0;
   std::uint32_t version = 0;  ///< 0 = no timer.
@@ -40,9 +40,9 @@ struct TimerId {
 class TimerQueue {
  public:
   TimerId schedule(TimePoint at, TimerToken token);
-  /// Forgets a timer and clears the id. Nothing happens if it was due or cancelled before.
+  /// Cancels a timer and clears the id. Harmless if the timer has already fired or been cancelled.
   void cancel(TimerId& id);
-  /// Whether it is neither due nor cancelled yet.
+  /// Whether the timer has neither fired nor been cancelled.
   [[nodiscard]] bool pending(TimerId id) const {
     return id.version != 0 && id.slot < slots_.size() && slots_[id.slot].version == id.version;
   }

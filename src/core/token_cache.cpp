@@ -11,18 +11,18 @@
 namespace norikv::core {
 namespace {
 
-// Servers take 8 KiB of metadata in all, unless they are told otherwise.
+// By default servers accept 8 KiB of metadata in total.
 constexpr std::size_t longest_token = 8192;
-// Tokens that a late answer may still repeat.
+// How many tokens are kept for redaction, because a late reply may echo an old one.
 constexpr std::size_t most_recent = 8;
-// Shorter ones are no secrets, and would be found everywhere.
+// Shorter tokens are not redacted: they are not secret, and would match ordinary text.
 constexpr std::size_t shortest_secret = 4;
-// Transports cut texts, maybe in the middle of a token: so much of it at the end is taken for one.
+// Transports may truncate a text inside a token. A token prefix of this length at its end is redacted too.
 constexpr std::size_t shortest_part = 8;
 constexpr std::string_view redacted = "<token>";
-// Before a source is asked again that failed, or whose token no server took.
+// The backoff after the source has failed, or its token was refused.
 constexpr Backoff failing_source{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-// A refusal that comes later than this after the last one is the first one again.
+// The count of refusals is reset after this time without one.
 constexpr Duration refusals_forgotten = 2 * failing_source.cap;
 
 }  // namespace
@@ -65,7 +65,7 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   if (!asking(id)) return Step::ignored;
   asked_.reset();
   if (answer) answer->text = util::trimmed(answer->text);
-  failure_ = answer ? why_useless(*answer, now) : "the token source failed: " + util::one_line(answer.error());
+  failure_ = answer ? why_invalid(*answer, now) : "the token source failed: " + util::one_line(answer.error());
   if (!failure_.empty()) {
     pause(failures_++, now, fraction);
     return current_ && !current_->refused && current_->ends > now ? Step::kept : Step::failed;
@@ -74,13 +74,13 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   if (recent_.size() > most_recent) recent_.pop_front();
   const TimePoint ends = answer->expires.value_or(TimePoint::max());
   Current renewed{{settings_.prefix + answer->text, ++generation_}, TimePoint::max(), ends};
-  // A token that lives no longer than the margin is not asked for all the time.
+  // At least half of the lifetime passes first, so that a short-lived token is not refreshed constantly.
   if (answer->expires) renewed.refresh_at = std::max(ends - settings_.refresh_before, now + (ends - now) / 2);
   current_ = std::move(renewed);
   return Step::renewed;
 }
 
-std::string TokenCache::why_useless(const Token& token, TimePoint now) const {
+std::string TokenCache::why_invalid(const Token& token, TimePoint now) const {
   if (token.text.empty()) return "the token source gave an empty token";
   if (token.text.size() > longest_token) return "the token source gave a token of more than 8192 bytes";
   if (const auto wrong = util::wrong_in_token(token.text, "Token::text"))
@@ -114,12 +114,12 @@ void TokenCache::on_accepted(std::uint64_t generation) {
 }
 
 void TokenCache::on_refused(std::uint64_t generation, TimePoint now, double fraction) {
-  if (!current_ || current_->usable.generation != generation) return;  // there is another one already
+  if (!current_ || current_->usable.generation != generation) return;  // already replaced
   if (std::exchange(current_->refused, true)) return;
   refusals_ = now - latest_refusal_ < refusals_forgotten ? refusals_ + 1 : 0;
   latest_refusal_ = now;
-  // A token that was good once is renewed at once; a source whose tokens nobody takes, or one node never takes, is not
-  // asked all the time.
+  // A token that was once accepted is renewed at once. Back off if no node has accepted it, or if refusals recur
+  // because one node refuses every token.
   if (!current_->accepted)
     pause(failures_++, now, fraction);
   else if (refusals_ > 0)

@@ -17,14 +17,14 @@
 #include "wire/view.hpp"
 #include "wire/wire.hpp"
 
-// What the core needs from the network: bytes out, bytes in. All of it on the loop's thread.
+// The core's interface to the network. Used only on the loop's thread.
 namespace norikv::core {
 
-/// What is surely known about a call that failed.
+/// Whether a failed call can have reached the server.
 enum class Sent : std::uint8_t {
   not_sent,             ///< Nothing of it left this process.
-  refused_unprocessed,  ///< The peer told that it did not process it (GOAWAY above the last stream, REFUSED_STREAM).
-  unknown,  ///< It may have been carried out. Always this one when the server itself answered with a status.
+  refused_unprocessed,  ///< The peer reported it as unprocessed (GOAWAY above the last stream, REFUSED_STREAM).
+  unknown,              ///< It may have been executed. Also used for every status from the server itself.
 };
 
 using Metadata = std::vector<std::pair<std::string, std::string>>;
@@ -34,11 +34,11 @@ struct Call {
   CallId id{};
   std::string address;  ///< A configured node, as it was written.
   wire::Method method{};
-  wire::Payload payload;  ///< The encoded request ...
-  std::string suffix;     ///< ... and what is appended to it for this node; short.
-  TimePoint deadline{};   ///< If it is sent at once. One that is sent later has as much time as was planned ...
-  TimePoint decided{};    ///< ... at this moment, ...
-  TimePoint latest{};     ///< ... but no longer than this.
+  wire::Payload payload;  ///< The encoded request.
+  std::string suffix;     ///< A few bytes that are appended to `payload` for this node.
+  TimePoint deadline{};   ///< Assumes sending at `decided`; the driver adds any delay since then.
+  TimePoint decided{};    ///< When the session created the call.
+  TimePoint latest{};     ///< The operation's deadline, an upper bound for `deadline`.
   Metadata metadata;      ///< Lower-case ASCII keys.
 };
 
@@ -72,14 +72,14 @@ struct Reply {
   });
 }
 
-/// Why something is not even started.
+/// Why a transport rejects a call or stream without starting it.
 struct Refusal {
   int status = 0;  ///< gRPC's.
   const char* why = nullptr;
 };
 inline constexpr Refusal not_connected{grpc_status::unavailable, "Not a node of this client"};
 
-/// What every transport looks at before it starts a call, or (without a deadline) a stream.
+/// The checks that every transport makes before it starts a call, or (without a deadline) a stream.
 [[nodiscard]] inline std::optional<Refusal> refusal_of(const Metadata& metadata, TimePoint now,
                                                        TimePoint deadline = TimePoint::max()) noexcept {
   if (!may_be_sent(metadata)) return Refusal{grpc_status::invalid_argument, "Metadata that HTTP/2 can't carry"};
@@ -92,28 +92,27 @@ inline constexpr Refusal not_connected{grpc_status::unavailable, "Not a node of 
 /// How a topology stream ended.
 struct StreamEnd {
   WatchId id{};
-  int status = 0;  ///< gRPC status code; OK too is an end.
+  int status = 0;  ///< gRPC status code; may be OK.
   std::string message;
 };
 
-/// What connections are secured with: checked PEM texts. Empty = none.
+/// Validated PEM texts for TLS. Empty = none.
 struct TlsMaterial {
   std::string ca{};
   std::string certificate{};
   std::string key{};
   std::string server_name{};
-  /// When `certificate` ends, to explain failures.
+  /// When `certificate` expires, for error messages.
   std::optional<std::chrono::system_clock::time_point> certificate_ends{};
 };
 
-/// Receives what comes back. [loop thread] Never called from inside a method of the transport.
+/// Receives replies and stream events. [loop thread] Never called from inside a method of the transport.
 class TransportSink {
  public:
   virtual void on_reply(Reply reply) = 0;
   /// A view, already decoded. A message that does not decode ends the stream with status 13 (INTERNAL).
   virtual void on_view(WatchId id, wire::LeaderView view) = 0;
-  /// The stream is over; nothing comes for this id any more. Every stream that was started ends with exactly one,
-  /// cancelled ones included.
+  /// The last event of a stream. Called exactly once for every started stream, including cancelled ones.
   virtual void on_stream_end(StreamEnd end) = 0;
 
  protected:
@@ -128,19 +127,18 @@ class Transport {
   virtual void start(Call call) = 0;
   /// Opens a WatchCluster stream to a node. It has no deadline.
   virtual void watch(WatchId id, const std::string& address, const Metadata& metadata) = 0;
-  /// Ends a call or a stream early; its reply or end still comes (and may be a success that was faster). Ids that are
-  /// gone are ignored.
+  /// Cancels a call or a stream. Its reply or end is still delivered, and may be a success. Unknown ids are ignored.
   virtual void cancel(CallId id) = 0;
   virtual void cancel(WatchId id) = 0;
   /// Keeps connections to these nodes and drops those to all others once their calls have ended.
   virtual void retain(const std::vector<std::string>& addresses) = 0;
-  /// Connections that are made from now on use TLS with this; calls and streams under way end on the ones they have.
+  /// Sets the TLS material for new connections. Calls and streams in flight finish on their old connections.
   virtual void secure(const TlsMaterial& material) = 0;
   /// Cancels everything that is left; `done` runs in a later turn, after the last reply and stream end were delivered
   /// and every connection was dropped. Nothing may be started after this.
   virtual void close(UniqueFunction<void()> done) = 0;
 
-  /// When `advance_to` is to be called next (heartbeats, calls whose time is up); none = never. Asked after each turn.
+  /// When `advance_to` must be called next (heartbeats, call timeouts); none = never. Queried after each turn.
   [[nodiscard]] virtual std::optional<TimePoint> next_deadline() const = 0;
   virtual void advance_to(TimePoint now) = 0;
 };

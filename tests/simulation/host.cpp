@@ -217,7 +217,7 @@ void Host::deliver_some() {
 
 void Host::deliver(core::Completion& completion) {
   if (completion.ticket) admission_.release(*completion.ticket);
-  core::tell(completion.callback, std::move(completion.outcome));
+  core::invoke_callback(completion.callback, std::move(completion.outcome));
 }
 
 void Host::deliver(core::Decide& decide) {

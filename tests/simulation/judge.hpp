@@ -147,12 +147,12 @@ class Judge {
   [[nodiscard]] bool reads_anew(const OperationRecord& operation) const;
   [[nodiscard]] Confirmation doubt(const OperationRecord& operation) const;
   [[nodiscard]] static bool takes_too_long(const AttemptRecord& read);
-  [[nodiscard]] bool says_nothing(const OperationRecord& operation, const AttemptRecord& read) const;
-  [[nodiscard]] static Confirmation told_by_silent(const OperationRecord& operation, const AttemptRecord& write,
-                                                   const AttemptRecord& read);
+  [[nodiscard]] bool is_inconclusive(const OperationRecord& operation, const AttemptRecord& read) const;
+  [[nodiscard]] static Confirmation outcome_of_unanswered(const OperationRecord& operation, const AttemptRecord& write,
+                                                          const AttemptRecord& read);
   [[nodiscard]] bool needs_confirmation(const OperationRecord& operation, const AttemptRecord& write) const;
-  [[nodiscard]] Confirmation told_by(const OperationRecord& operation, const AttemptRecord& write,
-                                     const AttemptRecord& read) const;
+  [[nodiscard]] Confirmation outcome_of_acknowledged(const OperationRecord& operation, const AttemptRecord& write,
+                                                     const AttemptRecord& read) const;
   void confirm(OperationRecord& operation, AttemptRecord& attempt);
   void check_read(const OperationRecord& operation, Stage stage) const;
   void check_sent(const OperationRecord& operation, const ServerRequest& request) const;

@@ -3,22 +3,22 @@
 
 #include "simulation/judge.hpp"
 
-// What a write that is confirmed must keep: it reads its key, writes, and reads its key again before it calls back.
+// The rules for a confirmed write: it reads its key, writes, and reads its key again before its callback runs.
 namespace norikv::simulation {
 namespace {
 
 using namespace std::chrono_literals;
 
-// Half of a commit tick: what others have built on a write can't be there yet, unless their writes are faster.
-constexpr Duration tells_for = 75ms;
-// An acknowledgement that took longer, its way not counted, may have come long before the client took notice.
+// Half a commit interval: within it other clients can't have overwritten a write, unless writes are faster than that.
+constexpr Duration conclusive_for = 75ms;
+// An acknowledgement that took longer, excluding the round trip, may have arrived long before the client saw it.
 constexpr Duration prompt = 200ms;
 
 bool is_conditional(const OperationRecord& operation) { return operation.looks != Looks::never || operation.wanted; }
 
 }  // namespace
 
-/// What a request of an operation that is about to start is for.
+/// The stage of the operation's next request.
 Stage Judge::stage_of(const OperationRecord& operation, wire::Method method) {
   if (writes(method) || !operation.is_write()) return Stage::act;
   const AttemptRecord* const write = operation.written();
@@ -26,8 +26,8 @@ Stage Judge::stage_of(const OperationRecord& operation, wire::Method method) {
   return to_be_read && !write->refuted() ? Stage::confirm : Stage::look;
 }
 
-/// A write that was not answered reads its key before it is repeated: a real server knows its idempotency key only if
-/// it has answered. (What the server compares, it compares again.)
+/// An unanswered write must read its key before a retry, because the real server records an idempotency key only when
+/// it answers. A write whose version the server checks is exempt.
 Confirmation Judge::doubt(const OperationRecord& operation) const {
   const Confirm confirm = scenario_.options.writes.confirm;
   if (operation.is_vector() || operation.is_snapshot() || confirm == Confirm::never) return Confirmation::none;
@@ -38,16 +38,16 @@ Confirmation Judge::doubt(const OperationRecord& operation) const {
   return real || confirm == Confirm::always ? Confirmation::doubted : Confirmation::absent;
 }
 
-/// Whether the client must not believe this acknowledgement.
+/// Whether the client must read this acknowledged write back.
 bool Judge::needs_confirmation(const OperationRecord& operation, const AttemptRecord& write) const {
   if (operation.is_vector() || operation.is_snapshot()) return false;
   const Confirm confirm = scenario_.options.writes.confirm;
   return confirm == Confirm::always || (confirm == Confirm::automatic && write.version->term == 0);
 }
 
-/// What the second read of its key tells of a write.
-Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecord& write,
-                            const AttemptRecord& read) const {
+/// The outcome of an acknowledged write according to its read-back.
+Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, const AttemptRecord& write,
+                                            const AttemptRecord& read) const {
   const AttemptRecord* const look = operation.look_answered();
   const std::optional<Version> before = look != nullptr ? look->version : operation.wanted;
   const bool unchanged = (look != nullptr || operation.wanted) && read.version == before;
@@ -55,12 +55,13 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
   const bool unsure = std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
     return &other != &write && other.is_write() && other.ended && !other.meaning.definite;
   });
-  const Duration round_trip = std::min<Duration>(write.round_trip, tells_for);
+  const Duration round_trip = std::min<Duration>(write.round_trip, conclusive_for);
   // Only the server whose versions have no term is known to commit by ticks.
-  const bool news = agenda_.now() - write.arrived <= std::min<Duration>(tells_for, usual_write_.value_or(150ms)) &&
-                    write.arrived - write.started - round_trip <= prompt && !unsure && write.version->term == 0;
+  const bool conclusive =
+      agenda_.now() - write.arrived <= std::min<Duration>(conclusive_for, usual_write_.value_or(150ms)) &&
+      write.arrived - write.started - round_trip <= prompt && !unsure && write.version->term == 0;
   const bool expired = operation.ttl && agenda_.now() >= write.started + *operation.ttl;
-  // Under a key that its user chose the server may have taken it for another write.
+  // The server may have deduplicated it against another write with the user's idempotency key.
   const Confirmation not_applied = operation.users_key || expired ? Confirmation::unknown : Confirmation::lost;
 
   if (!gone && before && read.version->index < before->index) return Confirmation::unknown;
@@ -71,23 +72,23 @@ Confirmation Judge::told_by(const OperationRecord& operation, const AttemptRecor
   const bool submitted_before = operation.users_key && (!operation.ttl || recognised);
   if (there && (!unchanged || submitted_before)) return Confirmation::kept;
   if (gone && expired) return Confirmation::kept;
-  if (unchanged && (!gone || news)) return not_applied;
+  if (unchanged && (!gone || conclusive)) return not_applied;
   const bool commits_at_once = usual_write_.value_or(150ms) < 40ms || agenda_.now() - write.started < 40ms;
   const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
-  if (is_conditional(operation)) return news && !may_follow ? Confirmation::conflict : Confirmation::unknown;
-  if (gone) return news ? not_applied : Confirmation::unknown;
+  if (is_conditional(operation)) return conclusive && !may_follow ? Confirmation::conflict : Confirmation::unknown;
+  if (gone) return conclusive ? not_applied : Confirmation::unknown;
   if (look == nullptr) return Confirmation::unknown;
-  // A server that was started again may tell another version of what was there before, or an expired entry.
+  // A restarted server may return the old value under another version, or an expired entry.
   const bool interrupted = std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
     return &other > &write && other.ended && !other.succeeded();
   });
-  return news || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
+  return conclusive || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
 }
 
 bool Judge::takes_too_long(const AttemptRecord& read) { return *read.ended - read.started - read.round_trip > prompt; }
 
-/// Whether an unanswered write may still come after this read: its server may have stood still.
-bool Judge::says_nothing(const OperationRecord& operation, const AttemptRecord& read) const {
+/// Whether an unanswered write may still be applied after this read, because the server may have been frozen.
+bool Judge::is_inconclusive(const OperationRecord& operation, const AttemptRecord& read) const {
   if (takes_too_long(read)) return true;
   for (const AttemptRecord* before = &read - 1; before >= operation.attempts.data(); --before) {
     if (before->is_write()) return *read.ended < *before->ended + scenario_.options.writes.lane_settle;
@@ -97,9 +98,9 @@ bool Judge::says_nothing(const OperationRecord& operation, const AttemptRecord& 
   return false;
 }
 
-/// The same of a write that was not answered.
-Confirmation Judge::told_by_silent(const OperationRecord& operation, const AttemptRecord& write,
-                                   const AttemptRecord& read) {
+/// The outcome of an unanswered write according to its read-back.
+Confirmation Judge::outcome_of_unanswered(const OperationRecord& operation, const AttemptRecord& write,
+                                          const AttemptRecord& read) {
   const AttemptRecord& look = *operation.look_answered();
   const bool expired = operation.ttl && *read.ended >= write.started + *operation.ttl;
   if (read.version == look.version) return expired ? Confirmation::unknown : Confirmation::absent;
@@ -121,11 +122,11 @@ void Judge::confirm(OperationRecord& operation, AttemptRecord& attempt) {
     const auto silent = std::find_if(operation.attempts.rbegin(), operation.attempts.rend(), [](const auto& each) {
       return each.confirmation == Confirmation::doubted || each.confirmation == Confirmation::absent;
     });
-    if (silent != operation.attempts.rend() && !says_nothing(operation, attempt))
-      silent->confirmation = told_by_silent(operation, *silent, attempt);
+    if (silent != operation.attempts.rend() && !is_inconclusive(operation, attempt))
+      silent->confirmation = outcome_of_unanswered(operation, *silent, attempt);
     return;
   }
-  write->confirmation = told_by(operation, *write, attempt);
+  write->confirmation = outcome_of_acknowledged(operation, *write, attempt);
   if (write->confirmation == Confirmation::kept && write->value != missing && write->value == attempt.value) {
     const Duration took = write->arrived - write->started;
     usual_write_ = usual_write_ ? (*usual_write_ * 7 + took) / 8 : took;
@@ -138,17 +139,17 @@ void Judge::check_read(const OperationRecord& operation, Stage stage) const {
   if (stage == Stage::confirm) {
     const Confirmation confirmation = operation.written()->confirmation;
     if (confirmation == Confirmation::kept || confirmation == Confirmation::unknown)
-      fail("confirm", operation, "it reads its key once more, and knows what became of it");
+      fail("confirm", operation, "it reads its key again although its outcome is decided");
     return;
   }
   if (operation.looks != Looks::never) return check_look(operation);
   if (operation.is_vector() || operation.wanted || scenario_.options.writes.confirm == Confirm::never)
-    fail("confirm", operation, "it reads its key, and has no use for that");
+    fail("confirm", operation, "it reads its key unnecessarily");
   if (write != nullptr && !write->refuted())
     fail("confirm", operation, "it reads its key behind a write that was not acknowledged");
 }
 
-/// A write that goes out: the first time, again because nobody knows what became of it, or because it is lost.
+/// Checks a write request: the first one, or a retry after an unknown outcome or a loss.
 void Judge::check_sent(const OperationRecord& operation, const ServerRequest& request) const {
   if (operation.is_vector() || operation.is_snapshot()) return;
   const AttemptRecord* const earlier = operation.last_write();
@@ -162,7 +163,7 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
   if (confirmed && !operation.wanted && !operation.unreadable() && !reads && (earlier == nullptr || earlier->refuted()))
     fail("confirm", operation, "it writes without having read its key");
   if (earlier != nullptr && earlier->refuted() && operation.looks != Looks::never && look < earlier)
-    fail("look", operation, "it was lost, and is sent again on what it saw before that");
+    fail("look", operation, "it was lost, and is sent again without a new first read");
 
   const AttemptRecord* const written = operation.written();
   if (written != nullptr && written->confirmation == Confirmation::doubted && !operation.unreadable())
@@ -170,7 +171,7 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
 
   const std::string& key = request.write.idempotency_key;
   if (!operation.has_idempotency_key) {
-    if (!key.empty()) fail("idempotency-key", operation, "it has a key that nobody has given it");
+    if (!key.empty()) fail("idempotency-key", operation, "it has an idempotency key that was not requested");
     return;
   }
   if (key.empty()) fail("idempotency-key", operation, "it has lost its key");
@@ -180,7 +181,7 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
     fail("idempotency-key", operation, "it is repeated after an unknown outcome, under another key");
   const bool used = std::ranges::any_of(
       operation.attempts, [&](const AttemptRecord& each) { return each.refuted() && each.idempotency_key == key; });
-  if (used) fail("idempotency-key", operation, "it is sent again under a key that the server takes for done");
+  if (used) fail("idempotency-key", operation, "it is sent again under a key that the server has already recorded");
 }
 
 /// A write that succeeded, or an update that stored something.
@@ -192,22 +193,22 @@ void Judge::check_confirmed(const OperationRecord& operation) const {
       break;
     case Confirmation::awaited:
       if (operation.unreadable()) break;
-      fail("confirm", operation, "it is called back, and nobody has read whether the server has it");
+      fail("confirm", operation, "its callback runs without a read-back");
     default:
       fail("confirm", operation, "it succeeded, and the server does not have it");
   }
   Version expected = write.version.value_or(Version{});
   const AttemptRecord* const read = operation.read_back();
   if (operation.method == wire::Method::put && read != nullptr && read->value != missing)
-    expected = read->value == write.value ? *read->version : Version{};  // somebody has written over it
-  if (operation.version != expected) fail("wrong-end", operation, "it ends with a version that no server told");
+    expected = read->value == write.value ? *read->version : Version{};  // it was overwritten
+  if (operation.version != expected) fail("wrong-end", operation, "it ends with a version that no server returned");
 }
 
 /// Whether the second read of its key has ended the operation.
 bool Judge::judged_by_read(const OperationRecord& operation) const {
   if (operation.attempts.empty() || operation.attempts.back().stage != Stage::confirm) return false;
-  const Confirmation told = operation.written()->confirmation;
-  return told == Confirmation::conflict || told == Confirmation::unknown;
+  const Confirmation outcome = operation.written()->confirmation;
+  return outcome == Confirmation::conflict || outcome == Confirmation::unknown;
 }
 
 void Judge::check_refuted(const OperationRecord& operation) const {
@@ -216,7 +217,8 @@ void Judge::check_refuted(const OperationRecord& operation) const {
     const bool met = std::ranges::any_of(
         operation.attempts, [&](const auto& each) { return !each.succeeded() && each.meaning.code == error.code; });
     if (!met)
-      fail("wrong-end", operation, "it ends with " + std::string{to_string(error.code)} + ", which it never met");
+      fail("wrong-end", operation,
+           "it ends with " + std::string{to_string(error.code)} + ", which no attempt returned");
     return;
   }
   const bool conditional = is_conditional(operation);
@@ -227,7 +229,7 @@ void Judge::check_refuted(const OperationRecord& operation) const {
       operation.looks == Looks::update ? operation.rounds.back().version : operation.wanted;
   if (!error.mismatch || error.mismatch->actual != operation.read_back()->version ||
       error.mismatch->expected != expected)
-    fail("wrong-end", operation, "its error tells other versions than it saw");
+    fail("wrong-end", operation, "its error reports other versions than it read");
   if (operation.looks == Looks::update && operation.last_write()->confirmation == Confirmation::conflict &&
       operation.rounds.size() < operation.max_rounds)
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");

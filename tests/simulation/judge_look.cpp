@@ -45,7 +45,7 @@ void Judge::decided(OperationRecord& operation, std::optional<Value> stored, std
 /// Whether the operation reads its key again, because the last read was inconclusive or has become stale while waiting.
 bool Judge::reads_anew(const OperationRecord& operation) const {
   const AttemptRecord& last = operation.attempts.back();
-  if (last.stage == Stage::confirm && last.succeeded() && says_nothing(operation, last)) return true;
+  if (last.stage == Stage::confirm && last.succeeded() && is_inconclusive(operation, last)) return true;
   return operation.looks != Looks::never && !last.is_write() && last.succeeded() && agenda_.now() > *last.ended + 10ms;
 }
 

@@ -48,7 +48,7 @@ constexpr Mutation all[] = {
      }},
     {"a callback is called twice", "completion",
      [](core::Completion& end, Mutant& mutant) {
-       if (mutant.chance(0.05)) core::tell(end.callback, core::Outcome{end.outcome});
+       if (mutant.chance(0.05)) core::invoke_callback(end.callback, core::Outcome{end.outcome});
      }},
     {"a read returns another value", "completion",
      [](core::Success& success) {

@@ -12,7 +12,7 @@
 
 namespace norikv::test {
 
-/// What a part of the core needs to be tested without a session: three nodes, and operations on shard 0.
+/// A fixture for testing a part of the core without a session: three nodes, and operations on shard 0.
 struct CoreParts {
   static constexpr TimePoint start{std::chrono::hours{1}};
 

@@ -326,12 +326,12 @@ void Script::oversleep(Duration time) {
 void Script::settle() {
   if (std::exchange(settling_, true)) return;  // re-entered from a callback: the outer loop continues
   for (;;) {
-    for (core::Action& action : session_.take_actions()) carry_out(std::move(action));
+    for (core::Action& action : session_.take_actions()) execute(std::move(action));
     if (session_.deliveries().empty()) break;
     core::Delivery delivery = std::move(session_.deliveries().front());
     session_.deliveries().pop_front();
     if (auto* completion = std::get_if<core::Completion>(&delivery)) {
-      tell(std::move(*completion));
+      deliver(std::move(*completion));
     } else if (auto* ready = std::get_if<core::ReadyResult>(&delivery)) {
       ready->callback(std::move(ready->result));
     } else if (auto* deferred = std::get_if<core::Deferred>(&delivery)) {
@@ -388,7 +388,7 @@ std::string Script::level_of(const core::Call& call) {
   return {};
 }
 
-void Script::carry_out(core::Action action) {
+void Script::execute(core::Action action) {
   if (auto* call = std::get_if<core::Call>(&action)) {
     OnWire entry;
     entry.id = call->id;
@@ -459,9 +459,9 @@ void Script::check_start(const core::Call& call, const OnWire& request) const {
   }
 }
 
-void Script::tell(core::Completion completion) {
+void Script::deliver(core::Completion completion) {
   REQUIRE_FALSE(std::holds_alternative<std::monostate>(completion.callback));
-  core::tell(completion.callback, std::move(completion.outcome));
+  core::invoke_callback(completion.callback, std::move(completion.outcome));
 }
 
 /// Each event begins where the last one ended, as a whole and for each shard.

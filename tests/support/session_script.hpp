@@ -11,8 +11,7 @@
 #include "core/session.hpp"
 #include "support/catch.hpp"
 
-// A small language to tell what happens to a `core::Session`, line by line: no socket, no thread, and a clock that only
-// the script moves.
+// Drives a `core::Session` step by step, without sockets or threads, on a clock that only the script advances.
 //
 //   Script script{nodes(2)};
 //   const auto write = script.put(7);                            // to shard 7
@@ -21,7 +20,7 @@
 //   script.wait(250ms);
 //   CHECK(write.succeeded());
 //
-// After every line the script itself checks what must hold at all times: see `Script::check_start` and `tell`.
+// The script checks the session's invariants after every step: see `Script::check_start` and `Script::deliver`.
 namespace norikv::test {
 
 using core::Sent;
@@ -34,12 +33,11 @@ inline constexpr wire::Method a_vector_get = wire::Method::vector_get;
 inline constexpr wire::Method a_snapshot = wire::Method::snapshot_shard;
 inline constexpr wire::Method a_transfer = wire::Method::transfer_shard;
 
-// -- Who is there ----------------------------------------------------------------------------------------------------
+// --- nodes ---
 
 inline std::string address_of(std::size_t node) { return std::string(1, static_cast<char>('a' + node)) + ":7447"; }
 
-/// Options for so many nodes, without topology streams. Acknowledgements count: what confirms writes has tests of its
-/// own.
+/// Options for `count` nodes, without topology streams. Write confirmation is off; it has its own tests.
 inline ClientOptions nodes(std::size_t count) {
   ClientOptions options;
   for (std::size_t node = 0; node < count; ++node) options.nodes.push_back(address_of(node));
@@ -56,7 +54,7 @@ inline ClientOptions watched_nodes(std::size_t count) {
   return options;
 }
 
-// -- What a server may say -------------------------------------------------------------------------------------------
+// --- server replies ---
 
 using Answer = core::Reply;  // its id is filled in by the script
 
@@ -100,12 +98,12 @@ inline Answer called_off() { return status(1, "CANCELLED"); }
 wire::View view_of(std::size_t node, std::uint64_t epoch, const std::vector<std::uint32_t>& leads,
                    const std::vector<std::uint32_t>& follows = {});
 
-// -- What a user asks, and is told -----------------------------------------------------------------------------------
+// --- operations and their results ---
 
 struct Write {
   Duration timeout = std::chrono::seconds{5};
-  bool idempotent = false;         ///< With a key that the client drew.
-  bool users_idempotency = false;  ///< With a key of the user's.
+  bool idempotent = false;         ///< With an automatic idempotency key.
+  bool users_idempotency = false;  ///< With an idempotency key chosen by the user.
   std::optional<core::Conditional::Kind> look_first{};
   std::optional<Version> expected{};
   std::uint32_t max_rounds = 8;
@@ -163,14 +161,14 @@ struct OnWire {
   TimePoint started{};
   TimePoint deadline{};
   bool seen = false;       ///< By `expect`.
-  bool cancelled = false;  ///< The session gave it up; its answer still has to come.
+  bool cancelled = false;  ///< The session has cancelled it; the test must still answer it.
   core::Metadata metadata{};
   std::string suffix{};  ///< What is appended to the operation's own message.
 
   [[nodiscard]] bool is_about(const Submitted& operation) const { return about == operation.id(); }
 };
 
-/// Something that is called back without a result.
+/// Counts the calls of a callback that has no result.
 class Called {
  public:
   [[nodiscard]] int times() const { return *times_; }
@@ -196,7 +194,7 @@ class Readiness {
   std::shared_ptr<std::optional<Result<void>>> result_ = std::make_shared<std::optional<Result<void>>>();
 };
 
-/// A session with everything around it played by the test.
+/// A session whose users, servers and clock are controlled by the test.
 class Script {
  public:
   explicit Script(ClientOptions options, std::uint64_t seed = 1) : options_(options), session_(options, seed) {
@@ -226,7 +224,7 @@ class Script {
     session_.cancel(operation.id(), now_);
     settle();
   }
-  /// What the callback of an operation does.
+  /// Runs `then` inside the operation's callback.
   void when_told(const Submitted& operation, std::function<void()> then) { operation.state_->then = std::move(then); }
   Called drain();
   Readiness wait_ready(Need need, Duration timeout = std::chrono::seconds{5});
@@ -237,7 +235,7 @@ class Script {
 
   // Servers. `expect` takes the oldest request that no `expect` has taken.
   OnWire expect(wire::Method method, std::optional<std::size_t> node = std::nullopt);
-  /// Whether no request is on its way that the script has not taken.
+  /// Whether `expect` has taken all requests in flight.
   [[nodiscard]] bool quiet() const;
   void answer(const OnWire& request, Answer answer);
   [[nodiscard]] bool cancelled(const OnWire& request) const { return on_wire_.at(request.id).cancelled; }
@@ -264,19 +262,19 @@ class Script {
   /// The token that the stream to a node carries; empty = none.
   [[nodiscard]] const std::string& stream_token(std::size_t node) const { return stream_tokens_.at(node); }
 
-  // The token source. Requests for a token, as its user gets them, are in `asked`; the latest one is answered.
+  // The token source. `asked` lists its requests; these functions answer the latest one.
   void give_token(std::string text, std::optional<Duration> lifetime = {});
   void refuse_token(std::string why);
   std::vector<core::TokenCache::Ask> asked;
 
-  // Time. `wait` is punctual: each timer runs at its moment. `oversleep` is a loop that was blocked: all that came due
-  // runs at the end. After `block` answers that came meanwhile are seen before that.
+  // Time. `wait` fires each timer on time. `oversleep` simulates a blocked loop: all due timers fire at the end.
+  // `block` only advances the clock, so that replies can arrive before the overdue timers fire.
   void wait(Duration time);
   void oversleep(Duration time);
   void block(Duration time) { now_ += time; }
   [[nodiscard]] TimePoint now() const { return now_; }
 
-  // What users saw.
+  // The delivered events.
   std::vector<TopologyEvent> topology;
   std::vector<ConnectionEvent> connections;
   std::vector<WarningEvent> warnings;
@@ -288,7 +286,7 @@ class Script {
   [[nodiscard]] core::Session& session() { return session_; }
   [[nodiscard]] const core::Counters& counters() const { return session_.counters(); }
   [[nodiscard]] std::int32_t leader(std::uint32_t shard) const { return session_.cluster()->shards[shard].leader; }
-  /// Operations whose users wait.
+  /// The number of operations whose callback has not run.
   [[nodiscard]] std::size_t pending() const;
   [[nodiscard]] const std::vector<Submitted>& submitted() const { return submitted_; }
 
@@ -301,9 +299,9 @@ class Script {
   [[nodiscard]] static std::string level_of(const core::Call& call);
   core::Callback callback_of(const Submitted& submitted);
   void settle();
-  void carry_out(core::Action action);
+  void execute(core::Action action);
   void check_start(const core::Call& call, const OnWire& request) const;
-  void tell(core::Completion completion);
+  void deliver(core::Completion completion);
   void record(TopologyEvent event);
 
   ClientOptions options_;

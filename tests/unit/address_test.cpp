@@ -9,7 +9,7 @@ namespace norikv::address_test {
 using norikv::util::is_host;
 using norikv::util::parse_address;
 
-TEST_CASE("A character that no address has is named with its place") {
+TEST_CASE("An invalid character in an address is reported with its position") {
   CHECK(parse_address("no de:7447").error() == "character 3 can't be part of host:port");
   CHECK(parse_address("node:74\n47").error() == "character 8 can't be part of host:port");
   CHECK(parse_address("a:1 b:2").error() == "character 4 can't be part of host:port");
@@ -24,7 +24,7 @@ TEST_CASE("The path of a socket may hold anything but a zero byte") {
   CHECK(parse_address(std::string("unix:/a\0b", 9)).error().starts_with("character 8 is a zero byte"));
 }
 
-TEST_CASE("What stands behind a zero byte is not passed over") {
+TEST_CASE("Text after a zero byte is not ignored") {
   CHECK(is_host("::1"));
   CHECK_FALSE(is_host(std::string("::1\0x", 5)));
 }

@@ -22,7 +22,7 @@ const LeaderTable nobody{1};
 
 }  // namespace
 
-TEST_CASE("So many operations are admitted and no more") {
+TEST_CASE("Operations are admitted up to the limit") {
   Admission admission{limits(2, 1000), nobody, 1};
   CHECK(admission.try_admit(1, 0));
   CHECK(admission.try_admit(1, 0));
@@ -34,7 +34,7 @@ TEST_CASE("So many operations are admitted and no more") {
   CHECK(admission.try_admit(1, 0));
 }
 
-TEST_CASE("So many bytes are admitted and no more, and a refusal takes nothing") {
+TEST_CASE("Bytes are admitted up to the limit, and a rejection reserves nothing") {
   Admission admission{limits(100, 10), nobody, 1};
   CHECK(admission.try_admit(6, 0));
   CHECK_FALSE(admission.try_admit(5, 0));
@@ -69,7 +69,7 @@ TEST_CASE("A client of one operation is free again when it holds none") {
   CHECK(admission.has_recovered());
 }
 
-TEST_CASE("Those who wait for room are served first come, first served") {
+TEST_CASE("Waiters for room are served first come, first served") {
   Admission admission{limits(4, 1000), nobody, 1};
   for (int i = 0; i < 4; ++i) REQUIRE(admission.try_admit(1, 0));
   std::vector<int> told;
@@ -84,7 +84,7 @@ TEST_CASE("Those who wait for room are served first come, first served") {
   CHECK_FALSE(admission.take_waiter());
 }
 
-TEST_CASE("Who waits for more than the limit waits for all of it") {
+TEST_CASE("A waiter for more than the limit waits for the whole capacity") {
   Admission admission{limits(2, 1000), nobody, 1};
   REQUIRE(admission.try_admit(1, 0));
   admission.wait(100, [](Result<void>) {});
@@ -93,7 +93,7 @@ TEST_CASE("Who waits for more than the limit waits for all of it") {
   CHECK(admission.take_satisfied());
 }
 
-TEST_CASE("Who waits after a refusal waits for something to end, though the client has room") {
+TEST_CASE("After a rejection a waiter waits for an operation to end, although the client has room") {
   LeaderTable leaders{2};
   leaders.set(0, 0);
   leaders.set(1, 1);
@@ -118,7 +118,7 @@ TEST_CASE("Who waits after a refusal waits for something to end, though the clie
   CHECK(admission.try_admit(1, 0));
 }
 
-TEST_CASE("Who waits after an operation that was refused later than here waits for another one to end") {
+TEST_CASE("After a rejection by a write queue a waiter waits for another operation to end") {
   Admission admission{limits(10, 1000), nobody, 1};
   const Ticket first = *admission.try_admit(1, 0);
   Ticket second = *admission.try_admit(1, 0);
@@ -130,7 +130,7 @@ TEST_CASE("Who waits after an operation that was refused later than here waits f
   CHECK(admission.take_satisfied());
 }
 
-TEST_CASE("Who waits with something larger than there is room for waits for something to end") {
+TEST_CASE("After a rejection for size a waiter waits for an operation to end") {
   Admission admission{limits(100, 10), nobody, 1};
   REQUIRE(admission.try_admit(1, 0));
   REQUIRE(admission.try_admit(1, 0));
@@ -142,14 +142,14 @@ TEST_CASE("Who waits with something larger than there is room for waits for some
   CHECK(admission.take_satisfied());
 }
 
-TEST_CASE("Nobody waits for something to end when there is nothing") {
+TEST_CASE("A waiter does not wait if no operation is pending") {
   Admission admission{limits(100, 10), nobody, 1};
   REQUIRE_FALSE(admission.try_admit(11, 0));
   admission.wait(1, [](Result<void>) {});
   CHECK(admission.take_satisfied());
 }
 
-TEST_CASE("At the end everyone who waits is handed out whatever the room") {
+TEST_CASE("At close all waiters are returned, with or without room") {
   Admission admission{limits(1, 1000), nobody, 1};
   REQUIRE(admission.try_admit(1, 0));
   admission.wait(1, [](Result<void>) {});
@@ -157,7 +157,7 @@ TEST_CASE("At the end everyone who waits is handed out whatever the room") {
   CHECK_FALSE(admission.take_waiter());
 }
 
-TEST_CASE("Threads that compete for places never hold more than there are") {
+TEST_CASE("Competing threads never exceed the capacity") {
   Admission admission{limits(3, 1000), nobody, 1};
   std::atomic<int> held{0};
   std::atomic<bool> exceeded{false};
@@ -190,7 +190,7 @@ TEST_CASE("There is room only for one more that is as large as the largest so fa
   CHECK_FALSE(admission.has_room(2));
 }
 
-TEST_CASE("What a node has beyond its limit takes no place of the client, up to a limit of its own") {
+TEST_CASE("Operations above a node's limit do not use the client's capacity, and have their own limit") {
   LeaderTable leaders{2};
   leaders.set(0, 7);
   leaders.set(1, 3);
@@ -226,8 +226,8 @@ TEST_CASE("One node of several takes at most half of the bytes, but any single o
   CHECK(alone.try_admit(500, 0));
 }
 
-// What was large once is no measure for ever: whoever waits behind small operations that never cease would starve.
-TEST_CASE("A large operation is forgotten by those who wait for room") {
+// Otherwise a waiter would starve behind a steady flow of small operations.
+TEST_CASE("The size estimate for waiters forgets a large operation") {
   Admission admission{limits(1000, 64 << 20), nobody, 1};
   admission.release(*admission.try_admit(1 << 20, 0));
   int told = 0;

@@ -26,7 +26,7 @@ TEST_CASE("A pause is the random fraction of the longest one") {
   CHECK(backoff_delay(backoff, 0, 0.25) == 5ms);
 }
 
-TEST_CASE("A pause is never nothing") {
+TEST_CASE("A pause is never zero") {
   CHECK(backoff_delay(backoff, 0, 0x1p-53) == 1ns);
   CHECK(backoff_delay({0ms, 0ms}, 3, 1.0) == 1ns);
 }

@@ -40,7 +40,7 @@ TEST_CASE("An open breaker lets one request try the node, and its end decides") 
   CHECK(breaker.state() == Breaker::State::closed);
 }
 
-TEST_CASE("A try that was given up lets another one try") {
+TEST_CASE("An abandoned trial request allows another one") {
   Breaker breaker{{.failures = 1, .open = {100ms, 1s}}};
   REQUIRE(breaker.on_failure(start, 1));
   breaker.on_sent(start + 100ms);
@@ -77,7 +77,7 @@ TEST_CASE("A budget lets a burst go at once and spaces what follows") {
   CHECK(budget.take(start, TimePoint::max(), start) == start + 200ms);
 }
 
-TEST_CASE("A retry that wants to go later than its token is there goes when it wants") {
+TEST_CASE("An available token does not shorten a retry's backoff") {
   core::RetryBudget budget{norikv::RetryBudget{.burst = 1, .per_second = 10}};
   CHECK(budget.take(start + 1s, TimePoint::max(), start) == start + 1s);
 }
@@ -107,7 +107,7 @@ TEST_CASE("A budget holds no more than its burst, however many succeed") {
   CHECK_FALSE(budget.try_take(start));
 }
 
-TEST_CASE("Without a rate nothing is put off") {
+TEST_CASE("A budget without a rate delays nothing") {
   core::RetryBudget budget{norikv::RetryBudget{.burst = 1, .per_second = 0}};
   for (int i = 0; i < 1000; ++i) CHECK(budget.take(start, TimePoint::max(), start) == start);
 }

@@ -41,8 +41,8 @@ TEST_CASE_METHOD(Part, "When one unreachable node answers again, the others may 
   }
   CHECK_FALSE(calls.breakers()[1].allows(start));
   calls.on_answer(0, start);
-  CHECK(calls.answers(0));
-  CHECK_FALSE(calls.answers(1));
+  CHECK(calls.breaker_closed(0));
+  CHECK_FALSE(calls.breaker_closed(1));
   CHECK(calls.breakers()[1].allows(start));
 }
 

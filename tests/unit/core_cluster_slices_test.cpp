@@ -48,13 +48,13 @@ struct Cluster {
     most_changes = std::max(most_changes, change.leaders.size());
   }
   void show(std::size_t node, wire::LeaderView view) { note(state.on_view(node, std::move(view), now += 1ms)); }
-  void go_on(std::size_t node) {
+  void next_slice(std::size_t node) {
     now += 1ms;
     note(state.on_next_slice(node));
   }
   void take(std::size_t node, wire::LeaderView view) {
     show(node, std::move(view));
-    while (state.amid_view(node)) go_on(node);
+    while (state.has_pending_slices(node)) next_slice(node);
   }
 };
 
@@ -77,15 +77,15 @@ TEST_CASE("A node's shards are complete once all of the first view of its stream
   CHECK(complete());
   cluster.state.on_stream_opened(0, cluster.now += 1ms);
   cluster.show(0, view_of(0, 1, shards, [](auto) { return -1; }));
-  while (cluster.state.amid_view(0)) {
+  while (cluster.state.has_pending_slices(0)) {
     CHECK_FALSE(complete());
-    cluster.go_on(0);
+    cluster.next_slice(0);
   }
   CHECK(complete());
   CHECK(cluster.state.snapshot()->shards.back().listed);
 }
 
-TEST_CASE("A large view without news takes as many inputs as it has slices") {
+TEST_CASE("An unchanged large view takes one input per slice") {
   Cluster cluster;
   cluster.take(0, view_of(0, 2, shards, [](auto) { return 0; }));
   cluster.inputs = cluster.changes = 0;
@@ -105,13 +105,13 @@ TEST_CASE("What the first view of a new stream does not confirm is forgotten in 
   CHECK(cluster.state.leader(shards - 1) == -1);
 }
 
-TEST_CASE("Of the views that come while one is taken in the latest is taken in behind it") {
+TEST_CASE("Of the views that arrive while one is processed, the latest is processed next") {
   Cluster cluster;
   cluster.show(0, view_of(0, 2, shards, [](auto) { return 0; }));
-  REQUIRE(cluster.state.amid_view(0));
+  REQUIRE(cluster.state.has_pending_slices(0));
   cluster.show(0, view_of(0, 3, shards, [](auto) { return -1; }));
   cluster.show(0, view_of(0, 4, shards, [](auto) { return 1; }));
-  while (cluster.state.amid_view(0)) cluster.go_on(0);
+  while (cluster.state.has_pending_slices(0)) cluster.next_slice(0);
   CHECK(cluster.state.snapshot()->nodes[0].epoch == 4);
   CHECK(cluster.state.leader(0) == 1);
   CHECK(cluster.state.leader(shards - 1) == 1);
@@ -122,17 +122,17 @@ TEST_CASE("A new stream ends what was left of a view of the one before") {
   Cluster cluster;
   cluster.show(0, view_of(0, 2, shards, [](auto) { return 0; }));
   cluster.state.on_stream_opened(0, cluster.now += 1ms);
-  CHECK_FALSE(cluster.state.amid_view(0));
+  CHECK_FALSE(cluster.state.has_pending_slices(0));
   CHECK(cluster.state.leader(shards - 1) == -1);
 }
 
-TEST_CASE("What was learned after a view came is not undone when the view's last slice is taken in") {
+TEST_CASE("The last slice of a view does not undo newer information") {
   Cluster cluster;
   cluster.show(0, view_of(0, 2, shards, [](auto) { return 0; }));
-  REQUIRE(cluster.state.amid_view(0));
+  REQUIRE(cluster.state.has_pending_slices(0));
   const TimePoint asked = cluster.now += 1ms;
   cluster.note(cluster.state.on_leader_answer(shards - 1, 1, asked, cluster.now += 1ms));
-  while (cluster.state.amid_view(0)) cluster.go_on(0);
+  while (cluster.state.has_pending_slices(0)) cluster.next_slice(0);
   CHECK(cluster.state.leader(shards - 2) == 0);
   CHECK(cluster.state.leader(shards - 1) == 1);
 }
@@ -143,9 +143,9 @@ TEST_CASE("A stream that is opened again amid a large view, for whatever reason,
   test::Script script{options};
   std::vector<std::uint32_t> all(shards);
   for (std::uint32_t shard = 0; shard < shards; ++shard) all[shard] = shard;
-  const auto amid_view = [&] { return script.leader(0) == 0 && script.leader(shards - 1) == -1; };
+  const auto has_pending_slices = [&] { return script.leader(0) == 0 && script.leader(shards - 1) == -1; };
   script.claims(0, all);
-  REQUIRE(amid_view());
+  REQUIRE(has_pending_slices());
   SECTION("other certificates") { script.session().reopen_streams(script.now()); }
   SECTION("its end, and a loop that was blocked until it is due again") {
     script.end_stream(0);
@@ -162,7 +162,7 @@ TEST_CASE("A node that goes while a view is taken in leads nothing, whatever is 
   Cluster cluster;
   cluster.show(0, view_of(0, 2, shards, [](auto) { return 1; }));
   cluster.note(cluster.state.set_nodes({"a:1"}, cluster.now += 1ms));
-  while (cluster.state.amid_view(0)) cluster.go_on(0);
+  while (cluster.state.has_pending_slices(0)) cluster.next_slice(0);
   CHECK(cluster.state.leader(0) == -1);
   CHECK(cluster.state.leader(shards - 1) == -1);
 }
@@ -178,7 +178,7 @@ TEST_CASE("A shard that a view lists twice has the leader that is named first, a
   CHECK(cluster.changes == 0);
 }
 
-TEST_CASE("Of several that are said to lead a shard the first one that is known does") {
+TEST_CASE("Of several leaders that a view lists for a shard, the first known one counts") {
   Cluster cluster;
   wire::LeaderView view = view_of(0, 2, 0, [](auto) { return 0; });
   view.leaders.emplace_back("stranger");
@@ -187,7 +187,7 @@ TEST_CASE("Of several that are said to lead a shard the first one that is known 
   CHECK(cluster.state.leader(3) == 1);
 }
 
-TEST_CASE("The session takes a large view in over several moments, and says when it wants the next") {
+TEST_CASE("The session processes a large view over several turns, with a timer for each slice") {
   ClientOptions options = test::watched_nodes(2);
   options.total_shards = shards;
   Session session{options, 1};

@@ -61,7 +61,7 @@ TEST_CASE("In the beginning nothing is known") {
   CHECK(cluster.leader(0) == -1);
   CHECK(cluster.node(1).address == "b:1");
   CHECK(cluster.node(1).health == NodeHealth::unknown);
-  CHECK(cluster.state.nodes_heard_of() == 0);
+  CHECK(cluster.state.nodes_up() == 0);
 }
 
 TEST_CASE("A view makes its node known and its claims believed") {
@@ -77,7 +77,7 @@ TEST_CASE("A view makes its node known and its claims believed") {
   CHECK(cluster.node(0).id == "node0");
   CHECK(cluster.node(0).role == "unknown");
   CHECK(cluster.node(0).incarnation == 1);
-  CHECK(cluster.state.nodes_heard_of() == 1);
+  CHECK(cluster.state.nodes_up() == 1);
 }
 
 TEST_CASE("A shard is listed as long as a node has it, with a leader or without") {
@@ -97,7 +97,7 @@ TEST_CASE("A shard is listed as long as a node has it, with a leader or without"
   CHECK_FALSE(listed(2));
 }
 
-TEST_CASE("A repeated claim is no news, even after another node claimed the same") {
+TEST_CASE("A repeated claim is ignored, even after another node claimed the same shard") {
   Cluster cluster;
   cluster.show(0, {{1, "node0"}});
   cluster.show(1, {{1, "node1"}});
@@ -138,7 +138,7 @@ TEST_CASE("A node may claim for another one that is known by its id") {
   CHECK(cluster.leader(2) == 1);
 }
 
-TEST_CASE("Of a shard that a view lists twice the first entry counts, and a repeated view is no news") {
+TEST_CASE("Of a shard that a view lists twice the first entry counts, and a repeated view changes nothing") {
   Cluster cluster;
   cluster.show(1, {});
   for (int i = 0; i < 3; ++i) {
@@ -158,7 +158,7 @@ TEST_CASE("A claim for a node that nobody knows is no claim") {
   CHECK(cluster.leader(2) == -1);
 }
 
-TEST_CASE("Within one stream an older epoch is no news") {
+TEST_CASE("Within one stream an older epoch is ignored") {
   Cluster cluster;
   cluster.epoch = 10;
   cluster.show(0, {{1, "node0"}});
@@ -179,7 +179,7 @@ TEST_CASE("A new stream begins its epochs anew") {
   CHECK(cluster.node(0).epoch == 1);
 }
 
-TEST_CASE("What the first view of a new stream does not repeat is void") {
+TEST_CASE("Leaderships that the first view of a new stream does not repeat are forgotten") {
   Cluster cluster;
   cluster.show(0, {{1, "node0"}, {2, "node0"}});
   cluster.answer(3, 0, cluster.tick());
@@ -275,7 +275,7 @@ TEST_CASE("The latest of view, hint and answer wins") {
   CHECK(cluster.state.snapshot()->shards[1].source == LeaderSource::view);
 }
 
-TEST_CASE("A shard beyond the configured number is told once per stream, and harms no other shard") {
+TEST_CASE("A shard beyond the configured number is reported once per stream, and harms no other shard") {
   Cluster cluster;
   const auto change = cluster.show(0, {{1, "node0"}, {4, "node0"}, {4'000'000'000u, "node0"}});
   CHECK(change.shard_out_of_range == 4u);
@@ -342,23 +342,23 @@ TEST_CASE("A node is found by its address, by its id, and by its id with a shard
   CHECK(cluster.state.find("node1-") == -1);
 }
 
-TEST_CASE("Of many nodes that were removed the latest are remembered, and others get the slots of the rest") {
+TEST_CASE("The latest removed nodes keep their indices, and those of older ones are reused") {
   Cluster cluster;
   const auto name = [](int number) { return "n" + std::to_string(number) + ":1"; };
   for (int number = 0; number < 200; ++number) {
     cluster.apply(cluster.state.set_nodes({"a:1", name(number)}, cluster.tick()));
-    cluster.state.give_up(cluster.state.long_gone());
+    cluster.state.reclaim_indices(cluster.state.reclaimable_indices());
   }
-  CHECK(cluster.state.slot_count() == 67);  // 64, the two, and the one that came before another went
+  CHECK(cluster.state.index_count() == 67);  // 64, the two, and the one that came before another went
   CHECK(cluster.state.node_count() == 2);
-  const std::size_t slots = cluster.state.slot_count();
+  const std::size_t indices = cluster.state.index_count();
   cluster.apply(cluster.state.set_nodes({"a:1", name(150)}, cluster.tick()));
-  CHECK(cluster.state.slot_count() == slots);
+  CHECK(cluster.state.index_count() == indices);
   CHECK(cluster.state.find(name(150)) >= 0);
   CHECK(cluster.state.find(name(199)) == -1);
 }
 
-TEST_CASE("A claim for a node that has the slot of one that is long gone is news") {
+TEST_CASE("A claim for a node with a reused index is a change") {
   Cluster cluster;
   cluster.show(1, {});
   cluster.show(0, {{2, "node1"}});
@@ -366,8 +366,8 @@ TEST_CASE("A claim for a node that has the slot of one that is long gone is news
   const auto name = [](int number) { return "n" + std::to_string(number) + ":1"; };
   int number = 0;
   for (; number < 66; ++number) cluster.apply(cluster.state.set_nodes({"a:1", name(number)}, cluster.tick()));
-  REQUIRE(cluster.state.long_gone().at(0) == 1);
-  cluster.state.give_up(cluster.state.long_gone());
+  REQUIRE(cluster.state.reclaimable_indices().at(0) == 1);
+  cluster.state.reclaim_indices(cluster.state.reclaimable_indices());
   cluster.apply(cluster.state.set_nodes({"a:1", "c:1"}, cluster.tick()));
   REQUIRE(cluster.state.find("c:1") == 1);
   CHECK(cluster.leader(2) == -1);
@@ -385,10 +385,10 @@ TEST_CASE("A change counts the generation up, a view without change gives a fres
   CHECK(cluster.state.snapshot()->nodes[0].last_view > before->nodes[0].last_view);
   cluster.show(0, {{1, ""}});
   CHECK(cluster.state.snapshot()->generation == before->generation + 1);
-  CHECK(before->shards[1].leader == 0);  // who kept the snapshot kept the state
+  CHECK(before->shards[1].leader == 0);  // an old snapshot is unchanged
 }
 
-TEST_CASE("A node's health is news only when it changes") {
+TEST_CASE("A node's health is reported only when it changes") {
   Cluster cluster;
   CHECK_FALSE(cluster.state.on_health(0, NodeHealth::up, "test").empty());
   CHECK(cluster.state.on_health(0, NodeHealth::up, "test").empty());

@@ -120,7 +120,7 @@ TEST_CASE("A time to live that may be over explains a missing key") {
   CHECK(fate(write, missing, in_time) == Fate::lost);
 }
 
-TEST_CASE("A write under a key of the user's is not sent again, and may be the work of an operation before it") {
+TEST_CASE("A write with a user's idempotency key is not resent, and may have been applied by an earlier operation") {
   WriteFacts write = put();
   write.has_user_key = true;
   CHECK(fate(write, entry("old", 3)) == Fate::unknown);
@@ -199,7 +199,7 @@ TEST_CASE("A write without an answer is lost only if the key is as it was") {
   CHECK(fate(unanswered(conditional_put(missing)), entry("other", 1)) == Fate::unknown);
 }
 
-TEST_CASE("A way to the server that takes long explains a late acknowledgement") {
+TEST_CASE("A long round trip explains a late acknowledgement") {
   WriteFacts write = conditional_put();
   write.at = sent + 220ms;
   CHECK(fate(write, entry("other", 4), write.at + 70ms) == Fate::unknown);
@@ -207,13 +207,13 @@ TEST_CASE("A way to the server that takes long explains a late acknowledgement")
   CHECK(fate(write, entry("other", 4), write.at + 70ms) == Fate::conflict);
 }
 
-TEST_CASE("Another value under the same version, after a restart, is no key that has not changed") {
+TEST_CASE("Another value under the same version, after a restart, counts as a change") {
   CHECK(fate(put(), entry("mine", 3)) == Fate::kept);
   CHECK(fate(conditional_put(), entry("mine", 3)) == Fate::kept);
   CHECK(fate(put(), entry("other", 3)) == Fate::replaced);
 }
 
-TEST_CASE("The same bytes of somebody else are told apart by the distance between the two counts of the server") {
+TEST_CASE("Equal bytes of another client are recognised by the difference between log index and store index") {
   EntryOwners owners;
   std::optional<WatchId> stream;
   TimePoint now{1h};

@@ -6,14 +6,14 @@ namespace norikv::core_consistency_test {
 
 using namespace norikv::core;
 
-TEST_CASE("The 0.1.0 server is asked in its own words") {
+TEST_CASE("The server dialect uses the level names of NoriKV 0.1.0") {
   CHECK(consistency_text(Consistency::lease, Dialect::server).empty());
   CHECK(consistency_text(Consistency::linearizable, Dialect::server) == "strong");
   CHECK(consistency_text(Consistency::stale, Dialect::server) == "eventual");
   CHECK(consistency_text(Consistency::bounded, Dialect::server) == "bounded_staleness");
 }
 
-TEST_CASE("A server that knows the SDKs' words is asked in those") {
+TEST_CASE("The SDK dialect uses the level names of the SDKs") {
   CHECK(consistency_text(Consistency::lease, Dialect::sdk) == "lease");
   CHECK(consistency_text(Consistency::linearizable, Dialect::sdk) == "linearizable");
   CHECK(consistency_text(Consistency::stale, Dialect::sdk) == "stale_ok");

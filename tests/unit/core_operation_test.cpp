@@ -76,7 +76,7 @@ TEST_CASE("A write on the wire may be applied, a queued one not, and a read neve
   CHECK_FALSE(read.error(ErrorCode::cancelled, "cancelled").maybe_applied);
 }
 
-TEST_CASE("An end from outside tells how far the operation was, once") {
+TEST_CASE("An error that no reply caused reports the operation's phase, once") {
   auto write = operation(wire::Method::put);
   write.wait_for(core::Waits::leader);
   const Error error = write.error(ErrorCode::deadline_exceeded, "out of time");

@@ -54,7 +54,7 @@ TEST_CASE("NOT_LEADER makes the leader necessary for a read that did without") {
   CHECK(read.route.wants_leader());
 }
 
-TEST_CASE("What surely was not carried out is tried again, a write without key too") {
+TEST_CASE("A request that was certainly not executed is retried, even a write without idempotency key") {
   Trial write{wire::Method::put};
   const auto decision = write.fails(Failure::unavailable);
   CHECK(decision.kind == Kind::wait);

@@ -9,8 +9,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// One client's day in single inputs. On the way there are a cold shard, a lane's queue, back-offs, streams that are
-/// half open and open, an ambiguous write, abandoned requests, a drain and someone who waits for readiness.
+/// One scenario as a list of single inputs. It covers a cold shard, a lane's queue, backoffs, half-open and open
+/// streams, an ambiguous write, abandoned requests, a drain and a `wait_ready`.
 class Scenario {
  public:
   explicit Scenario(Script& script) : script_(script) {
@@ -59,7 +59,7 @@ class Scenario {
 
  private:
   void step(std::function<void()> action) { steps_.push_back(std::move(action)); }
-  /// Answers the oldest request of the shard; none is fine, the story went another way.
+  /// Answers the oldest request of the shard, if there is one.
   void answer(std::uint32_t shard, const Answer& answer) {
     for (const OnWire& request : script_.unanswered()) {
       if (request.shard == shard) return script_.answer(request, answer);
@@ -100,7 +100,7 @@ std::size_t scenario_size() {
 
 }  // namespace
 
-TEST_CASE("The scenario meets what it is meant to meet") {
+TEST_CASE("The scenario reaches the states that it is meant to cover") {
   Script script{watched_nodes(2)};
   Scenario scenario{script};
   scenario.run(scenario.size());

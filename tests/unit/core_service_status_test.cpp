@@ -3,7 +3,7 @@
 
 namespace norikv::core_service_status_test {
 
-// What the services of vectors and administration say in ways of their own.
+// Statuses and texts specific to the Vector and Admin services.
 using namespace norikv::core;
 using wire::Method;
 
@@ -28,7 +28,7 @@ TEST_CASE("Searches and gets read; everything else of the services counts as a w
   }
 }
 
-TEST_CASE("A missing service is named, unless the server has words of its own") {
+TEST_CASE("A missing service is named, unless the server sends a message") {
   CHECK(classify(reply(12, ""), Method::vector_get).detail == "the Vector service is not available on this server");
   CHECK(classify(reply(12, ""), Method::snapshot_shard).detail == "the Admin service is not available on this server");
   CHECK(classify(reply(12, ""), Method::put).detail.empty());
@@ -37,7 +37,7 @@ TEST_CASE("A missing service is named, unless the server has words of its own") 
   CHECK_FALSE(classify(reply(12, ""), Method::vector_insert).applied_unknown);
 }
 
-TEST_CASE("What the storage of vectors does not take is the same the next time") {
+TEST_CASE("A rejection by the vector store is permanent") {
   const Verdict read =
       classify(reply(13, "Failed to search: Internal error: Namespace not found"), Method::vector_search);
   CHECK(read.failure == Failure::permanent);

@@ -5,7 +5,7 @@ namespace norikv::core_session_conditional_test {
 using namespace norikv::test;
 using namespace std::chrono_literals;
 
-// Writes that look at their key first: absent, a remove on condition, update.
+// Writes that read their key first (the `look`): absent, a conditional remove, update.
 namespace {
 
 using Kind = core::Conditional::Kind;
@@ -69,7 +69,7 @@ TEST_CASE("A write that its user may have submitted before may have met its own 
   CHECK(compared.error().maybe_applied);
 }
 
-TEST_CASE("The lane is held from the look to the answer of the write") {
+TEST_CASE("The lane is held from the first read to the answer of the write") {
   World world;
   Script& script = world.script;
   static_cast<void>(script.put(4, {.look_first = Kind::absent}));
@@ -82,7 +82,7 @@ TEST_CASE("The lane is held from the look to the answer of the write") {
   CHECK(script.expect(a_put).is_about(other));
 }
 
-TEST_CASE("A write that was refused as not leader looks again before it writes") {
+TEST_CASE("A write that was refused as not leader reads again before it writes") {
   World world{nodes(2)};
   Script& script = world.script;
   const auto put = script.put(4, {.look_first = Kind::absent});
@@ -96,7 +96,7 @@ TEST_CASE("A write that was refused as not leader looks again before it writes")
   CHECK(put.failed_with(ErrorCode::precondition_failed));
 }
 
-TEST_CASE("A write whose token was refused looks again before it writes") {
+TEST_CASE("A write whose token was refused reads again before it writes") {
   auto options = nodes(1);
   options.tokens.source = [](TokenReason, const TokenReply&) {};
   Script script{options};
@@ -110,7 +110,7 @@ TEST_CASE("A write whose token was refused looks again before it writes") {
   CHECK(put.failed_with(ErrorCode::precondition_failed));
 }
 
-TEST_CASE("A write whose outcome is unknown does not look again") {
+TEST_CASE("A write whose outcome is unknown does not repeat its first read") {
   World world;
   Script& script = world.script;
   const auto put = script.put(4, {.look_first = Kind::absent});
@@ -120,7 +120,7 @@ TEST_CASE("A write whose outcome is unknown does not look again") {
   CHECK(put.error().maybe_applied);
 }
 
-TEST_CASE("A cancelled look changed nothing, and the lane and the key are free") {
+TEST_CASE("Cancelling during the first read changes nothing, and frees the lane and the key") {
   World world;
   Script& script = world.script;
   const auto put = script.put(4, {.look_first = Kind::absent});
@@ -251,7 +251,7 @@ TEST_CASE("A mismatch after an unknown outcome may be our own write: the update 
   CHECK(update.error().maybe_applied);
 }
 
-TEST_CASE("Updates of one key work one after the other although lanes are lifted") {
+TEST_CASE("Updates of one key run one after the other, even with unlimited lanes") {
   auto options = nodes(1);
   options.writes.in_flight_per_shard = 0;
   World world{options};
@@ -268,7 +268,7 @@ TEST_CASE("Updates of one key work one after the other although lanes are lifted
   CHECK(script.expect(a_get).is_about(second));
 }
 
-TEST_CASE("A key whose write has an unknown outcome settles before the next one looks, although lanes are lifted") {
+TEST_CASE("After an unknown outcome a key settles before the next write reads it, even with unlimited lanes") {
   auto options = nodes(1);
   options.writes.in_flight_per_shard = 0;
   World world{options};
@@ -325,7 +325,7 @@ TEST_CASE("An update that is cancelled before its function ran never runs it") {
   CHECK_FALSE(ran);
 }
 
-TEST_CASE("A look that two nodes were asked for leaves none behind when it writes") {
+TEST_CASE("A first read that was sent to two nodes leaves no request behind when the write starts") {
   Script script{nodes(2)};
   const auto put = script.put(0, {.look_first = Kind::absent});
   const auto hanging = script.expect(a_get, 0);
@@ -339,7 +339,7 @@ TEST_CASE("A look that two nodes were asked for leaves none behind when it write
   CHECK(put.succeeded());
 }
 
-TEST_CASE("An update whose look was planned again meanwhile is decided once") {
+TEST_CASE("An update calls its function once, although a retry of its first read was scheduled") {
   Script script{nodes(2)};
   int decided = 0;
   const auto update = script.update(0, [&](const std::optional<Entry>& entry) {
@@ -372,7 +372,7 @@ TEST_CASE("A write that comes after an update of its shard does not overtake ano
   CHECK(script.expect(a_put).is_about(put));
 }
 
-TEST_CASE("With lanes lifted a key is free again when the write that was given up has completed and settled") {
+TEST_CASE("With unlimited lanes a key is free again when its abandoned write has completed and settled") {
   auto options = nodes(1);
   options.writes.in_flight_per_shard = 0;
   World world{options};

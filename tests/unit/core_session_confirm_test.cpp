@@ -7,7 +7,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// One node that leads the shards 0 and 1. Its acknowledgements do not count, unless they have a term.
+/// One node that leads the shards 0 and 1. Its acknowledgements need confirmation unless they have a term.
 struct Confirming : Script {
   explicit Confirming(WriteOptions writes = {}) : Script(options_with(writes)) { claims(0, {0, 1}); }
 
@@ -16,7 +16,7 @@ struct Confirming : Script {
     options.writes = writes;
     return options;
   }
-  /// The read before a write; the key has this then.
+  /// Answers the first read of a write.
   void before(Answer answer) { this->answer(expect(a_get), std::move(answer)); }
   /// The write, acknowledged after the time that it takes.
   OnWire acknowledge(std::uint64_t index) {
@@ -87,7 +87,7 @@ TEST_CASE("A remove is confirmed too") {
   CHECK(remove.succeeded());
 }
 
-TEST_CASE("A server that counts terms is believed, and costs no reads from its first acknowledgement on") {
+TEST_CASE("A server with real terms is trusted, and costs no reads after its first acknowledgement") {
   Confirming script;
   const auto first = script.put(0);
   script.before(missing());
@@ -178,9 +178,9 @@ TEST_CASE("An update that was lost is written again as it was decided, if the ke
   CHECK(update.updated()->rounds == 1);
 }
 
-TEST_CASE("The same bytes under a larger distance are somebody else's, and the update goes round again") {
+TEST_CASE("Equal bytes with a larger index difference are another client's, and the update starts another round") {
   Confirming script;
-  for (std::uint64_t index = 2; index <= 4; ++index) {  // it learns the distance
+  for (std::uint64_t index = 2; index <= 4; ++index) {  // the client learns the difference
     const auto first = script.update(0, store_more);
     script.before(found("", index - 1));
     script.acknowledge(index);
@@ -327,7 +327,7 @@ TEST_CASE("Writes of one key keep their order while those of others overtake the
   CHECK(script.quiet());
 }
 
-TEST_CASE("A lost put of the value that was there says nothing of the server's counts: no update is applied twice") {
+TEST_CASE("A lost put of the existing value does not affect the index difference: no update is applied twice") {
   Confirming script;
   const auto first = script.update(0, store_more);
   script.before(found("", 1));
@@ -443,7 +443,7 @@ TEST_CASE("A write that was not answered reads its key before it is repeated") {
   CHECK(script.quiet());
 }
 
-TEST_CASE("A write without an answer is repeated unread if reading is forbidden, or the server keeps its word") {
+TEST_CASE("An unanswered write is retried without a read if reading is forbidden or the server is trusted") {
   Confirming script;
   SECTION("forbidden") {
     const auto put = script.put(0, {.idempotent = true});
@@ -463,7 +463,7 @@ TEST_CASE("A write without an answer is repeated unread if reading is forbidden,
   }
 }
 
-TEST_CASE("A put of a new key that had to wait reads it again: nobody else compares") {
+TEST_CASE("A put of a new key that had to wait reads it again, because the server does not check absence") {
   Confirming script{{.in_flight_per_shard = 8, .spacing = 20ms}};
   script.put(0);
   const auto second = script.put(0, {.look_first = core::Conditional::Kind::absent});
@@ -519,7 +519,7 @@ TEST_CASE("Puts that want new keys are all sent, however long their reads take, 
   }
 }
 
-TEST_CASE("Plain puts of the same bytes as others' teach nothing: no update that took effect is repeated") {
+TEST_CASE("Plain puts of equal bytes do not affect the index difference: no applied update is repeated") {
   Confirming script;
   for (std::uint64_t i = 1; i < 10; ++i) {  // others write the same a little earlier
     const auto put = script.put(0);
@@ -535,9 +535,9 @@ TEST_CASE("Plain puts of the same bytes as others' teach nothing: no update that
   CHECK(update.succeeded());
 }
 
-TEST_CASE("One slow read does not make a late acknowledgement a new one") {
+TEST_CASE("One slow read does not make a late acknowledgement count as prompt") {
   Confirming script;
-  script.put(0);  // the way to the server takes no time
+  script.put(0);  // the round trip is zero
   script.before(found("", 1));
   script.acknowledge(2);
   script.read_back(found("value", 2));
@@ -553,7 +553,7 @@ TEST_CASE("One slow read does not make a late acknowledgement a new one") {
   CHECK(update.error().maybe_applied);
 }
 
-TEST_CASE("A server that stood still is read once more: an unanswered write may come behind the first read") {
+TEST_CASE("A server that was frozen is read once more, because it may apply an unanswered write after the read") {
   Confirming script;
   const auto put = script.put(0, {.idempotent = true});
   script.before(found("old", 3));
@@ -607,7 +607,7 @@ TEST_CASE("A write that stays unanswered ends with its own error, not with that 
   CHECK(put.error().code == ErrorCode::unavailable);
 }
 
-TEST_CASE("A loop that was blocked does not take an acknowledgement for a new one") {
+TEST_CASE("An acknowledgement that waited in a blocked loop does not count as recent") {
   Confirming script;
   const auto update = script.update(0, store_more);
   script.before(missing());
@@ -619,13 +619,13 @@ TEST_CASE("A loop that was blocked does not take an acknowledgement for a new on
   CHECK(update.error().maybe_applied);
 }
 
-TEST_CASE("Writes of vectors are not kept apart, for nothing would tell that they may come closer") {
+TEST_CASE("Vector writes are not paced, because no read-back could raise their rate") {
   Confirming script{pipelined};
   for (int i = 0; i < 100; ++i) script.insert_vector();
   CHECK(script.unanswered().size() == 100);
 }
 
-TEST_CASE("A burst of writes is not refused because the client begins with a careful distance") {
+TEST_CASE("A burst of writes is not rejected because of the low initial rate") {
   Confirming script{pipelined};
   for (int i = 0; i < 1000; ++i) script.put(0);
   CHECK(script.pending() == 1000);

@@ -154,7 +154,7 @@ TEST_CASE("When a prober runs out of time the next one who waits probes") {
   CHECK(script.expect(a_get).is_about(second));
 }
 
-TEST_CASE("A probe is called off when nobody waits any more") {
+TEST_CASE("A probe is cancelled when its last waiter leaves") {
   Script script{nodes(1)};
   const auto write = script.put(2);
   const auto probe = script.expect(a_get);
@@ -209,7 +209,7 @@ TEST_CASE("A search goes to each node once per round and pauses after the round"
   static_cast<void>(script.expect(a_get, 1));
 }
 
-TEST_CASE("A search that nobody else is left for pauses before it asks the node that has just refused") {
+TEST_CASE("A search with no other node left pauses before it asks the node that has just refused") {
   Script script{nodes(1)};
   lead(script, 4, 0);
   const auto get = script.get(4);
@@ -240,7 +240,7 @@ TEST_CASE("A node whose topology stream alone fails is not down: the answer came
   static_cast<void>(script.expect(a_get, 1));
 }
 
-TEST_CASE("A leader whose node is down is asked by one for all") {
+TEST_CASE("A leader whose node is down is tried only by the searcher") {
   Script script{watched_nodes(3)};
   script.claims(1, {4});
   take_down(script, 1);
@@ -306,7 +306,7 @@ TEST_CASE("A node that can't be reached is no reason to pause while another one 
   CHECK(write.succeeded());
 }
 
-TEST_CASE("No leader until the deadline: the error of a write lists what its probes met") {
+TEST_CASE("No leader until the deadline: the error of a write lists the attempts of its probes") {
   Script script{nodes(2)};
   const auto write = script.put(0, {.timeout = 1s});
   while (write.pending()) {
@@ -336,7 +336,7 @@ TEST_CASE("No leader until the deadline: the error of a get lists its own attemp
 }
 
 // Without it the error of a get that waited behind another get would not say which nodes were asked.
-TEST_CASE("The error of a get that waited behind another get lists what that one met") {
+TEST_CASE("The error of a get that waited behind another get lists that one's attempts") {
   Script script{nodes(2)};
   static_cast<void>(script.get(0));
   const auto waiting = script.get(0, {.timeout = 500ms});
@@ -417,8 +417,8 @@ TEST_CASE("A throttled probe pauses as long as the server's class of errors asks
   CHECK_FALSE(script.quiet());
 }
 
-// The deadline of those who wait ends them, not the attempt to start: each would start the next one's probe, a
-// recursion as deep as the queue.
+// Their deadline timers must end the waiters. If a failed start did, each would start the next one's probe, a recursion
+// as deep as the queue.
 TEST_CASE("A loop that was blocked past every deadline ends all who waited for a leader") {
   Script script{nodes(1)};
   std::vector<Submitted> operations;

@@ -125,7 +125,7 @@ TEST_CASE("A loop that was blocked past a deadline does not repeat what was back
   CHECK(script.quiet());
 }
 
-TEST_CASE("What was refused before it became an operation is told in its turn, and counted") {
+TEST_CASE("A rejection before submission is delivered in order, and counted") {
   Script script{nodes(1)};
   core::Session& session = script.session();
   std::vector<int> told;
@@ -215,7 +215,7 @@ TEST_CASE("An answer to an operation, a refusal too, shows that a node is there"
   CHECK(ready.ready());
 }
 
-TEST_CASE("A connection that can't be made shows nothing") {
+TEST_CASE("A failed connection does not make the client ready") {
   Script script{nodes(1)};
   const auto ready = script.wait_ready(Need::any_node, 1s);
   static_cast<void>(script.get(0, {.timeout = 100ms}));
@@ -225,14 +225,14 @@ TEST_CASE("A connection that can't be made shows nothing") {
   CHECK(ready.failed_with(ErrorCode::deadline_exceeded));
 }
 
-TEST_CASE("A server without topology streams is there nevertheless") {
+TEST_CASE("A server without topology streams counts for readiness") {
   Script script{watched_nodes(1)};
   const auto ready = script.wait_ready(Need::all_nodes);
   script.end_stream(0, 12, "");
   CHECK(ready.ready());
 }
 
-TEST_CASE("Closing refuses what comes later, and ends who waits for readiness") {
+TEST_CASE("Closing rejects later operations, and fails the waiters for readiness") {
   Script script{watched_nodes(1)};
   const auto ready = script.wait_ready(Need::any_node);
   script.close();

@@ -32,7 +32,7 @@ TEST_CASE("A view that repeats itself is no event, but it is fresh") {
   CHECK(script.counters().cluster.views.value() == 2);
 }
 
-TEST_CASE("A leader that moves is one event for each node's news, and the events form a chain") {
+TEST_CASE("A leader that moves is one event for each node's changed view, and the events form a chain") {
   Script script{watched_nodes(2)};
   script.claims(0, {3});
   script.claims(1, {}, {3});
@@ -44,7 +44,7 @@ TEST_CASE("A leader that moves is one event for each node's news, and the events
   CHECK(script.counters().cluster.leader_changes.value() == 3);
 }
 
-TEST_CASE("State comes first, users last: who waited is on the wire before the event is delivered") {
+TEST_CASE("Waiting operations are sent before the topology event is delivered") {
   Script script{watched_nodes(1)};
   static_cast<void>(script.put(3));
   static_cast<void>(script.expect(a_get));
@@ -170,7 +170,7 @@ TEST_CASE("A silent stream gives way to a new one after a pause, and is silent u
   CHECK(script.session().cluster()->nodes[0].health == NodeHealth::up);
 }
 
-TEST_CASE("Streams that are to be opened anew move without a word of trouble") {
+TEST_CASE("Reopened streams are replaced without a failure event") {
   Script script{watched_nodes(2)};
   script.claims(0, {1});
   script.claims(1, {2});

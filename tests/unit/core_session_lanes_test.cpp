@@ -243,7 +243,7 @@ TEST_CASE("A write whose lane settles past its deadline uses up its time, and is
   CHECK(in_vain.failed_with(ErrorCode::deadline_exceeded));
   CHECK_FALSE(in_vain.error().maybe_applied);
   script.wait(100ms);
-  CHECK(script.expect(a_get).is_about(in_time));  // who leads is in doubt
+  CHECK(script.expect(a_get).is_about(in_time));  // the leader is no longer known
 }
 
 TEST_CASE("A write whose turn by spacing is past its deadline behind another one is refused at once") {

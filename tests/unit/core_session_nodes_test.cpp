@@ -8,7 +8,7 @@ namespace norikv::core_session_nodes_test {
 using namespace norikv::test;
 using namespace std::chrono_literals;
 
-// What concerns nodes as a whole: second requests, places, queues, leaders that moved, nodes that come and go.
+// Per-node behaviour: second requests, slots, queues, leaders that moved, added and removed nodes.
 
 TEST_CASE("A search without an answer for 250 ms asks a second node, and no third") {
   Script script{nodes(3)};
@@ -28,7 +28,7 @@ TEST_CASE("A search without an answer for 250 ms asks a second node, and no thir
   script.answer(first, called_off());
 }
 
-TEST_CASE("A search whose round is over is joined all the same") {
+TEST_CASE("A search sends a second request even at the end of its round") {
   Script script{nodes(3)};
   lead(script, 0, 1);
   script.get(0);
@@ -39,7 +39,7 @@ TEST_CASE("A search whose round is over is joined all the same") {
   CHECK(script.unanswered().size() == 2);
 }
 
-TEST_CASE("A search goes on around beside a node that hangs") {
+TEST_CASE("A search continues with other nodes while one hangs") {
   Script script{nodes(3)};
   const auto get = script.get(0);
   const auto hanging = script.expect(a_get, 0);
@@ -108,7 +108,7 @@ TEST_CASE("Hedges take from the retry budget, and without a token there is none"
   CHECK(script.counters().requests.hedges.value() == 1);
 }
 
-TEST_CASE("A node takes so many requests, and the rest waits in order") {
+TEST_CASE("A node gets requests up to its limit, and the rest wait in order") {
   auto options = nodes(2);
   options.limits.in_flight_per_node = 2;
   Script script{options};
@@ -129,7 +129,7 @@ TEST_CASE("A node takes so many requests, and the rest waits in order") {
   CHECK(script.session().held().queued == 0);
 }
 
-TEST_CASE("A node that does not answer is asked by few until it does") {
+TEST_CASE("An unresponsive node gets only a few trial requests until it answers") {
   auto options = nodes(1);
   options.total_shards = 32;
   options.retry.breaker.failures = 3;
@@ -152,7 +152,7 @@ TEST_CASE("A node that does not answer is asked by few until it does") {
   CHECK(script.unanswered().size() == 19);
 }
 
-TEST_CASE("A write that has settled takes no place at its node, though nothing was sent there since") {
+TEST_CASE("A settled write frees its slot, although nothing was sent to the node since") {
   auto options = nodes(3);
   options.limits.in_flight_per_node = 2;
   Script script{options};
@@ -166,7 +166,7 @@ TEST_CASE("A write that has settled takes no place at its node, though nothing w
   static_cast<void>(script.expect(a_get, 0));
 }
 
-TEST_CASE("A stale read passes by a leader that does not answer, if another node has the shard") {
+TEST_CASE("A stale read avoids a leader that does not answer, if another node has the shard") {
   auto options = watched_nodes(3);
   options.retry.breaker.failures = 3;
   Script script{options};
@@ -240,8 +240,7 @@ TEST_CASE("A write that can't be repeated and hangs does not keep others from tr
   script.cancel(other);
 }
 
-TEST_CASE(
-    "A request that was given up keeps its place at the node until it has completed, and a write until it settled") {
+TEST_CASE("An abandoned request keeps its slot at the node until it has completed, and a write until it settled") {
   auto options = nodes(1);
   options.limits.in_flight_per_node = 1;
   Script script{options};
@@ -258,8 +257,7 @@ TEST_CASE(
   CHECK(script.expect(a_get).is_about(get));
 }
 
-TEST_CASE(
-    "What is submitted for a leader that is silent counts for its node, also once it is not believed in any more") {
+TEST_CASE("Operations for a silent leader count for its node, even after the leader was forgotten") {
   const auto options = watched_nodes(2);
   Script script{options};
   script.claims(0, {0});
@@ -383,7 +381,7 @@ TEST_CASE("Nodes that are named later are connected and asked, and those that ar
   CHECK(script.session().cluster()->leader_of(4)->address == address_of(1));
 }
 
-TEST_CASE("A node that a view tells is dialled only as its translator says") {
+TEST_CASE("A node in a view is dialled only as the translator says") {
   auto options = watched_nodes(2);
   options.nodes = {address_of(0)};
   options.address_translator = [](std::string_view id, std::string_view) -> std::optional<std::string> {
@@ -417,7 +415,7 @@ TEST_CASE("A node that a view tells is dialled only as its translator says") {
   CHECK(session.cluster()->nodes.size() == 1);
 }
 
-TEST_CASE("Nodes that only tell of each other are dropped with those that told of them") {
+TEST_CASE("Nodes that only list each other are removed with the nodes that listed them") {
   auto options = watched_nodes(1);
   options.address_translator = [](std::string_view, std::string_view address) { return std::string{address}; };
   Script script{options};
@@ -568,7 +566,7 @@ TEST_CASE("A hint is followed to the node that it names, though another one is b
   CHECK(late.succeeded());
 }
 
-TEST_CASE("A node that asks for time is given it though the search that asked it has ended") {
+TEST_CASE("A node's pushback time is respected after the search has ended") {
   Script script{nodes(2)};
   const auto get = script.get(0);
   auto busy = status(8, "busy");
@@ -582,7 +580,7 @@ TEST_CASE("A node that asks for time is given it though the search that asked it
   CHECK(get.succeeded());
 }
 
-TEST_CASE("A search goes on among the others while a node that has asked for time is given it") {
+TEST_CASE("A search continues with other nodes during one node's pushback time") {
   const Answer answers[] = {status(8, "busy"), not_leader()};
   for (Answer busy : answers) {
     Script script{nodes(3)};
@@ -599,7 +597,7 @@ TEST_CASE("A search goes on among the others while a node that has asked for tim
   }
 }
 
-TEST_CASE("A search of which all nodes have asked for time goes on with the first that is over") {
+TEST_CASE("If all nodes push back, a search continues with the one whose time ends first") {
   Script script{nodes(2)};
   const auto get = script.get(0, {.timeout = 60s});
   for (const char* const pause : {"9000", "2000"}) {
@@ -656,7 +654,7 @@ TEST_CASE("A read whose node hangs is not given to that node once more while its
   CHECK(get.succeeded());
 }
 
-TEST_CASE("A search passes by a node that is full") {
+TEST_CASE("A search skips a node that is full") {
   auto options = nodes(2);
   options.limits.in_flight_per_node = 1;
   Script script{options};
@@ -712,7 +710,7 @@ TEST_CASE("Ten thousand nodes that come and go leave no more behind than a few")
   CHECK(session.node_counters().size() == 2);
 }
 
-TEST_CASE("A node that was removed keeps its slot as long as a request is on its way to it") {
+TEST_CASE("A removed node keeps its index while a request to it is in flight") {
   core::Session session{nodes(1), 1};
   TimePoint now{1h};
   session.start(now);
@@ -732,13 +730,13 @@ TEST_CASE("A node that was removed keeps its slot as long as a request is on its
   core::Reply reply = missing();
   reply.id = call;
   session.on_reply(std::move(reply), now);
-  CHECK(session.cluster()->shards[0].leader == -1);  // not the one that would have its slot
+  CHECK(session.cluster()->shards[0].leader == -1);  // not a node that reuses its index
   replace(200, 400);
   CHECK(session.nodes_kept() == kept);
   CHECK(kept < 70);
 }
 
-TEST_CASE("Who waited in vain for the cluster is told why each node did not answer") {
+TEST_CASE("A wait_ready that times out reports why each node did not answer") {
   Script script{watched_nodes(2)};
   const auto ready = script.wait_ready(Need::any_node, 1s);
   script.end_stream(0, 14, "certificate verify failed");

@@ -16,8 +16,8 @@ ClientOptions observed(ClientOptions options) {
 
 struct Seen : Script {
   explicit Seen(ClientOptions options) : Script(observed(std::move(options))) {}
-  /// What was told since it was asked last.
-  [[nodiscard]] Lines news() { return told(std::exchange(observations, {})); }
+  /// The observations since the last call.
+  [[nodiscard]] Lines new_lines() { return told(std::exchange(observations, {})); }
   template <class Facts>
   [[nodiscard]] Facts first() const {
     for (const core::Observation& each : observations) {
@@ -53,7 +53,7 @@ TEST_CASE("A success is a start, an attempt with its end, and an end") {
   CHECK(end.duration == 3ms);
   CHECK(end.attempts == 1);
   CHECK(end.node == address_of(0));
-  CHECK(script.news() ==
+  CHECK(script.new_lines() ==
         Lines{"get 1 starts", "get 1: attempt 1 (first) to a:7447", "get 1: attempt 1 ended ok", "get 1 ends ok"});
 }
 
@@ -61,7 +61,7 @@ TEST_CASE("A missing key is a success for the observer too") {
   Led<Seen> script;
   script.get(0);
   script.answer(script.expect(a_get), missing());
-  CHECK(script.news().back() == "get 1 ends ok");
+  CHECK(script.new_lines().back() == "get 1 ends ok");
 }
 
 TEST_CASE("The end of an operation is told just before its callback") {
@@ -80,8 +80,8 @@ TEST_CASE("A failure that is not repeated ends attempt and operation with its co
   script.answer(script.expect(a_put), lost());
   CHECK(script.first<OperationEnd>().maybe_applied);
   CHECK(script.first<OperationEnd>().phase == Phase::sent);
-  CHECK(script.news() == Lines{"put 1 starts", "put 1: attempt 1 (first) to a:7447",
-                               "put 1: attempt 1 ended unavailable", "put 1 ends unavailable"});
+  CHECK(script.new_lines() == Lines{"put 1 starts", "put 1: attempt 1 (first) to a:7447",
+                                    "put 1: attempt 1 ended unavailable", "put 1 ends unavailable"});
 }
 
 TEST_CASE("A retry is told with its cause and its pause, before the pause") {
@@ -93,11 +93,12 @@ TEST_CASE("A retry is told with its cause and its pause, before the pause") {
   CHECK(retry.error == ErrorCode::server_error);
   CHECK(retry.pause > 0ms);
   CHECK(retry.pause <= 25ms);
-  CHECK(script.news() == Lines{"get 1 starts", "get 1: attempt 1 (first) to a:7447",
-                               "get 1: attempt 1 ended server_error", "get 1: again, ambiguous at a:7447"});
+  CHECK(script.new_lines() == Lines{"get 1 starts", "get 1: attempt 1 (first) to a:7447",
+                                    "get 1: attempt 1 ended server_error", "get 1: again, ambiguous at a:7447"});
   script.wait(25ms);
   script.answer(script.expect(a_get), found("value"));
-  CHECK(script.news() == Lines{"get 1: attempt 2 (retry) to a:7447", "get 1: attempt 2 ended ok", "get 1 ends ok"});
+  CHECK(script.new_lines() ==
+        Lines{"get 1: attempt 2 (retry) to a:7447", "get 1: attempt 2 ended ok", "get 1 ends ok"});
 }
 
 TEST_CASE("The cause of a retry is its class") {
@@ -127,29 +128,29 @@ TEST_CASE("Another round of an update is a retry because of a version") {
   CHECK(retry.error == ErrorCode::precondition_failed);
 }
 
-TEST_CASE("A search that meets a node which is no use goes on, and says so") {
+TEST_CASE("A search that continues after a node's permanent error reports the retry") {
   Seen script{nodes(2)};
   script.get(1);
   script.answer(script.expect(a_get), status(12));
   CHECK(script.first<RetryPlan>().cause == RetryCause::unfit);
 }
 
-TEST_CASE("A node that another one named is asked for that reason") {
+TEST_CASE("An attempt that follows a hint has the reason hint") {
   Led<Seen> script{2};
   script.get(0);
   script.answer(script.expect(a_get, 0), not_leader(address_of(1)));
-  CHECK(script.news().back() == "get 1: attempt 2 (hint) to b:7447");
+  CHECK(script.new_lines().back() == "get 1: attempt 2 (hint) to b:7447");
 }
 
 TEST_CASE("A search for a leader is an operation of its own kind") {
   Seen script{nodes(1)};
   const auto write = script.put(7);
-  CHECK(script.news() == Lines{"put 1 starts", "probe 0 starts", "probe 0: attempt 1 (first) to a:7447"});
+  CHECK(script.new_lines() == Lines{"put 1 starts", "probe 0 starts", "probe 0: attempt 1 (first) to a:7447"});
   script.answer(script.expect(a_get), missing());
-  const Lines news = script.news();
-  CHECK(std::count(news.begin(), news.end(), "probe 0: attempt 1 ended ok") == 1);
-  CHECK(std::count(news.begin(), news.end(), "probe 0 ends ok") == 1);
-  CHECK(std::count(news.begin(), news.end(), "put 1: attempt 1 (first) to a:7447") == 1);
+  const Lines new_lines = script.new_lines();
+  CHECK(std::count(new_lines.begin(), new_lines.end(), "probe 0: attempt 1 ended ok") == 1);
+  CHECK(std::count(new_lines.begin(), new_lines.end(), "probe 0 ends ok") == 1);
+  CHECK(std::count(new_lines.begin(), new_lines.end(), "put 1: attempt 1 (first) to a:7447") == 1);
   script.answer(script.expect(a_put), written(1));
   CHECK(write.succeeded());
 }
@@ -158,9 +159,9 @@ TEST_CASE("A second request of a search has its reason") {
   Seen script{nodes(2)};
   script.get(1);
   script.wait(250ms);
-  const Lines news = script.news();
-  REQUIRE(news.size() == 3);
-  CHECK(news[2].starts_with("get 1: attempt 2 (joined) to "));
+  const Lines new_lines = script.new_lines();
+  REQUIRE(new_lines.size() == 3);
+  CHECK(new_lines[2].starts_with("get 1: attempt 2 (joined) to "));
 }
 
 TEST_CASE("A hedge has its reason, and the slower attempt ends cancelled, before the operation") {
@@ -174,9 +175,9 @@ TEST_CASE("A hedge has its reason, and the slower attempt ends cancelled, before
   const OnWire second = script.expect(a_get);
   script.answer(second, found("value"));
   CHECK(read.succeeded());
-  CHECK(script.news() == Lines{"get 1 starts", "get 1: attempt 1 (first) to " + address_of(first.node),
-                               "get 1: attempt 2 (hedge) to " + address_of(second.node), "get 1: attempt 2 ended ok",
-                               "get 1: attempt 1 ended cancelled", "get 1 ends ok"});
+  CHECK(script.new_lines() == Lines{"get 1 starts", "get 1: attempt 1 (first) to " + address_of(first.node),
+                                    "get 1: attempt 2 (hedge) to " + address_of(second.node),
+                                    "get 1: attempt 2 ended ok", "get 1: attempt 1 ended cancelled", "get 1 ends ok"});
 }
 
 TEST_CASE("A second request because the leader has moved has its reason") {
@@ -185,7 +186,7 @@ TEST_CASE("A second request because the leader has moved has its reason") {
   static_cast<void>(script.expect(a_get, 0));
   script.claims(1, {0});
   script.wait(100ms);
-  CHECK(script.news().back() == "get 1: attempt 2 (moved) to b:7447");
+  CHECK(script.new_lines().back() == "get 1: attempt 2 (moved) to b:7447");
 }
 
 TEST_CASE("Cancelled, out of time and closed: the attempt on the wire ends with the operation") {
@@ -199,8 +200,8 @@ TEST_CASE("Cancelled, out of time and closed: the attempt on the wire ends with 
     const auto write = script.put(0);
     const OnWire request = script.expect(a_put);
     end(script, write);
-    CHECK(script.news() == Lines{"put 1 starts", "put 1: attempt 1 (first) to a:7447", "put 1: attempt 1 ended " + code,
-                                 "put 1 ends " + code});
+    CHECK(script.new_lines() == Lines{"put 1 starts", "put 1: attempt 1 (first) to a:7447",
+                                      "put 1: attempt 1 ended " + code, "put 1 ends " + code});
     script.answer(request, called_off());
     CHECK(script.observations.empty());  // it completed, and nobody waited
   }
@@ -210,22 +211,22 @@ TEST_CASE("An operation that ends before it was sent has no attempt") {
   Led<Seen> script;
   script.put(0);
   const auto second = script.put(0);
-  static_cast<void>(script.news());
+  static_cast<void>(script.new_lines());
   script.cancel(second);
   CHECK(script.first<OperationEnd>().phase == Phase::queued);
-  CHECK(script.news() == Lines{"put 2 ends cancelled"});
+  CHECK(script.new_lines() == Lines{"put 2 ends cancelled"});
 }
 
-TEST_CASE("What is refused at once has an end alone, without a number") {
+TEST_CASE("A rejected operation has only an end, without an id") {
   Led<Seen> script;
   Error error;
   error.code = ErrorCode::overloaded;
   script.session().refuse(core::Callback{GetCallback{[](auto) {}}}, error, OperationKind::get, script.now());
   script.cancel(script.get(0));
-  CHECK(script.news().front() == "get 0 ends overloaded");
+  CHECK(script.new_lines().front() == "get 0 ends overloaded");
 }
 
-TEST_CASE("The time in the mailbox is told with the start") {
+TEST_CASE("The start of an operation reports how long it waited for the loop") {
   Led<Seen> script;
   core::Request request;
   request.id = core::OpId{99};
@@ -355,7 +356,7 @@ TEST_CASE("A node's breaker is seen to open and to close") {
   CHECK(node_stats(script, 0).breaker == BreakerState::closed);
 }
 
-// It may come from somebody in front of the node who has no way for streams, while requests get nowhere.
+// The refusal may come from a proxy that does not support streams, while the node is unreachable.
 TEST_CASE("A stream that is refused says nothing about whether its node answers requests") {
   const int code = GENERATE(7, 12, 16);
   ClientOptions options = watched_nodes(1);

@@ -4,7 +4,7 @@
 
 namespace norikv::core_session_outage_test {
 
-// What a client costs a cluster that is in trouble as a whole, and how soon it works again.
+// The client's load on a cluster during an outage, and its recovery time.
 
 using namespace norikv::test;
 using namespace std::chrono_literals;
@@ -95,7 +95,7 @@ TEST_CASE(
   CHECK(hasty.succeeded());
 }
 
-TEST_CASE("In a long outage an operation ends with what is wrong, not with its time") {
+TEST_CASE("In a long outage an operation's error names the cause, not the timeout") {
   Script script{nodes(1)};
   for (int i = 0; i < 10; ++i) {
     const auto read = script.get(7, {.timeout = 2s});

@@ -202,7 +202,7 @@ TEST_CASE("A pause that a throttling server asks for is kept") {
   static_cast<void>(script.expect(a_get));
 }
 
-TEST_CASE("A read that a server does not want again ends at once") {
+TEST_CASE("A read ends at once if the server's pushback forbids a retry") {
   Led script;
   const auto read = script.get(0);
   Answer busy = status(8, "busy");

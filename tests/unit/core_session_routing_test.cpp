@@ -177,7 +177,7 @@ TEST_CASE("A connection that can't be made sends the shard's operations to searc
   CHECK(write.succeeded());
 }
 
-TEST_CASE("A refusal that was asked before the leader was known is old news") {
+TEST_CASE("A refusal of a request sent before the leader was known is ignored") {
   auto options = nodes(2);
   options.writes.in_flight_per_shard = 0;
   Script script{options};
@@ -273,7 +273,7 @@ TEST_CASE("A text of the user's that is refused says nothing about the node's di
   CHECK(script.expect(a_get).level == "strong");
 }
 
-TEST_CASE("A leader that let two requests run out of time is looked past, whoever asked") {
+TEST_CASE("A leader is forgotten after two timeouts, even of different operations") {
   // Neither request is repeated: one has a short time, the other is a write without a key.
   Script script{nodes(2)};
   lead(script, 4, 0);
@@ -289,7 +289,7 @@ TEST_CASE("A leader that let two requests run out of time is looked past, whoeve
   CHECK(script.leader(4) == -1);
 }
 
-TEST_CASE("A probe that meets a node of no use asks the others") {
+TEST_CASE("A probe tries the other nodes after one node's permanent error") {
   Script script{nodes(3)};
   const auto write = script.put(3);  // the search begins at node 0
   script.answer(script.expect(a_get, 0), status(12, ""));

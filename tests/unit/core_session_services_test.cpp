@@ -228,7 +228,7 @@ TEST_CASE("A cancelled snapshot that waits lets the writes behind it go on") {
   CHECK(script.expect(a_put).is_about(next));
 }
 
-TEST_CASE("A snapshot asks for itself who leads, for a search would bring the shard about") {
+TEST_CASE("A snapshot tries the nodes itself, because a leader search would create the shard") {
   Script script{nodes(3)};
   const auto snapshot = script.snapshot(3);
   script.wait(500ms);
@@ -241,7 +241,7 @@ TEST_CASE("A snapshot asks for itself who leads, for a search would bring the sh
   CHECK(script.counters().requests.probes.value() == 0);
 }
 
-TEST_CASE("A snapshot that waits for the space between writes passes no node by") {
+TEST_CASE("A snapshot that waits for the spacing of writes skips no node") {
   auto options = nodes(2);
   options.writes.spacing = 25ms;
   Script script{options};
@@ -335,7 +335,7 @@ TEST_CASE("A snapshot that tells another shard is an error of the protocol") {
   CHECK(snapshot.failed_with(ErrorCode::protocol));
 }
 
-TEST_CASE("A transfer that the server can't do is asked once, and its words are told") {
+TEST_CASE("An unsupported transfer is sent once, and its error has the server's message") {
   Led script;
   const auto transfer = script.transfer(1);
   script.answer(script.expect(a_transfer),

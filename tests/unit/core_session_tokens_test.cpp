@@ -4,7 +4,7 @@
 
 #include "support/session_script.hpp"
 
-// Tokens: who waits for one, what carries one, and what a refusal brings about.
+// Tokens: waiting for one, sending it, and handling its refusal.
 namespace norikv::test::core_session_tokens_test {
 namespace {
 
@@ -55,7 +55,7 @@ TEST_CASE("The first operation waits for a token, and is sent with it") {
   CHECK(script.asked.size() == 1);
 }
 
-TEST_CASE("A node that refuses the token which another one takes stands alone") {
+TEST_CASE("A node that refuses a token does not block requests to a node that accepts it") {
   Script script{with_tokens(watched_nodes(2))};
   script.give_token("one");
   script.claims(0, {0});
@@ -342,7 +342,7 @@ TEST_CASE("A topology stream that is refused comes back with another token") {
   CHECK(script.session().cluster()->nodes[0].health == NodeHealth::up);  // it spoke
 }
 
-TEST_CASE("A token that a server repeats in its words is told to nobody") {
+TEST_CASE("A token that a server echoes is redacted") {
   Script script{with_tokens(watched_nodes(1))};
   script.give_token("abcdefghijkl", 10s);
   const auto write = script.put(1, {.timeout = 20s});
@@ -362,7 +362,7 @@ TEST_CASE("A token that a server repeats in its words is told to nobody") {
 }
 
 // Fails without the fix: what is left of a token where a long text is cut was not recognised any more.
-TEST_CASE("A token is not told either if a server's text is shortened in the middle of it") {
+TEST_CASE("A token is redacted even if the server's text is truncated inside it") {
   Running script{"abcdefghijkl"};
   for (std::size_t before = 180; before <= 200; ++before) {
     const auto read = script.get(1);
@@ -372,7 +372,7 @@ TEST_CASE("A token is not told either if a server's text is shortened in the mid
   }
 }
 
-TEST_CASE("A token that is a word of the server's does not change what the server says") {
+TEST_CASE("Redacting a token does not change how the server's message is classified") {
   Script script{with_tokens(watched_nodes(2))};
   script.give_token("leader", 10s);
   const auto get = script.get(1);
@@ -384,7 +384,7 @@ TEST_CASE("A token that is a word of the server's does not change what the serve
   CHECK(get.succeeded());
 }
 
-TEST_CASE("Who is cancelled or closed while he waits for a token is told once, and nothing is left") {
+TEST_CASE("An operation that is cancelled or closed while it waits for a token ends once, and leaves nothing") {
   Script script{with_tokens(nodes(1))};
   const auto cancelled = script.put(1);
   const auto closed = script.get(2);

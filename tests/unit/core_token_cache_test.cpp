@@ -91,7 +91,7 @@ TEST_CASE("However many wait, the source is asked once") {
   CHECK(tokens.asked().empty());
 }
 
-TEST_CASE("A token without an end is kept for ever") {
+TEST_CASE("A token without an expiry is kept for ever") {
   Tokens tokens = given("abc");
   tokens.now += 24h * 365;
   CHECK(tokens.use() == "Bearer abc");
@@ -183,7 +183,7 @@ TEST_CASE("A source that fails is asked again after pauses that grow to two seco
   CHECK(tokens.cache().failure().empty());
 }
 
-TEST_CASE("A refused token is not used again by whom it was refused, and another one is asked for") {
+TEST_CASE("A caller does not reuse a token that was refused for it, and a new one is requested") {
   Tokens tokens = given("old");
   const std::uint64_t old = tokens.generation();
   tokens.accept(old);
@@ -194,7 +194,7 @@ TEST_CASE("A refused token is not used again by whom it was refused, and another
   CHECK(tokens.use(old) == "Bearer new");
 }
 
-TEST_CASE("A token that some node has taken is used on by all but those whom it was refused") {
+TEST_CASE("Other callers keep using a refused token that some node has accepted") {
   Tokens tokens = given("old");
   const std::uint64_t old = tokens.generation();
   tokens.accept(old);
@@ -207,7 +207,7 @@ TEST_CASE("A token that some node has taken is used on by all but those whom it 
   CHECK(tokens.use(old).empty());
 }
 
-TEST_CASE("A token that nobody has taken yet is used by nobody after a refusal, unless somebody takes it after all") {
+TEST_CASE("A refused token that no node has accepted is not used, unless one accepts it later") {
   Tokens tokens = given("old");
   const std::uint64_t old = tokens.generation();
   tokens.refuse(old);
@@ -217,7 +217,7 @@ TEST_CASE("A token that nobody has taken yet is used by nobody after a refusal, 
   CHECK(tokens.use(old).empty());
 }
 
-TEST_CASE("One node that refuses whatever the others take does not have the source asked all the time") {
+TEST_CASE("Renewals back off if one node refuses every token that the others accept") {
   Tokens tokens = given("first");
   int asked = 0;
   for (const TimePoint end = tokens.now + 60s; tokens.now < end; tokens.now += 1ms) {
@@ -304,7 +304,7 @@ TEST_CASE("White space around a token and a byte-order mark are not sent") {
   CHECK(given(text).use() == "Bearer abc");
 }
 
-TEST_CASE("What can't be sent is a failure that does not tell the token") {
+TEST_CASE("An invalid token is a failure whose message does not reveal it") {
   const std::vector<std::pair<Token, std::string>> bad = {
       {{""}, "an empty token"},
       {{" \n"}, "an empty token"},
@@ -340,14 +340,14 @@ TEST_CASE("Tokens are taken out of a text wherever they stand, also one that was
   CHECK(redacted("it was secret") == "it was secret");  // too little to tell anything
 }
 
-TEST_CASE("A token that could be any word is left where it stands") {
+TEST_CASE("A very short token is not redacted") {
   Tokens tokens = given("abc");
   std::string text = "abc is no secret";
   tokens.cache().redact(text);
   CHECK(text == "abc is no secret");
 }
 
-TEST_CASE("Ends as far away as can be are no trouble") {
+TEST_CASE("Extreme expiry times are handled") {
   Tokens tokens;
   CHECK(tokens.use().empty());
   CHECK(tokens.asked() == "first");

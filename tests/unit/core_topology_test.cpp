@@ -11,18 +11,18 @@ struct Part : test::CoreParts {
   Topology topology{env};
 };
 
-TEST_CASE_METHOD(Part, "A new leader is news once") {
+TEST_CASE_METHOD(Part, "A new leader is reported once") {
   topology.on_leader_answer(2, 1, start, start);
-  CHECK(topology.take_news().value().shards == std::vector<std::uint32_t>{2});
+  CHECK(topology.take_changes().value().shards == std::vector<std::uint32_t>{2});
   topology.on_leader_answer(2, 1, start, start);
-  CHECK_FALSE(topology.take_news());
+  CHECK_FALSE(topology.take_changes());
 }
 
-TEST_CASE_METHOD(Part, "A new set of nodes is one event, and news of the added and removed nodes") {
+TEST_CASE_METHOD(Part, "A new set of nodes is one event, and reports the added and removed nodes") {
   topology.set_nodes({"a:1", "d:1"}, start);
-  const Topology::News news = topology.take_news().value();
-  CHECK(news.removed == std::vector<std::size_t>{1, 2});
-  CHECK(news.added == std::vector<std::size_t>{3});
+  const Topology::Changes changes = topology.take_changes().value();
+  CHECK(changes.removed == std::vector<std::size_t>{1, 2});
+  CHECK(changes.added == std::vector<std::size_t>{3});
   CHECK(env.out.deliveries.size() == 1);
 }
 

@@ -17,16 +17,16 @@ TEST_CASE("A watch opens its stream at once") {
   WatchOp watch{ConnectionOptions{}};
   const auto step = watch.start(start);
   CHECK(step.open);
-  CHECK(step.news == ConnectionState::connecting);
+  CHECK(step.new_state == ConnectionState::connecting);
   CHECK(step.wake_at == start + 3s);
 }
 
-TEST_CASE("The first view of a stream is news, the next ones only push the silence back") {
+TEST_CASE("The first view of a stream changes its state, and later ones only restart the silence timer") {
   WatchOp watch{ConnectionOptions{}};
   static_cast<void>(watch.start(start));
-  CHECK(watch.on_view(start + 1s).news == ConnectionState::connected);
+  CHECK(watch.on_view(start + 1s).new_state == ConnectionState::connected);
   const auto step = watch.on_view(start + 2s);
-  CHECK_FALSE(step.news);
+  CHECK_FALSE(step.new_state);
   CHECK_FALSE(step.open);
   CHECK(step.wake_at == start + 5s);
 }
@@ -38,7 +38,7 @@ TEST_CASE("A stream that ends is opened again after a pause that grows to the ca
   for (std::uint32_t i = 0; i < 8; ++i) {
     const auto step = watch.on_end(start, 1.0);
     CHECK_FALSE(step.open);
-    CHECK(step.news == ConnectionState::backing_off);
+    CHECK(step.new_state == ConnectionState::backing_off);
     CHECK(step.retry_in == expected);
     CHECK(step.wake_at == start + expected);
     CHECK(watch.failures() == i + 1);
@@ -47,7 +47,7 @@ TEST_CASE("A stream that ends is opened again after a pause that grows to the ca
   }
 }
 
-TEST_CASE("A view forgives the failures before it") {
+TEST_CASE("A view resets the count of failures") {
   WatchOp watch{ConnectionOptions{}};
   static_cast<void>(watch.start(start));
   for (int i = 0; i < 5; ++i) static_cast<void>(watch.on_end(start, 1.0));
@@ -62,12 +62,12 @@ TEST_CASE("Silence is told once, and ends with the next view") {
   static_cast<void>(watch.start(start));
   static_cast<void>(watch.on_view(start));
   const auto step = watch.on_timer(start + 3s, 1.0);
-  CHECK(step.news == ConnectionState::silent);
+  CHECK(step.new_state == ConnectionState::silent);
   CHECK_FALSE(step.open);
   CHECK(step.wake_at == start + 3100ms);
-  CHECK_FALSE(watch.on_timer(start + 3100ms, 1.0).news);
+  CHECK_FALSE(watch.on_timer(start + 3100ms, 1.0).new_state);
   CHECK(watch.state() == ConnectionState::silent);
-  CHECK(watch.on_view(start + 5s).news == ConnectionState::connected);
+  CHECK(watch.on_view(start + 5s).new_state == ConnectionState::connected);
 }
 
 TEST_CASE("A silent stream is opened again after a pause that grows to the cap") {
@@ -79,7 +79,7 @@ TEST_CASE("A silent stream is opened again after a pause that grows to the cap")
   for (int i = 0; i < 8; ++i) {
     const auto step = watch.on_timer(now, 1.0);
     CHECK(step.open);
-    CHECK_FALSE(step.news);
+    CHECK_FALSE(step.new_state);
     pause = std::min<Duration>(2 * pause, 2s);
     CHECK(step.wake_at == now + 3s + pause);
     now = *step.wake_at;
@@ -100,26 +100,26 @@ TEST_CASE("A silent stream that speaks within the pause is kept") {
 TEST_CASE("A stream that is opened in the place of another one is connecting, which is told once") {
   WatchOp watch{ConnectionOptions{}};
   static_cast<void>(watch.start(start));
-  CHECK_FALSE(watch.start(start).news);
+  CHECK_FALSE(watch.start(start).new_state);
   static_cast<void>(watch.on_view(start));
-  CHECK(watch.start(start).news == ConnectionState::connecting);
+  CHECK(watch.start(start).new_state == ConnectionState::connecting);
 }
 
 TEST_CASE("A stream that was just opened is not silent yet") {
   WatchOp watch{ConnectionOptions{}};
   static_cast<void>(watch.start(start));
   const auto early = watch.on_timer(start + 3s - 1ns, 1.0);
-  CHECK_FALSE(early.news);
+  CHECK_FALSE(early.new_state);
   CHECK(early.wake_at == start + 3s);
-  CHECK(watch.on_timer(start + 3s, 1.0).news == ConnectionState::silent);
+  CHECK(watch.on_timer(start + 3s, 1.0).new_state == ConnectionState::silent);
 }
 
-TEST_CASE("A wake-up that comes early is told when to come again") {
+TEST_CASE("An early timer is rescheduled") {
   WatchOp watch{ConnectionOptions{}};
   static_cast<void>(watch.start(start));
   static_cast<void>(watch.on_view(start + 1s));
   const auto step = watch.on_timer(start + 3s, 1.0);
-  CHECK_FALSE(step.news);
+  CHECK_FALSE(step.new_state);
   CHECK(step.wake_at == start + 4s);
 }
 

@@ -122,7 +122,7 @@ TEST_CASE("A write that gave up is not waited for") {
   CHECK(writes.pipeline.places() == 0);
 }
 
-TEST_CASE("So many writes may wait for their shard") {
+TEST_CASE("The write queue of a shard is limited") {
   Writes writes{{.queued_per_shard = 2}};
   for (std::uint64_t i = 1; i <= 3; ++i) static_cast<void>(writes.enter(i, start));
   CHECK(writes.enter(4, start) == Enter::full);
@@ -234,7 +234,7 @@ TEST_CASE("The starts of writes are spaced, and so are their requests") {
   CHECK(writes.ready(start + 30ms) == Started{op(2)});
   CHECK(writes.pipeline.next_ready(1) == start + 55ms);
   CHECK(writes.pipeline.enter({op(4), {2, 4}}, start) == Enter::started);  // another shard
-  // Who gives up leaves no gap behind.
+  // An abandoned write leaves no gap.
   writes.pipeline.abandon({1, 3}, op(3), start + 30ms);
   CHECK(writes.enter(5, start + 55ms) == Enter::started);
   CHECK(writes.pipeline.next_send(1) <= start);
@@ -334,7 +334,7 @@ TEST_CASE("A place where somebody else writes too is contended for some seconds"
   CHECK(writes.contention({1, 1}, start + 4s) == 0);
 }
 
-TEST_CASE("Writers spread to more commits the more often they meet") {
+TEST_CASE("The backoff window grows with each conflict") {
   TimerQueue timers;
   WritePipeline writes{{}, timers};
   for (int i = 0; i < 3; ++i) writes.on_conflict({1, 1}, start);

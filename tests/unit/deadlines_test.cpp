@@ -27,7 +27,7 @@ TEST_CASE("Deadlines come in order, without those that have ended") {
   CHECK(deadlines.next(calls) == start + 5s);
 }
 
-TEST_CASE("Deadlines let go of those that have ended before they are the most by far") {
+TEST_CASE("Deadlines that have ended are dropped before they far outnumber the others") {
   Deadlines<core::CallId> deadlines;
   const std::set<core::CallId> none;
   for (std::uint64_t id = 0; id < 10'000; ++id) deadlines.add(TimePoint{} + id * 1ns, core::CallId{id}, none);

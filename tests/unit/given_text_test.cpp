@@ -23,7 +23,7 @@ TEST_CASE("A text of nothing but white space is empty") {
   CHECK(trimmed("\xef\xbb\xbf\n").empty());
 }
 
-TEST_CASE("The first character that a token can't have is named with its place, and nothing else of the token") {
+TEST_CASE("The first invalid character of a token is reported with its position, and nothing else of the token") {
   CHECK_FALSE(wrong_in_token("open sesame~", "it"));
   CHECK(wrong_in_token("ses\rame\n", "it") ==
         "character 4 of it is a line break; it must be one line of printable ASCII");

@@ -39,7 +39,7 @@ TEST_CASE("A sequence has its elements in order, across chunks") {
   CHECK(elements({3, 1, 2}) == std::vector<int>{3, 1, 2});
 }
 
-TEST_CASE("What was shared keeps what it shows") {
+TEST_CASE("A shared version is not affected by later edits") {
   Numbers::Editor editor = counting_to(6);
   const Numbers before = editor.share();
   editor.set(1, 100);

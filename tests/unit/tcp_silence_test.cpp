@@ -211,7 +211,7 @@ TEST_CASE("A large request that arrives slowly is no silence") {
   CHECK(world.next(2s) != Step::dial);
 }
 
-TEST_CASE("Where the system tells nothing, nothing is replaced") {
+TEST_CASE("Without TCP statistics from the system no connection is replaced") {
   World world;
   world.request();
   world.now += 1s;

@@ -78,7 +78,7 @@ TEST_CASE("A trace state that is not well-formed is none") {
   CHECK_FALSE(is_tracestate("vendor=" + std::string(600, 'x')));
 }
 
-TEST_CASE("A trace context travels only with a parent, and a bad state does not keep it back") {
+TEST_CASE("A trace context is sent only with a parent, even if its state is invalid") {
   CHECK(well_formed({}) == nullptr);
   CHECK(well_formed({"nonsense", "rojo=1"}) == nullptr);
   CHECK(well_formed({good, "rojo=1"})->tracestate == "rojo=1");

@@ -9,30 +9,30 @@ ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint3
     : translator_(std::move(translator)), shards_(total_shards), table_(total_shards) {
   Change first;
   for (const std::string& address : addresses) {
-    const std::size_t slot = slot_of(address);
-    nodes_[slot].configured = true;
-    add(slot, first);
+    const std::size_t index = index_of(address);
+    nodes_[index].configured = true;
+    add(index, first);
   }
   publish(first);
 }
 
-// --- which nodes there are ---
+// --- membership ---
 
 ClusterState::Change ClusterState::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
   Change change;
   change.cause = "set_nodes";
   for (Node& node : nodes_) node.configured = false;
-  for (const std::string& address : addresses) nodes_[slot_of(address)].configured = true;
-  settle_membership(now, change);
+  for (const std::string& address : addresses) nodes_[index_of(address)].configured = true;
+  update_membership(now, change);
   return change;
 }
 
-std::size_t ClusterState::slot_of(const std::string& address) {
-  const auto [known, is_new] = slots_.try_emplace(address, nodes_.size());
+std::size_t ClusterState::index_of(const std::string& address) {
+  const auto [known, is_new] = indices_.try_emplace(address, nodes_.size());
   if (!is_new) return known->second;
-  if (!free_slots_.empty()) {
-    known->second = free_slots_.front();
-    free_slots_.pop_front();
+  if (!free_indices_.empty()) {
+    known->second = free_indices_.front();
+    free_indices_.pop_front();
     nodes_[known->second].view.address = address;
     return known->second;
   }
@@ -42,83 +42,83 @@ std::size_t ClusterState::slot_of(const std::string& address) {
   return known->second;
 }
 
-std::vector<std::size_t> ClusterState::long_gone() const {
+std::vector<std::size_t> ClusterState::reclaimable_indices() const {
   std::vector<std::size_t> gone;
   if (nodes_.size() - present_count_ <= remembered) return gone;
-  for (std::size_t slot = 0; slot < nodes_.size(); ++slot) {
-    if (!nodes_[slot].present && !nodes_[slot].view.address.empty()) gone.push_back(slot);
+  for (std::size_t index = 0; index < nodes_.size(); ++index) {
+    if (!nodes_[index].present && !nodes_[index].view.address.empty()) gone.push_back(index);
   }
-  std::ranges::sort(gone, {}, [this](std::size_t slot) { return nodes_[slot].removal; });
+  std::ranges::sort(gone, {}, [this](std::size_t index) { return nodes_[index].removal; });
   gone.resize(gone.size() - std::min(gone.size(), remembered));
   return gone;
 }
 
-void ClusterState::give_up(const std::vector<std::size_t>& slots) {
-  std::vector<bool> given_up(nodes_.size());
-  for (const std::size_t slot : slots) {
-    given_up[slot] = true;
-    slots_.erase(nodes_[slot].view.address);
-    free_slots_.push_back(slot);
-    nodes_[slot].view = NodeView{};
+void ClusterState::reclaim_indices(const std::vector<std::size_t>& indices) {
+  std::vector<bool> reclaimed(nodes_.size());
+  for (const std::size_t index : indices) {
+    reclaimed[index] = true;
+    indices_.erase(nodes_[index].view.address);
+    free_indices_.push_back(index);
+    nodes_[index].view = NodeView{};
   }
-  // A claim for whoever has the slot next has to be news.
+  // Clear old claims, so that a claim for the next node with this index counts as a change.
   for (Node& node : nodes_) {
     if (!node.present) continue;
     for (std::int32_t& claim : node.claims) {
-      if (claim >= 0 && given_up[static_cast<std::size_t>(claim)]) claim = nobody;
+      if (claim >= 0 && reclaimed[static_cast<std::size_t>(claim)]) claim = nobody;
     }
-    if (node.reading == nullptr) continue;
-    for (std::int32_t& claim : node.reading->claims) {
-      if (claim >= 0 && given_up[static_cast<std::size_t>(claim)]) claim = not_looked_up;
+    if (node.pending == nullptr) continue;
+    for (std::int32_t& claim : node.pending->claims) {
+      if (claim >= 0 && reclaimed[static_cast<std::size_t>(claim)]) claim = not_looked_up;
     }
   }
 }
 
-void ClusterState::add(std::size_t slot, Change& change) {
-  nodes_[slot].present = true;
-  nodes_[slot].fresh_stream = true;
+void ClusterState::add(std::size_t index, Change& change) {
+  nodes_[index].present = true;
+  nodes_[index].fresh_stream = true;
   ++present_count_;
-  change.added.push_back(slot);
+  change.added.push_back(index);
 }
 
-void ClusterState::remove(std::size_t slot, TimePoint now, Change& change) {
-  Node& node = nodes_[slot];
+void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
+  Node& node = nodes_[index];
   node.present = false;
   node.removal = ++removals_;
   --present_count_;
-  change.removed.push_back(slot);
+  change.removed.push_back(index);
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    if (leader(shard) == static_cast<std::int32_t>(slot)) set_leader(shard, -1, LeaderSource::none, now, change);
-    if (table_.leader(shard) == static_cast<std::int32_t>(slot)) table_.set(shard, -1);
+    if (leader(shard) == static_cast<std::int32_t>(index)) set_leader(shard, -1, LeaderSource::none, now, change);
+    if (table_.leader(shard) == static_cast<std::int32_t>(index)) table_.set(shard, -1);
   }
-  std::erase_if(ids_, [slot](const auto& entry) { return entry.second == slot; });
+  std::erase_if(ids_, [index](const auto& entry) { return entry.second == index; });
   const std::uint64_t incarnation = node.view.incarnation;
   node.view = NodeView{std::move(node.view.address), {}, {}, NodeHealth::unknown, incarnation, 0, {}};
-  node.told.clear();
-  node.reading.reset();
+  node.peers.clear();
+  node.pending.reset();
   node.unlisted_writes.clear();
   std::fill(node.claims.begin(), node.claims.end(), unlisted);
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) forget_unlisted(shard);
 }
 
-void ClusterState::settle_membership(TimePoint now, Change& change) {
-  // From those that the user names on: nodes that only name each other do not keep each other.
+void ClusterState::update_membership(TimePoint now, Change& change) {
+  // Only nodes reachable from the configured ones stay, so nodes that merely list each other are removed.
   std::vector<bool> wanted(nodes_.size());
   std::vector<std::size_t> found;
-  const auto want = [&](std::size_t slot) {
-    if (wanted[slot]) return;
-    wanted[slot] = true;
-    found.push_back(slot);
+  const auto want = [&](std::size_t index) {
+    if (wanted[index]) return;
+    wanted[index] = true;
+    found.push_back(index);
   };
-  for (std::size_t slot = 0; slot < nodes_.size(); ++slot) {
-    if (nodes_[slot].configured) want(slot);
+  for (std::size_t index = 0; index < nodes_.size(); ++index) {
+    if (nodes_[index].configured) want(index);
   }
   for (std::size_t next = 0; next < found.size(); ++next) {
-    for (const std::size_t told : nodes_[found[next]].told) want(told);
+    for (const std::size_t peer : nodes_[found[next]].peers) want(peer);
   }
-  for (std::size_t slot = 0; slot < wanted.size(); ++slot) {
-    if (wanted[slot] && !nodes_[slot].present) add(slot, change);
-    if (!wanted[slot] && nodes_[slot].present) remove(slot, now, change);
+  for (std::size_t index = 0; index < wanted.size(); ++index) {
+    if (wanted[index] && !nodes_[index].present) add(index, change);
+    if (!wanted[index] && nodes_[index].present) remove(index, now, change);
   }
 }
 
@@ -130,16 +130,16 @@ std::vector<std::string> ClusterState::addresses() const {
   return present;
 }
 
-// --- what answers tell ---
+// --- replies to requests ---
 
 ClusterState::Change ClusterState::on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked,
                                                     TimePoint now) {
   Change change;
-  // What was asked before the last change may be answered from the time before it.
+  // A request that was sent before the last change may reflect the older state.
   if (asked < shards_[shard].changed) return change;
   if (!nodes_[node].present) return change;
   if (leader(shard) == static_cast<std::int32_t>(node)) {
-    shards_[shard].changed = asked;  // a refusal of what was asked earlier is old news from here on
+    shards_[shard].changed = asked;  // refusals of earlier requests are now outdated
     const LeaderSource source = std::exchange(shards_[shard].view.source, LeaderSource::answer);
     if (source != LeaderSource::answer) snapshots_.set_shard(shard, shards_[shard].view);
     if (source == LeaderSource::hint) change.confirmed.push_back(shard);
@@ -182,18 +182,19 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
 
 void ClusterState::on_written(std::uint32_t shard, std::size_t node, TimePoint now) {
   if (lists(node, shard) || nodes_[node].view.incarnation == 0) return;
-  nodes_[node].unlisted_writes.try_emplace(shard, now);  // the first: views are compared with it while writes go on
+  nodes_[node].unlisted_writes.try_emplace(shard, now);  // keeps the first time, or steady writes would defer the check
 }
 
-std::size_t ClusterState::nodes_heard_of() const {
+std::size_t ClusterState::nodes_up() const {
   return static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const Node& node) {
     return node.present && node.view.health == NodeHealth::up;
   }));
 }
 
 std::int32_t ClusterState::find(std::string_view address_or_id) const {
-  if (const auto slot = slots_.find(std::string{address_or_id}); slot != slots_.end() && nodes_[slot->second].present)
-    return static_cast<std::int32_t>(slot->second);
+  if (const auto index = indices_.find(std::string{address_or_id});
+      index != indices_.end() && nodes_[index->second].present)
+    return static_cast<std::int32_t>(index->second);
   // Raft ids carry the shard as a suffix: "node0-shard17".
   const std::size_t suffix = address_or_id.rfind("-shard");
   const std::string id{suffix == std::string_view::npos ? address_or_id : address_or_id.substr(0, suffix)};
@@ -201,7 +202,7 @@ std::int32_t ClusterState::find(std::string_view address_or_id) const {
   return known == ids_.end() ? -1 : static_cast<std::int32_t>(known->second);
 }
 
-// A node does not list the shard any more: maybe none does.
+// Clears the shard's `listed` flag if no node lists it any more.
 void ClusterState::forget_unlisted(std::uint32_t shard) {
   bool& listed = shards_[shard].view.listed;
   if (!listed || std::ranges::any_of(nodes_, [shard](const Node& node) { return node.claims[shard] != unlisted; }))
@@ -216,7 +217,7 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   entry.changed = now;
   const std::int32_t before = std::exchange(entry.view.leader, leader);
   const LeaderSource source_before = std::exchange(entry.view.source, source);
-  // Who led the shard last still has what is submitted for it, as long as nobody else does.
+  // Admission counts operations for the last known leader until there is a new one.
   if (leader >= 0) table_.set(shard, leader);
   snapshots_.set_shard(shard, entry.view);
   if (before == leader) {

@@ -18,25 +18,25 @@
 
 namespace norikv::core {
 
-/// Everything this client believes about the cluster, and why.
+/// The client's knowledge of the cluster: its nodes, their health, and the leader of each shard.
 ///
-/// Views are node-local: each node has a stream of its own, epochs compare only within one stream, addresses in a view
-/// are dialled only as far as the user's translator turns them into ones that can be. Only a transition between two
-/// views of one stream is news; a repeated claim is not. The latest of transition, hint and answer wins; a refusal
-/// voids what was believed of that node until its next transition.
+/// Each node sends views on its own stream, and epochs are comparable only within one stream. An address in a view is
+/// dialled only if the user's translator maps it. A claim, the leader that a view names for a shard, counts only when
+/// it differs from the stream's previous view. The latest of changed claim, hint and answer wins. A refusal invalidates
+/// the node's claim until that changes again.
 ///
-/// A node's number is its slot. A node that was removed leaves its slot absent, and has it again if it comes back; of
-/// many that were removed the earliest give their slots up (`give_up`) once nothing names them any more, so that nodes
-/// that come and go take no memory. `ClusterView` shows those that are present.
+/// Nodes are identified by index. A removed node is marked absent and gets the same index if it returns. To bound
+/// memory, the indices of the oldest removed nodes are reused (`reclaim_indices`). `ClusterView` shows only present
+/// nodes.
 ///
-/// A large view is taken in slices, so that no input takes long: what has changed in a slice is a change of its own.
+/// A large view is processed in slices, so that no input takes long. Each slice yields its own `Change`.
 class ClusterState {
  public:
   using Translator = std::function<std::optional<std::string>(std::string_view id, std::string_view address)>;
 
   ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator = {});
 
-  // A slice ends with whichever comes first. Shards that did not change cost next to nothing.
+  // A slice ends at whichever limit it reaches first. Unchanged shards are cheap.
   static constexpr std::size_t shards_per_slice = 16'384;
   static constexpr std::size_t changes_per_slice = 1'024;
 
@@ -47,31 +47,31 @@ class ClusterState {
     std::vector<LeaderChange> leaders;
     std::vector<std::size_t> added;
     std::vector<std::size_t> removed;
-    /// A view listed this shard, which `total_shards` rules out; told once per incarnation.
+    /// A view listed this shard, which `total_shards` rules out. Reported once per incarnation.
     std::optional<std::uint32_t> shard_out_of_range;
-    /// A view does not list this shard although its node has carried out a write to it: `total_shards` is larger than
-    /// the server's; told once per incarnation.
+    /// A view omits this shard although its node has acknowledged a write to it, so `total_shards` is larger than the
+    /// server's. Reported once per incarnation.
     std::optional<std::uint32_t> shard_not_listed;
-    std::vector<std::uint32_t> confirmed;  ///< Shards whose leader was only hinted at, and is one.
+    std::vector<std::uint32_t> confirmed;  ///< Shards whose hinted leader is now confirmed.
     [[nodiscard]] bool empty() const {
       return nodes.empty() && leaders.empty() && added.empty() && removed.empty() && confirmed.empty();
     }
   };
 
-  /// The nodes the user names from now on.
+  /// Replaces the configured nodes.
   [[nodiscard]] Change set_nodes(const std::vector<std::string>& addresses, TimePoint now);
 
   /// A new stream to the node was opened: its next view starts a new incarnation.
   void on_stream_opened(std::size_t node, TimePoint now);
-  /// Takes in a view, or its first slice. A view that comes while another one of the node is taken in waits for its
-  /// turn; of those that wait the latest counts.
+  /// Processes the first slice of a view. If the node's previous view is still being processed, the new one is queued
+  /// and replaces any view queued before.
   [[nodiscard]] Change on_view(std::size_t node, wire::LeaderView view, TimePoint now);
-  /// Whether some of a view is left to be taken in, and the next slice of it.
-  [[nodiscard]] bool amid_view(std::size_t node) const { return nodes_[node].reading != nullptr; }
+  /// Whether `on_next_slice` has work left for the node.
+  [[nodiscard]] bool has_pending_slices(std::size_t node) const { return nodes_[node].pending != nullptr; }
   [[nodiscard]] Change on_next_slice(std::size_t node);
-  /// The node answered a request that was sent at `asked` as only a leader does.
+  /// The node gave an answer that only a leader gives, to a request sent at `asked`.
   [[nodiscard]] Change on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now);
-  /// The node named another configured node as the leader.
+  /// The reply to a request sent at `asked` named another node as the leader.
   [[nodiscard]] Change on_hint(std::uint32_t shard, std::size_t leader, TimePoint asked, TimePoint now);
   /// The node refused a request that was sent at `asked`, or could not be reached for it.
   [[nodiscard]] Change on_refusal(std::uint32_t shard, std::size_t node, std::string cause, TimePoint asked,
@@ -85,7 +85,7 @@ class ClusterState {
     if (leader(shard) < 0) return std::nullopt;
     return static_cast<std::size_t>(leader(shard));
   }
-  /// Whether more than another node's word says that it leads, and its node is not down.
+  /// Whether the leader is known from more than a hint, and is not down.
   [[nodiscard]] bool leader_is_confirmed(std::uint32_t shard) const {
     const std::int32_t node = leader(shard);
     return node >= 0 && shards_[shard].view.source != LeaderSource::hint &&
@@ -98,14 +98,14 @@ class ClusterState {
   [[nodiscard]] NodeHealth health(std::size_t node) const { return nodes_[node].view.health; }
   [[nodiscard]] const std::string& address(std::size_t node) const { return nodes_[node].view.address; }
   [[nodiscard]] bool present(std::size_t node) const { return nodes_[node].present; }
-  /// Slots of nodes that were removed and are not remembered for their return, the earliest first.
-  [[nodiscard]] std::vector<std::size_t> long_gone() const;
-  /// Other nodes may have the slots of these, which are absent and which nothing names any more.
-  void give_up(const std::vector<std::size_t>& slots);
-  /// Slots, absent nodes included.
-  [[nodiscard]] std::size_t slot_count() const { return nodes_.size(); }
+  /// The indices of removed nodes except the latest `remembered` ones, oldest first.
+  [[nodiscard]] std::vector<std::size_t> reclaimable_indices() const;
+  /// Frees the indices for reuse. Their nodes must be absent and no longer referenced.
+  void reclaim_indices(const std::vector<std::size_t>& indices);
+  /// The size for per-node tables: includes absent nodes.
+  [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
-  [[nodiscard]] std::size_t nodes_heard_of() const;
+  [[nodiscard]] std::size_t nodes_up() const;
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
@@ -114,27 +114,27 @@ class ClusterState {
 
   /// The state as users see it. Never null; a new one after each change, and after each view (its age is part of it).
   [[nodiscard]] const std::shared_ptr<const ClusterView>& snapshot() const { return snapshots_.latest(); }
-  /// Builds the new snapshot after an input; `changed` counts the generation up.
+  /// Builds the new snapshot after an input. Its generation increases if nodes or leaders have changed.
   void publish(const Change& change);
 
  private:
-  // Nodes that were removed and keep their slots; a cluster whose nodes are replaced one by one has fewer.
+  // How many removed nodes keep their index; enough for a rolling replacement.
   static constexpr std::size_t remembered = 64;
-  // What one stream of a node last said about a shard: a node's index, or one of these.
+  // A claim is a node's index, or one of these.
   static constexpr std::int32_t nobody = -1;  // listed, but no leader that is known here
   static constexpr std::int32_t unlisted = -2;
   static constexpr std::int32_t not_looked_up = -3;
 
-  // A view that is being taken in.
-  struct Reading {
+  // A view that is being processed.
+  struct PendingView {
     wire::LeaderView view;
-    std::vector<std::int32_t> claims;  // by place in `view.leaders`, once they were looked up
-    std::vector<bool> listed;          // shards that this view has told of: the first word counts
+    std::vector<std::int32_t> claims;  // node index for each of `view.leaders`, resolved lazily
+    std::vector<bool> listed;          // shards seen in this view; the first entry counts
     TimePoint arrived{};
     TimePoint previous_view{};
     bool first_of_stream = false;
-    std::size_t next = 0;               // among the shards of the view ...
-    std::uint32_t next_to_confirm = 0;  // ... and then among all
+    std::size_t next = 0;               // position in `view.shards`
+    std::uint32_t next_to_confirm = 0;  // the next shard for `forget_unconfirmed`
     struct Successor {
       wire::LeaderView view;
       TimePoint arrived{};
@@ -142,33 +142,32 @@ class ClusterState {
     std::optional<Successor> successor{};
   };
   struct Node {
-    NodeView view;  // without an address: the slot is nobody's
+    NodeView view;  // an empty address marks a free index
     bool present = false;
     bool configured = false;
     bool fresh_stream = true;  // the next view is the first of its stream
     bool range_reported = false;
     bool absence_reported = false;
-    bool met_nobody = false;    // its stream has told of no other node yet
-    std::uint64_t removal = 0;  // the number of the latest one
+    bool no_peers_yet = false;  // its current stream has listed no other node yet
+    std::uint64_t removal = 0;  // sequence number of its latest removal
     TimePoint stream_opened{};
     std::vector<std::int32_t> claims;  // per shard
-    std::vector<std::size_t> told;     // slots of the others in its latest view whose addresses can be translated
-    std::unique_ptr<Reading> reading;
+    std::vector<std::size_t> peers;    // the other nodes in its latest view whose addresses can be translated
+    std::unique_ptr<PendingView> pending;
     std::unordered_map<std::uint32_t, TimePoint> unlisted_writes;  // acknowledged, and not in a view yet
   };
   struct Shard {
     ShardView view;
-    TimePoint changed{};  // what was asked before this says nothing about the leader we believe in
+    TimePoint changed{};  // replies to requests sent before this time are outdated
   };
 
   using Translations = std::vector<std::optional<std::string>>;
 
-  std::size_t slot_of(const std::string& address);
-  void add(std::size_t slot, Change& change);
-  void remove(std::size_t slot, TimePoint now, Change& change);
-  /// Adds and removes nodes until those are present that the user names, or that a view tells and the translator
-  /// translates.
-  void settle_membership(TimePoint now, Change& change);
+  std::size_t index_of(const std::string& address);
+  void add(std::size_t index, Change& change);
+  void remove(std::size_t index, TimePoint now, Change& change);
+  /// Adds and removes nodes so that exactly the configured ones and, transitively, their peers are present.
+  void update_membership(TimePoint now, Change& change);
   void begin_incarnation(Node& node);
   [[nodiscard]] Translations translate(const wire::LeaderView& view) const;
   [[nodiscard]] const wire::Node* self_entry(const Node& node, const wire::LeaderView& view,
@@ -177,19 +176,19 @@ class ClusterState {
   void learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
                     const Translations& addresses, bool first_of_stream, TimePoint now, Change& change);
   void begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change);
-  void take_slice(std::size_t index, Change& change);
-  void take_shards(std::size_t index, Reading& reading, std::size_t& left, Change& change);
-  [[nodiscard]] std::int32_t claim_of(std::size_t index, Reading& reading, std::uint32_t leader) const;
+  void process_slice(std::size_t index, Change& change);
+  void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);
+  [[nodiscard]] std::int32_t claim_of(std::size_t index, PendingView& pending, std::uint32_t leader) const;
   void check_writes(Node& node, TimePoint previous_view, Change& change);
   void apply_claim(std::size_t node, std::uint32_t shard, std::int32_t claim, TimePoint arrived, Change& change);
-  void forget_unconfirmed(std::size_t node, Reading& reading, std::size_t& left, Change& change);
+  void forget_unconfirmed(std::size_t node, PendingView& pending, std::size_t& left, Change& change);
   void forget_unlisted(std::uint32_t shard);
   void set_leader(std::uint32_t shard, std::int32_t leader, LeaderSource source, TimePoint now, Change& change);
 
   const Translator translator_;
-  std::vector<Node> nodes_;                             // by slot
-  std::unordered_map<std::string, std::size_t> slots_;  // by address
-  std::deque<std::size_t> free_slots_;
+  std::vector<Node> nodes_;                               // by index
+  std::unordered_map<std::string, std::size_t> indices_;  // by address
+  std::deque<std::size_t> free_indices_;
   std::size_t present_count_ = 0;
   std::uint64_t removals_ = 0;
   std::vector<Shard> shards_;

@@ -8,34 +8,34 @@
 namespace norikv::core {
 namespace {
 
-// Of one view; a server that tells more is not believed.
-constexpr std::size_t max_told = 1024;
+// Further nodes in one view are ignored.
+constexpr std::size_t max_peers = 1024;
 
 }  // namespace
 
 void ClusterState::on_stream_opened(std::size_t node, TimePoint now) {
   nodes_[node].fresh_stream = true;
   nodes_[node].stream_opened = now;
-  nodes_[node].reading.reset();
+  nodes_[node].pending.reset();
 }
 
 ClusterState::Change ClusterState::on_view(std::size_t index, wire::LeaderView view, TimePoint now) {
   Change change;
-  if (const auto& reading = nodes_[index].reading) {
-    reading->successor = {std::move(view), now};
+  if (const auto& pending = nodes_[index].pending) {
+    pending->successor = {std::move(view), now};
     return change;
   }
   change.cause = "view of " + nodes_[index].view.address;
   begin_view(index, std::move(view), now, change);
-  if (amid_view(index)) take_slice(index, change);
+  if (has_pending_slices(index)) process_slice(index, change);
   return change;
 }
 
 ClusterState::Change ClusterState::on_next_slice(std::size_t index) {
   Change change;
-  if (!amid_view(index)) return change;
+  if (!has_pending_slices(index)) return change;
   change.cause = "view of " + nodes_[index].view.address;
-  take_slice(index, change);
+  process_slice(index, change);
   return change;
 }
 
@@ -45,7 +45,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
     begin_incarnation(nodes_[index]);
     change.nodes.push_back(index);
   } else if (view.epoch < nodes_[index].view.epoch) {
-    // Within one stream epochs only grow; an older view that was overtaken is no news.
+    // Within one stream epochs only grow, so this view is outdated.
     return;
   }
   nodes_[index].view.epoch = view.epoch;
@@ -54,19 +54,19 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   const wire::Node* self = self_entry(nodes_[index], view, addresses);
   learn_self(index, self, change);
   if (translator_) learn_others(index, view, self, addresses, first, arrived, change);
-  Node& node = nodes_[index];  // not earlier: new nodes move the others. Its own word can't remove it
+  Node& node = nodes_[index];  // only now: adding nodes reallocates. A node's own view can't remove it
   if (node.view.health != NodeHealth::up) {
     node.view.health = NodeHealth::up;
     if (change.nodes.empty()) change.nodes.push_back(index);
   }
   snapshots_.set_node(index, node.view);
-  node.reading = std::make_unique<Reading>();
-  node.reading->claims.assign(view.leaders.size(), not_looked_up);
-  node.reading->listed.resize(shards_.size());
-  node.reading->view = std::move(view);
-  node.reading->arrived = arrived;
-  node.reading->previous_view = previous_view;
-  node.reading->first_of_stream = first;
+  node.pending = std::make_unique<PendingView>();
+  node.pending->claims.assign(view.leaders.size(), not_looked_up);
+  node.pending->listed.resize(shards_.size());
+  node.pending->view = std::move(view);
+  node.pending->arrived = arrived;
+  node.pending->previous_view = previous_view;
+  node.pending->first_of_stream = first;
 }
 
 void ClusterState::begin_incarnation(Node& node) {
@@ -120,70 +120,71 @@ void ClusterState::learn_self(std::size_t index, const wire::Node* self, Change&
 
 void ClusterState::learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
                                 const Translations& addresses, bool first_of_stream, TimePoint now, Change& change) {
-  std::vector<std::size_t> told;
-  for (std::size_t i = 0; i < view.nodes.size() && told.size() < max_told; ++i) {
-    if (&view.nodes[i] != self && addresses[i]) told.push_back(slot_of(*addresses[i]));
+  std::vector<std::size_t> peers;
+  for (std::size_t i = 0; i < view.nodes.size() && peers.size() < max_peers; ++i) {
+    if (&view.nodes[i] != self && addresses[i]) peers.push_back(index_of(*addresses[i]));
   }
-  // A process that has just started has met nobody yet, which takes nothing back. (The same holds for leaders.)
-  bool& met_nobody = nodes_[index].met_nobody;
-  met_nobody = told.empty() && (first_of_stream || met_nobody);
-  if (met_nobody || told == nodes_[index].told) return;
-  nodes_[index].told = std::move(told);
-  settle_membership(now, change);
+  // A server that has just started knows no peers yet, which must not remove them. (The same holds for leaders.)
+  bool& no_peers_yet = nodes_[index].no_peers_yet;
+  no_peers_yet = peers.empty() && (first_of_stream || no_peers_yet);
+  if (no_peers_yet || peers == nodes_[index].peers) return;
+  nodes_[index].peers = std::move(peers);
+  update_membership(now, change);
   for (std::size_t i = 0; i < view.nodes.size(); ++i) {
-    // What a node says of itself counts more.
+    // The id that a node reports for itself takes precedence.
     if (&view.nodes[i] == self || !addresses[i] || view.nodes[i].id.empty()) continue;
-    if (const std::int32_t slot = find(*addresses[i]); slot >= 0)
-      ids_.try_emplace(view.nodes[i].id, static_cast<std::size_t>(slot));
+    if (const std::int32_t peer = find(*addresses[i]); peer >= 0)
+      ids_.try_emplace(view.nodes[i].id, static_cast<std::size_t>(peer));
   }
 }
 
-void ClusterState::take_slice(std::size_t index, Change& change) {
+void ClusterState::process_slice(std::size_t index, Change& change) {
   Node& node = nodes_[index];
-  Reading& reading = *node.reading;
+  PendingView& pending = *node.pending;
   std::size_t left = shards_per_slice;
-  take_shards(index, reading, left, change);
-  const bool listed_all = reading.next == reading.view.shards.size();
-  if (listed_all && reading.first_of_stream) forget_unconfirmed(index, reading, left, change);
+  process_shards(index, pending, left, change);
+  const bool listed_all = pending.next == pending.view.shards.size();
+  if (listed_all && pending.first_of_stream) forget_unconfirmed(index, pending, left, change);
   std::stable_sort(change.leaders.begin(), change.leaders.end(),
                    [](const LeaderChange& a, const LeaderChange& b) { return a.shard < b.shard; });
-  if (!listed_all || (reading.first_of_stream && reading.next_to_confirm < shards_.size())) return;
-  if (!reading.first_of_stream && !reading.view.shards.empty()) check_writes(node, reading.previous_view, change);
+  if (!listed_all || (pending.first_of_stream && pending.next_to_confirm < shards_.size())) return;
+  if (!pending.first_of_stream && !pending.view.shards.empty()) check_writes(node, pending.previous_view, change);
   if (!std::exchange(node.view.shards_complete, true)) snapshots_.set_node(index, node.view);
-  const std::unique_ptr<Reading> over = std::move(node.reading);
-  if (over->successor) begin_view(index, std::move(over->successor->view), over->successor->arrived, change);
+  const std::unique_ptr<PendingView> finished = std::move(node.pending);
+  if (finished->successor)
+    begin_view(index, std::move(finished->successor->view), finished->successor->arrived, change);
 }
 
-void ClusterState::take_shards(std::size_t index, Reading& reading, std::size_t& left, Change& change) {
-  const std::vector<wire::LeaderView::Shard>& shards = reading.view.shards;
-  for (; left > 0 && reading.next < shards.size() && change.leaders.size() < changes_per_slice; --left) {
-    const std::uint32_t id = shards[reading.next].id;
-    std::int32_t claim = nobody;  // of several that are said to lead the first one that is known
+void ClusterState::process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change) {
+  const std::vector<wire::LeaderView::Shard>& shards = pending.view.shards;
+  for (; left > 0 && pending.next < shards.size() && change.leaders.size() < changes_per_slice; --left) {
+    const std::uint32_t id = shards[pending.next].id;
+    std::int32_t claim = nobody;  // of several leaders, the first known one
     bool led = true;
-    for (; reading.next < shards.size() && shards[reading.next].id == id; ++reading.next) {
-      const std::uint32_t leader = shards[reading.next].leader;
-      led = led && leader != wire::LeaderView::nobody;  // else it is listed again, and that does not count
-      if (led && claim == nobody) claim = claim_of(index, reading, leader);
+    for (; pending.next < shards.size() && shards[pending.next].id == id; ++pending.next) {
+      const std::uint32_t leader = shards[pending.next].leader;
+      led = led && leader != wire::LeaderView::nobody;  // ignore duplicates after an entry without a leader
+      if (led && claim == nobody) claim = claim_of(index, pending, leader);
     }
     if (id >= shards_.size()) {
       if (!std::exchange(nodes_[index].range_reported, true)) change.shard_out_of_range = id;
-    } else if (!reading.listed[id]) {
-      reading.listed[id] = true;
-      apply_claim(index, id, claim, reading.arrived, change);
+    } else if (!pending.listed[id]) {
+      pending.listed[id] = true;
+      apply_claim(index, id, claim, pending.arrived, change);
     }
   }
 }
 
-std::int32_t ClusterState::claim_of(std::size_t index, Reading& reading, std::uint32_t leader) const {
-  std::int32_t& claim = reading.claims[leader];
+std::int32_t ClusterState::claim_of(std::size_t index, PendingView& pending, std::uint32_t leader) const {
+  std::int32_t& claim = pending.claims[leader];
   if (claim == not_looked_up) {
-    const std::string& id = reading.view.leaders[leader];
+    const std::string& id = pending.view.leaders[leader];
     const auto known = ids_.find(id);
     claim = known == ids_.end() ? nobody : static_cast<std::int32_t>(known->second);
-    // A node that speaks of itself means itself, whoever else has taken the same id.
+    // A node's own id refers to itself, even if another node uses the same id.
     if (id == nodes_[index].view.id) claim = static_cast<std::int32_t>(index);
   }
-  // A node may have gone since its id was looked up.
+  // The node may have been removed since its id was looked up.
   return claim >= 0 && nodes_[static_cast<std::size_t>(claim)].present ? claim : nobody;
 }
 
@@ -193,29 +194,29 @@ void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32
   const std::int32_t before = std::exchange(last, claim);
   if (before == claim) return;
   if (!std::exchange(shards_[shard].view.listed, true)) snapshots_.set_shard(shard, shards_[shard].view);
-  if (shards_[shard].changed > arrived) return;  // something newer was learned before this slice had its turn
+  if (shards_[shard].changed > arrived) return;  // newer information came while this slice was pending
   if (claim >= 0) {
     set_leader(shard, claim, LeaderSource::view, arrived, change);
   } else if (before >= 0 && before == leader(shard)) {
-    // The node stopped saying so. A node that starts with "nobody" takes nothing back.
+    // The node has withdrawn its claim. A first view without a leader withdraws nothing.
     set_leader(shard, -1, LeaderSource::view, arrived, change);
   }
 }
 
-void ClusterState::forget_unconfirmed(std::size_t node, Reading& reading, std::size_t& left, Change& change) {
-  // A new stream may mean a new process: what was believed of the node before the stream was opened, and what its first
-  // view does not say again, is void.
+void ClusterState::forget_unconfirmed(std::size_t node, PendingView& pending, std::size_t& left, Change& change) {
+  // A new stream may mean a restarted server. Forget the node's leaderships from before the stream was opened, unless
+  // its first view repeats them.
   const auto index = static_cast<std::int32_t>(node);
-  for (std::uint32_t& shard = reading.next_to_confirm; shard < shards_.size(); ++shard, --left) {
+  for (std::uint32_t& shard = pending.next_to_confirm; shard < shards_.size(); ++shard, --left) {
     if (left == 0 || change.leaders.size() >= changes_per_slice) return;
     if (!lists(node, shard)) forget_unlisted(shard);
     if (leader(shard) != index || nodes_[node].claims[shard] == index) continue;
     if (shards_[shard].changed < nodes_[node].stream_opened)
-      set_leader(shard, -1, LeaderSource::view, reading.arrived, change);
+      set_leader(shard, -1, LeaderSource::view, pending.arrived, change);
   }
 }
 
-// A view that was on its way when the write was acknowledged may lack the shard; the one after it may not.
+// A view that was in transit when the write was acknowledged may lack the shard; the next one must list it.
 void ClusterState::check_writes(Node& node, TimePoint previous_view, Change& change) {
   for (auto write = node.unlisted_writes.begin(); write != node.unlisted_writes.end();) {
     const auto [shard, acknowledged] = *write;

@@ -30,11 +30,11 @@ void Readiness::fail_all(ErrorCode code, std::string_view why) {
   while (!waiters_.empty()) fail(waiters_.begin()->first, code, why);
 }
 
-void Readiness::on_nodes(std::size_t heard_of, std::size_t all) {
+void Readiness::on_nodes(std::size_t up, std::size_t all) {
   for (auto waiter = waiters_.begin(); waiter != waiters_.end();) {
     const auto [id, need] = std::pair{waiter->first, waiter->second.need};
     ++waiter;
-    if (heard_of >= (need == Need::any_node ? 1 : all)) end(id, {});
+    if (up >= (need == Need::any_node ? 1 : all)) end(id, {});
   }
 }
 

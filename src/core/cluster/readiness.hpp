@@ -11,18 +11,18 @@
 
 namespace norikv::core {
 
-/// Who waits until nodes have answered.
+/// The pending `wait_ready` calls.
 class Readiness {
  public:
   explicit Readiness(Environment& environment) : env_(environment) {}
 
-  /// Its number, for `end`.
+  /// Returns an id for `end` and `fail`.
   std::uint64_t wait(Need need, TimePoint deadline, ReadyCallback callback);
   void end(std::uint64_t id, Result<void> result);
   void fail(std::uint64_t id, ErrorCode code, std::string_view why);
   void fail_all(ErrorCode code, std::string_view why);
-  /// So many nodes of all have been heard of.
-  void on_nodes(std::size_t heard_of, std::size_t all);
+  /// Completes the waiters that are satisfied when `up` of `all` nodes are up.
+  void on_nodes(std::size_t up, std::size_t all);
   [[nodiscard]] bool empty() const { return waiters_.empty(); }
 
  private:

@@ -11,7 +11,7 @@
 namespace norikv::core {
 
 /// Builds the immutable `ClusterView`s that users see. Successive ones share their unchanged parts. A view lists only
-/// present nodes, so the node numbers of `ClusterState` are translated to positions in that list.
+/// present nodes, so the node indices of `ClusterState` are translated to positions in that list.
 class Snapshots {
  public:
   void set_node(std::size_t node, const NodeView& view) {
@@ -52,7 +52,7 @@ class Snapshots {
     return {position(shard.leader), shard.source, shard.listed};
   }
 
-  std::vector<std::int32_t> positions_;  // by node number
+  std::vector<std::int32_t> positions_;  // by node index
   decltype(ClusterView::nodes)::Editor nodes_;
   decltype(ClusterView::shards)::Editor shards_;
   std::shared_ptr<const ClusterView> latest_;

@@ -49,7 +49,7 @@ void Streams::execute(std::size_t node, const WatchOp::Step& step, const std::st
   TimerId& timer = streams_[node]->timer;
   env_.timers.cancel(timer);
   if (step.wake_at) timer = env_.timers.schedule(*step.wake_at, {TimerKind::watch, node});
-  if (step.news) publish(node, *step.news, detail, step.retry_in);
+  if (step.new_state) publish(node, *step.new_state, detail, step.retry_in);
 }
 
 void Streams::cancel(std::size_t node) {
@@ -114,7 +114,7 @@ void Streams::on_view(std::size_t node, TimePoint now) {
 std::optional<Streams::Report> Streams::on_timer(std::size_t node, TimePoint now) {
   const WatchOp::Step step = streams_[node]->op.on_timer(now, env_.random.unit());
   execute(node, step);
-  if (step.news != ConnectionState::silent) return std::nullopt;
+  if (step.new_state != ConnectionState::silent) return std::nullopt;
   return Report{NodeHealth::suspect, "silence of " + streams_[node]->address};
 }
 

@@ -5,7 +5,7 @@ namespace norikv::core {
 Topology::Topology(Environment& environment)
     : env_(environment),
       cluster_(environment.options.nodes, environment.options.total_shards, environment.options.address_translator),
-      slice_timers_(cluster_.slot_count()) {}
+      slice_timers_(cluster_.index_count()) {}
 
 void Topology::close() {
   for (TimerId& timer : slice_timers_) env_.timers.cancel(timer);
@@ -31,14 +31,14 @@ void Topology::apply_slice(std::size_t node, const ClusterState::Change& change,
   if (change.shard_not_listed) {
     warn_of_shard_count(node, *change.shard_not_listed,
                         "the server seems to have fewer shards, "
-                        "and writes that meet in one of them are not kept apart");
+                        "so writes to the same server shard can overlap");
   }
-  if (change.empty()) cluster_.publish(change);  // the same state, but fresh
+  if (change.empty()) cluster_.publish(change);  // only the time of the last view is new
   apply(change);
-  // Never in this turn: time has to pass first.
+  // The delay defers the next slice to a later turn of the loop.
   TimerId& timer = slice_timers_[node];
   env_.timers.cancel(timer);
-  if (cluster_.amid_view(node)) timer = env_.timers.schedule(now + Duration{1}, {TimerKind::view, node});
+  if (cluster_.has_pending_slices(node)) timer = env_.timers.schedule(now + Duration{1}, {TimerKind::view, node});
 }
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string_view what) {
@@ -48,7 +48,7 @@ void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::s
   event.node = cluster_.address(node);
   event.shard = shard;
   event.message = "ClientOptions::total_shards is " + std::to_string(env_.options.total_shards) +
-                  ", which is not the number of " + event.node + ", seen at shard " + std::to_string(shard) + ": ";
+                  ", which is not the shard count of " + event.node + ", seen at shard " + std::to_string(shard) + ": ";
   event.message += what;
   env_.out.deliveries.emplace_back(std::move(event));
 }
@@ -56,7 +56,7 @@ void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::s
 // --- answers to requests ---
 
 void Topology::on_answer(std::size_t node) {
-  if (cluster_.health(node) == NodeHealth::up) return;  // nearly always: no text for nothing
+  if (cluster_.health(node) == NodeHealth::up) return;  // the common case: avoid building the text
   on_health(node, NodeHealth::up, "answer of " + cluster_.address(node));
 }
 
@@ -71,17 +71,17 @@ void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_
 
 void Topology::apply(const ClusterState::Change& change) {
   if (change.empty()) return;
-  if (!news_) news_.emplace();
+  if (!changes_) changes_.emplace();
   const auto append = [](auto& all, const auto& more) { all.insert(all.end(), more.begin(), more.end()); };
-  for (const LeaderChange& leader : change.leaders) news_->shards.push_back(leader.shard);
-  append(news_->shards, change.confirmed);
-  append(news_->added, change.added);
-  append(news_->removed, change.removed);
-  news_->nodes_changed = news_->nodes_changed || !change.nodes.empty();
+  for (const LeaderChange& leader : change.leaders) changes_->shards.push_back(leader.shard);
+  append(changes_->shards, change.confirmed);
+  append(changes_->added, change.added);
+  append(changes_->removed, change.removed);
+  changes_->nodes_changed = changes_->nodes_changed || !change.nodes.empty();
 
   const std::shared_ptr<const ClusterView> before = cluster_.snapshot();
   cluster_.publish(change);
-  if (cluster_.snapshot()->generation == before->generation) return;  // nothing that users are told of
+  if (cluster_.snapshot()->generation == before->generation) return;  // no change that users can see
   TopologyEvent event;
   event.before = before;
   event.after = cluster_.snapshot();
@@ -99,7 +99,7 @@ void Topology::apply(const ClusterState::Change& change) {
   env_.counters.cluster.leader_changes.add(change.leaders.size());
   env_.out.deliveries.emplace_back(std::move(event));
   if (!change.added.empty() || !change.removed.empty()) env_.out.actions.emplace_back(Retain{cluster_.addresses()});
-  slice_timers_.resize(cluster_.slot_count());
+  slice_timers_.resize(cluster_.index_count());
   for (const std::size_t node : change.removed) env_.timers.cancel(slice_timers_[node]);
 }
 

@@ -15,16 +15,16 @@
 
 namespace norikv::core {
 
-/// What a change of the cluster means for operations.
-struct ClusterNews {
-  std::vector<std::uint32_t> shards{};  ///< Whose leader has changed, or is known for certain now.
+/// The accumulated changes of the cluster that affect operations and streams.
+struct ClusterChanges {
+  std::vector<std::uint32_t> shards{};  ///< Shards whose leader has changed or was confirmed.
   std::vector<std::size_t> added{};
   std::vector<std::size_t> removed{};
-  bool nodes_changed = false;  ///< The health of some, among others.
+  bool nodes_changed = false;  ///< A node's health, id, role or incarnation has changed.
 };
 
-/// Applies views and replies to `ClusterState`, and publishes every change as a `TopologyEvent`. The session takes the
-/// changes as `News` and decides what they mean for operations and streams.
+/// Applies views and replies to `ClusterState`, and publishes every change as a `TopologyEvent`. The session polls
+/// `take_changes` and updates operations and streams.
 class Topology {
  public:
   explicit Topology(Environment& environment);
@@ -36,8 +36,7 @@ class Topology {
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
     apply(cluster_.set_nodes(addresses, now));
   }
-  /// These slots may be given to other nodes.
-  void give_up(const std::vector<std::size_t>& slots) { cluster_.give_up(slots); }
+  void reclaim_indices(const std::vector<std::size_t>& indices) { cluster_.reclaim_indices(indices); }
 
   // Streams.
   void on_stream_opened(std::size_t node, TimePoint now);
@@ -56,13 +55,13 @@ class Topology {
   void on_hint(std::uint32_t shard, std::size_t leader, TimePoint asked, TimePoint now) {
     apply(cluster_.on_hint(shard, leader, asked, now));
   }
-  /// If the node was taken for the leader. `why`: "refusal of", followed by the node.
+  /// Forgets the shard's leader if it is `node`. The event's cause is `why` ("refusal of") and the node's address.
   void forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
   void on_written(std::uint32_t shard, std::size_t node, TimePoint now) { cluster_.on_written(shard, node, now); }
 
-  /// What has changed since it was asked last; none = nothing.
-  using News = ClusterNews;
-  [[nodiscard]] std::optional<News> take_news() { return std::exchange(news_, std::nullopt); }
+  using Changes = ClusterChanges;
+  /// Returns the changes since the last call, if any.
+  [[nodiscard]] std::optional<Changes> take_changes() { return std::exchange(changes_, std::nullopt); }
 
  private:
   void apply(const ClusterState::Change& change);
@@ -72,7 +71,7 @@ class Topology {
   Environment& env_;
   ClusterState cluster_;
   std::vector<TimerId> slice_timers_;  // by node, while a part of its view is unprocessed
-  std::optional<News> news_;
+  std::optional<Changes> changes_;
 };
 
 }  // namespace norikv::core

@@ -11,22 +11,22 @@
 
 namespace norikv::core {
 
-/// The topology stream to one node: open, listen, and open another one after a pause when it ends or falls silent.
-/// Decides only; `Streams` carries out what `Step` says.
+/// The state machine of one topology stream, which is reopened with backoff when it ends or falls silent. `Streams`
+/// executes the returned `Step`s.
 class WatchOp {
  public:
   explicit WatchOp(const ConnectionOptions& options) : reconnect_(options.reconnect), silence_(options.silence) {}
 
   /// What to do after an input.
   struct Step {
-    bool open = false;                 ///< Open a stream, in the place of the one there is.
+    bool open = false;                 ///< Open a stream, replacing the current one.
     std::optional<TimePoint> wake_at;  ///< Call `on_timer` then.
-    std::optional<ConnectionState> news;
-    std::optional<Duration> retry_in;  ///< With news of `backing_off`.
+    std::optional<ConnectionState> new_state;
+    std::optional<Duration> retry_in;  ///< Set if `new_state` is `backing_off`.
   };
 
   [[nodiscard]] Step start(TimePoint now);
-  /// Opens a stream without news: nothing has changed but that.
+  /// Opens a stream without reporting a new state.
   [[nodiscard]] Step open_again(TimePoint now);
   [[nodiscard]] Step on_view(TimePoint now);
   /// `fraction` is a random number in (0, 1], for the jitter of the pause.
@@ -42,7 +42,7 @@ class WatchOp {
   Duration silence_;
   ConnectionState state_ = ConnectionState::connecting;
   bool started_ = false;
-  TimePoint last_heard_{};  // or opened
+  TimePoint last_heard_{};  // the last view, or when the stream was opened
   std::uint32_t failures_ = 0;
   std::uint32_t silences_ = 0;  // since the last view
 };

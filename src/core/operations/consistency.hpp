@@ -15,7 +15,7 @@ enum class Dialect : std::uint8_t { server, sdk };
   return dialect == Dialect::server ? Dialect::sdk : Dialect::server;
 }
 
-/// What goes on the wire for a level.
+/// The name of a level in a request.
 [[nodiscard]] constexpr std::string_view consistency_text(Consistency level, Dialect dialect) {
   const bool server = dialect == Dialect::server;
   switch (level) {

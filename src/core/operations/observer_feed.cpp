@@ -5,7 +5,7 @@
 namespace norikv::core {
 namespace {
 
-// What every fact about an operation begins with.
+// Fills in the fields that all observations have.
 template <class Facts>
 Facts facts_of(const Operation& op) {
   Facts facts;
@@ -16,7 +16,7 @@ Facts facts_of(const Operation& op) {
   return facts;
 }
 
-// None if the failure is the end, whoever is asked.
+// None for a failure that is never retried.
 std::optional<RetryCause> cause_of(const Verdict& verdict) {
   switch (verdict.failure) {
     case Failure::not_leader:
@@ -68,7 +68,7 @@ void ObserverFeed::count_failure(ErrorCode code) {
   if (code == ErrorCode::deadline_exceeded) counters_.operations.deadline_exceeded.add();
 }
 
-void ObserverFeed::tell_start(const Operation& op, TimePoint now) {
+void ObserverFeed::report_start(const Operation& op, TimePoint now) {
   auto start = facts_of<OperationStart>(op);
   start.at = now;
   start.queued = now - op.request().submitted;
@@ -76,7 +76,7 @@ void ObserverFeed::tell_start(const Operation& op, TimePoint now) {
   out_.deliveries.emplace_back(Observation{std::move(start)});
 }
 
-void ObserverFeed::tell_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
+void ObserverFeed::report_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
   auto start = facts_of<AttemptStart>(op);
   start.number = call.number;
   start.reason = reason;
@@ -85,8 +85,8 @@ void ObserverFeed::tell_attempt(const Operation& op, const CallRecord& call, Att
   out_.deliveries.emplace_back(Observation{std::move(start)});
 }
 
-void ObserverFeed::tell_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error,
-                                    TimePoint now) {
+void ObserverFeed::report_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error,
+                                      TimePoint now) {
   auto end = facts_of<AttemptEnd>(op);
   end.number = call.number;
   end.node = cluster_.address(call.node);
@@ -96,8 +96,8 @@ void ObserverFeed::tell_attempt_end(const Operation& op, const CallRecord& call,
   out_.deliveries.emplace_back(Observation{std::move(end)});
 }
 
-void ObserverFeed::tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                              const Decision& decision, TimePoint now) {
+void ObserverFeed::report_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
+                                const Decision& decision, TimePoint now) {
   const std::optional<RetryCause> cause = cause_of(verdict);
   if (!cause) return;
   auto retry = facts_of<RetryPlan>(op);
@@ -110,7 +110,7 @@ void ObserverFeed::tell_retry(const Operation& op, const CallRecord& call, const
   out_.deliveries.emplace_back(Observation{std::move(retry)});
 }
 
-void ObserverFeed::tell_end(const Operation& op, const Outcome& outcome, TimePoint now) {
+void ObserverFeed::report_end(const Operation& op, const Outcome& outcome, TimePoint now) {
   auto end = facts_of<OperationEnd>(op);
   if (!outcome) {
     end.error = outcome.error().code;

@@ -8,7 +8,7 @@
 
 namespace norikv::core {
 
-/// Counts operations and their attempts, and tells the observer of them if there is one. Decides nothing.
+/// Counts operations and their attempts, and reports them to the observer if there is one.
 class ObserverFeed {
  public:
   ObserverFeed(Environment& environment, const ClusterState& cluster)
@@ -18,37 +18,37 @@ class ObserverFeed {
         cluster_(cluster) {}
 
   void on_start(const Operation& op, TimePoint now) {
-    if (on_) tell_start(op, now);
+    if (on_) report_start(op, now);
   }
   void on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
     counters_.requests.attempts.add();
     if (op.reads_for_write()) counters_.writes.confirmations.add();
     if (op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
-    if (on_) tell_attempt(op, call, reason);
+    if (on_) report_attempt(op, call, reason);
   }
   void on_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now) {
-    if (on_) tell_attempt_end(op, call, error, now);
+    if (on_) report_attempt_end(op, call, error, now);
   }
   void on_retry(const Operation& op, const CallRecord& call, const Verdict& verdict, const Decision& decision,
                 TimePoint now) {
-    if (on_) tell_retry(op, call, verdict, decision, now);
+    if (on_) report_retry(op, call, verdict, decision, now);
   }
   void on_end(const Operation& op, const Outcome& outcome, TimePoint now) {
     if (!op.is_probe()) count_end(op, outcome, now);
-    if (on_) tell_end(op, outcome, now);
+    if (on_) report_end(op, outcome, now);
   }
-  /// An operation that was refused before it became one.
+  /// An operation was rejected before `Session::submit`.
   void on_refusal(OperationKind kind, ErrorCode error, TimePoint now);
 
  private:
   void count_end(const Operation& op, const Outcome& outcome, TimePoint now);
   void count_failure(ErrorCode code);
-  void tell_start(const Operation& op, TimePoint now);
-  void tell_attempt(const Operation& op, const CallRecord& call, AttemptReason reason);
-  void tell_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now);
-  void tell_retry(const Operation& op, const CallRecord& call, const Verdict& verdict, const Decision& decision,
-                  TimePoint now);
-  void tell_end(const Operation& op, const Outcome& outcome, TimePoint now);
+  void report_start(const Operation& op, TimePoint now);
+  void report_attempt(const Operation& op, const CallRecord& call, AttemptReason reason);
+  void report_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error, TimePoint now);
+  void report_retry(const Operation& op, const CallRecord& call, const Verdict& verdict, const Decision& decision,
+                    TimePoint now);
+  void report_end(const Operation& op, const Outcome& outcome, TimePoint now);
 
   const bool on_;
   Output& out_;

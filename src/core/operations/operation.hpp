@@ -96,7 +96,7 @@ class Operation {
   [[nodiscard]] Error error_of(const Verdict& verdict) const;
   [[nodiscard]] Error error(ErrorCode code, std::string_view message) const;
 
-  /// Marks the node numbers that the operation refers to.
+  /// Marks the node indices that the operation refers to.
   void mark_nodes(std::vector<bool>& marks) const;
 
   Route route;

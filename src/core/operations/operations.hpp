@@ -12,27 +12,27 @@
 
 namespace norikv::core {
 
-/// The operations that have not ended, which of them can go on, and who waits for all of them to end.
+/// Owns the pending operations, the queue of runnable ones, and the drain barriers.
 class Operations {
  public:
   Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory);
 
   Operation& add(Request&& request, Callback&& callback);
   [[nodiscard]] Operation* find(OpId id);
-  /// Takes it out; empty if it has ended.
   using Taken = std::pmr::unordered_map<OpId, Operation>::node_type;
+  /// Removes and returns the operation; empty if it has already ended.
   [[nodiscard]] Taken take(OpId id);
   /// All of them, in the order of submission.
   [[nodiscard]] std::vector<OpId> ids() const;
   [[nodiscard]] std::size_t size() const { return operations_.size(); }
 
-  /// It waits for nothing any more; `next` gives it back. Nobody goes on inside of what has made that possible.
+  /// Queues the operation as runnable, for `next` to return. Queueing instead of running it avoids recursion.
   void resume(Operation& operation);
   [[nodiscard]] Operation* next();
 
-  /// `callback` is delivered when all users' operations so far have ended.
+  /// Delivers `callback` when all operations submitted so far have ended. Probes do not count.
   void drain(Task callback);
-  /// A user's operation was told how it ended.
+  /// Called after an operation's result was queued. Delivers the drain callbacks that waited only for it.
   void leave_generation(const Operation& operation);
   [[nodiscard]] bool draining() const { return generations_.size() > 1; }
 
@@ -46,7 +46,7 @@ class Operations {
   }
 
  private:
-  // Operations since one barrier, and the barrier's callbacks.
+  // The operations submitted between two `drain` calls, and the callbacks that wait for them.
   struct Generation {
     std::uint64_t live = 0;
     std::vector<Task> barriers;

@@ -36,7 +36,7 @@ OperationKind kind_of(wire::Method method) {
 
 namespace {
 
-/// What a callback for `T` is given of a success.
+/// Extracts the value for a callback that expects `T`.
 template <class T>
 decltype(auto) take(Success&& success) {
   if constexpr (std::is_same_v<T, Written> || std::is_same_v<T, Removed>) {
@@ -47,17 +47,17 @@ decltype(auto) take(Success&& success) {
 }
 
 template <class T>
-void tell_of(UniqueFunction<void(Result<T>)>& callback, Outcome&& outcome) {
+void invoke_typed(UniqueFunction<void(Result<T>)>& callback, Outcome&& outcome) {
   if (!callback) return;
   if (!outcome) return callback(tl::make_unexpected(std::move(outcome.error())));
   callback(take<T>(std::move(*outcome)));
 }
-void tell_of(std::monostate, Outcome&&) {}
+void invoke_typed(std::monostate, Outcome&&) {}
 
 }  // namespace
 
-void tell(Callback& callback, Outcome&& outcome) {
-  std::visit([&](auto& whom) { tell_of(whom, std::move(outcome)); }, callback);
+void invoke_callback(Callback& callback, Outcome&& outcome) {
+  std::visit([&](auto& typed) { invoke_typed(typed, std::move(outcome)); }, callback);
 }
 
 }  // namespace norikv::core

@@ -22,22 +22,22 @@
 
 namespace norikv::core {
 
-/// What an operation with this method alone does for its caller.
+/// The public kind of an operation with this method. Updates are recognised by `Request::kind`.
 [[nodiscard]] OperationKind kind_of(wire::Method method);
 
-/// What is asked of the session. Encoded and checked by whoever submits it.
+/// An operation as submitted to the session, already validated and encoded.
 struct Request {
   OpId id{};
   wire::Method method{};  ///< Any but watch_cluster.
   std::uint32_t shard = 0;
-  std::uint64_t key = 0;  ///< The hash of what a write is about: writes of the same one keep their order.
+  std::uint64_t key = 0;  ///< The hash of the key or vector. Writes with the same hash keep their order.
   wire::Payload payload;  ///< For a read: without its consistency.
   Consistency consistency = Consistency::lease;
   std::optional<std::string> consistency_text;
   std::optional<Version> expected;  ///< The precondition of a put.
   bool has_idempotency_key = false;
-  bool user_idempotency_key = false;  ///< Its text came from the user: it may have been used before.
-  Ticket ticket;                      ///< What admission counted.
+  bool user_idempotency_key = false;  ///< The user chose the key, so it may have been used before.
+  Ticket ticket;                      ///< Its reserved capacity.
   TimePoint submitted{};
   TimePoint deadline{};
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
@@ -49,9 +49,8 @@ struct Request {
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
-  /// Where it stands among the writes.
   [[nodiscard]] Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key}; }
-  /// What it takes of the lane: administration can harm every write that is under way.
+  /// Administration needs its lane exclusively, because it can lose writes that are in flight.
   [[nodiscard]] WritePipeline::Share share() const {
     return wire::is_admin(method) ? WritePipeline::Share::all : WritePipeline::Share::one;
   }
@@ -65,13 +64,13 @@ using Callback = std::variant<std::monostate, PutCallback, GetCallback, RemoveCa
                               IndexCreatedCallback, IndexDroppedCallback, VectorInsertedCallback, VectorRemovedCallback,
                               VectorSearchCallback, VectorGetCallback, ShardInfoCallback>;
 
-/// What a successful operation brings back: the version of a write, the entry of a read, how an update ended, or what a
-/// service tells.
+/// The result of a successful operation: the version of a write, the entry of a read, or the result of an update or of
+/// a vector or admin call.
 using Success = std::variant<Version, std::optional<Entry>, Updated, IndexCreated, IndexDropped, VectorInserted,
                              VectorRemoved, VectorMatches, std::optional<std::vector<float>>, ShardInfo>;
 using Outcome = Result<Success>;
 
-/// Calls a callback with what it is meant to be given; an empty one is passed over.
-void tell(Callback& callback, Outcome&& outcome);
+/// Calls the callback with the outcome converted to its result type. Does nothing if the callback is empty.
+void invoke_callback(Callback& callback, Outcome&& outcome);
 
 }  // namespace norikv::core

@@ -6,19 +6,18 @@
 
 namespace norikv::core {
 
-/// The token bucket that all retries of a client share. It tells when a retry may go; it never refuses one.
+/// The token bucket that all retries of a client share. It delays retries, but never rejects one.
 ///
-/// Kept as the time at which the bucket is full again (the "generic cell rate algorithm" of ATM): each token taken
-/// moves it on by one interval, so that a bucket in debt hands out times that lie one interval apart.
+/// Stored as the time at which the bucket is full again (the "generic cell rate algorithm" of ATM). Each token taken
+/// advances that time by one interval, so an empty bucket spaces retries one interval apart.
 class RetryBudget {
  public:
   explicit RetryBudget(const norikv::RetryBudget& options)
       : interval_(options.per_second == 0 ? Duration{0} : Duration{std::chrono::seconds{1}} / options.per_second),
         depth_(interval_ * options.burst) {}
 
-  /// The moment at which a retry may go that wants to go at `wanted`, not before `now`, and goes at `latest` in any
-  /// case. It takes a token, unless there is none until then: what nobody waits for would be a debt that those who come
-  /// later have to pay.
+  /// Takes a token and returns when the retry may be sent, at `wanted` or later. If no token is available by `latest`,
+  /// the retry is sent then without one, so that it does not delay later retries.
   TimePoint take(TimePoint wanted, TimePoint latest, TimePoint now) {
     if (interval_ == Duration{0}) return wanted;
     latest = std::max(wanted, latest);
@@ -35,7 +34,7 @@ class RetryBudget {
     full_at_ = after;
     return true;
   }
-  /// Gives a token back: the cluster works.
+  /// Refunds one token.
   void on_success(TimePoint now) {
     if (full_at_ > now) full_at_ -= interval_;
   }

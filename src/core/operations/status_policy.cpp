@@ -27,7 +27,7 @@ Verdict refused(Failure failure, ErrorCode code) { return verdict_of(failure, co
 Verdict uncertain(Failure failure, ErrorCode code, Effect effect) {
   return verdict_of(failure, code, effect == Effect::write, true);
 }
-// A status that gRPC itself makes when a connection breaks or time runs out: no answer of the node.
+// A status that gRPC generates for a broken connection or a timeout; the node has not answered.
 Verdict silent(ErrorCode code, Effect effect) {
   return verdict_of(Failure::ambiguous, code, effect == Effect::write, false);
 }
@@ -65,7 +65,7 @@ Verdict classify_status(const Reply& reply, Effect effect) {
     case permission_denied:
       return refused(Failure::permanent, ErrorCode::permission_denied);
     case resource_exhausted:
-      // gRPC's words and our h2's for a message beyond a limit of either side: it is as large the next time.
+      // Both transports use this text for a message above a size limit of either side. A retry can't succeed.
       if (reply.message.find("larger than") != std::string::npos)
         return uncertain(Failure::permanent, ErrorCode::out_of_range, effect);
       return uncertain(Failure::throttled, ErrorCode::throttled, effect);
@@ -91,15 +91,15 @@ Verdict classify_status(const Reply& reply, Effect effect) {
   }
 }
 
-// A server without a service answers so, without a word of its own.
+// A server without the service answers UNIMPLEMENTED with no message.
 void explain_missing_service(Verdict& verdict, const Reply& reply, wire::Method method) {
   if (reply.status != unimplemented || !reply.message.empty()) return;
   if (wire::is_vector(method)) verdict.detail = "the Vector service is not available on this server";
   if (wire::is_admin(method)) verdict.detail = "the Admin service is not available on this server";
 }
 
-// Whatever the storage of vectors does not take (a namespace that is not there, a vector of other dimensions) is
-// INTERNAL, and it is the same the next time. Only time-outs are not.
+// The vector store reports invalid requests (unknown namespace, wrong dimensions) as INTERNAL. Except for timeouts,
+// these errors are permanent.
 void refine_vectors(Verdict& verdict, const Reply& reply, wire::Method method) {
   if (reply.status == not_found && method != wire::Method::vector_get) verdict.failure = Failure::permanent;
   const std::string_view text = reply.message;
@@ -142,13 +142,13 @@ Verdict classify(const Reply& reply, Effect effect) {
   if (reply.sent == Sent::unknown) {
     verdict = classify_status(reply, effect);
   } else {
-    // What was not processed can't have been applied, whatever the status says.
+    // An unprocessed request can't have been applied, whatever the status says.
     const bool late = reply.status == deadline_exceeded;
     verdict =
         verdict_of(Failure::unavailable, late ? ErrorCode::deadline_exceeded : ErrorCode::unavailable, false, false);
   }
   verdict.pause = parse_pushback(reply.metadata);
-  verdict.detail = util::one_line(reply.message);  // of foreign text only what fits into a line of ours
+  verdict.detail = util::one_line(reply.message);
   return verdict;
 }
 

@@ -7,7 +7,7 @@
 
 namespace norikv::core {
 
-/// What the message of a successful answer says.
+/// Decodes the body of an OK reply.
 [[nodiscard]] wire::Decoded<Success> decode_success(wire::Method method, std::uint32_t shard, std::string&& body);
 
 }  // namespace norikv::core

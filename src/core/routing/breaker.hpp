@@ -26,7 +26,7 @@ class Breaker {
   void on_sent(TimePoint now) {
     if (state_ == State::open && now >= retry_at_) state_ = State::half_open;
   }
-  /// The node itself spoke, whatever it said.
+  /// The node itself has answered, with any status.
   void on_answer() {
     state_ = State::closed;
     failures_ = 0;
@@ -35,19 +35,19 @@ class Breaker {
   /// The node could not be reached, or did not answer. True if that opened the breaker. `fraction` is a random number
   /// in (0, 1], for the jitter.
   bool on_failure(TimePoint now, double fraction) {
-    // What was sent before it opened says nothing new.
+    // While open, failures come from earlier requests and are ignored.
     if (options_.failures == 0 || state_ == State::open) return false;
     if (state_ == State::closed && ++failures_ < options_.failures) return false;
     state_ = State::open;
     retry_at_ = now + backoff_delay(options_.open, openings_++, fraction);
     return true;
   }
-  /// An open breaker lets a request try the node now, and its pauses begin anew if that fails.
+  /// Allows a trial request at once, and resets the backoff.
   void allow_trial(TimePoint now) {
     retry_at_ = std::min(retry_at_, now);
     openings_ = 0;
   }
-  /// A request was given up before it had an answer: if it was the one that tried the node, another one may.
+  /// The trial request was cancelled without an answer, so another one is allowed.
   void on_abandoned() {
     if (state_ == State::half_open) state_ = State::open;
   }

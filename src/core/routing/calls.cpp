@@ -34,51 +34,51 @@ void Calls::add_nodes(std::size_t count) {
   breakers_.resize(count, Breaker{env_.options.retry.breaker});
 }
 
-void Calls::start_afresh(std::size_t index) {
+void Calls::reset_node(std::size_t index) {
   nodes_[index].dialect = Dialect::server;
-  nodes_[index].silent = 0;
+  nodes_[index].timeouts = 0;
   breakers_[index] = Breaker{env_.options.retry.breaker};
-  count_breaker(index);
+  update_breaker_gauge(index);
 }
 
 // --- circuit breakers ---
 
 void Calls::on_answer(std::size_t node, TimePoint now) {
-  nodes_[node].silent = 0;
-  const bool was_closed = answers(node);
+  nodes_[node].timeouts = 0;
+  const bool was_closed = breaker_closed(node);
   breakers_[node].on_answer();
   if (was_closed) return;
-  count_breaker(node);
-  // What made this node unreachable may have done so with the others.
+  update_breaker_gauge(node);
+  // The other nodes may have been unreachable for the same reason.
   for (Breaker& breaker : breakers_) breaker.allow_trial(now);
 }
 
 void Calls::on_no_answer(std::size_t node, TimePoint now) {
   if (breakers_[node].on_failure(now, env_.random.unit())) env_.counters.requests.breaker_opens.add();
-  count_breaker(node);
+  update_breaker_gauge(node);
 }
 
 void Calls::on_dropped(const CallRecord& call) {
   if (call.trial) breakers_[call.node].on_abandoned();
-  count_breaker(call.node);
+  update_breaker_gauge(call.node);
 }
 
 // --- requests ---
 
 CallId Calls::add(CallRecord call, bool repeatable) {
   Node& node = nodes_[call.node];
-  ++node.on_wire;
+  ++node.in_flight;
   if (Breaker& breaker = breakers_[call.node]; breaker.state() != Breaker::State::closed) {
-    // What waits for its answer for as long as the operation has time does not keep others from trying.
+    // A request that can't be retried has no attempt timeout. As a trial it would block other trials for too long.
     call.trial = repeatable;
     if (repeatable) {
       ++node.trials;
       breaker.on_sent(call.started);
     }
-    count_breaker(call.node);
+    update_breaker_gauge(call.node);
   }
   node.counters->attempts.add();
-  node.counters->in_flight.set(node.on_wire);
+  node.counters->in_flight.set(node.in_flight);
   const CallId id{next_call_++};
   calls_.emplace(id, call);
   return id;
@@ -90,9 +90,9 @@ std::optional<CallRecord> Calls::take(CallId id) {
   std::optional<CallRecord> call = found->second;
   calls_.erase(found);
   Node& node = nodes_[call->node];
-  --node.on_wire;
+  --node.in_flight;
   if (call->trial) --node.trials;
-  node.counters->in_flight.set(node.on_wire);
+  node.counters->in_flight.set(node.in_flight);
   if (!call->operation) node.counters->abandoned.set(node.counters->abandoned.value() - 1);
   if (!node.queue.empty() || !node.settling.empty()) mark_changed(call->node);
   return call;
@@ -115,30 +115,30 @@ void Calls::cancel(CallId id) {
 
 bool Calls::has_slot(std::size_t index, TimePoint now) const {
   const Node& node = nodes_[index];
-  // Those that are over are taken out only when somebody asks the node.
+  // Skip expired entries, which are removed lazily.
   const auto settling = static_cast<std::size_t>(node.settling.end() - std::ranges::upper_bound(node.settling, now));
-  if (node.on_wire + settling >= env_.options.limits.in_flight_per_node) return false;
-  // A node that does not answer is asked by as many as it took to notice; when one of them gets an answer the others
-  // follow. All of them would run out of time together, and again.
-  return answers(index) || node.trials < env_.options.retry.breaker.failures;
+  if (node.in_flight + settling >= env_.options.limits.in_flight_per_node) return false;
+  // Unless the breaker is closed, allow only as many trials as it takes failures to open it. The other operations wait
+  // for one to be answered, instead of all timing out together repeatedly.
+  return breaker_closed(index) || node.trials < env_.options.retry.breaker.failures;
 }
 
 void Calls::enqueue(std::size_t node, OpId operation, std::uint32_t shard) {
   nodes_[node].queue.push_back({operation, shard});
-  count_queue(node);
+  update_queue_gauge(node);
   mark_changed(node);
 }
 
 void Calls::leave_queue(std::size_t node, OpId operation) {
-  take_out(nodes_[node].queue, operation, &Node::Queued::id);
-  count_queue(node);
-  mark_changed(node);  // nobody may be left to wake up for
+  erase_waiter(nodes_[node].queue, operation, &Node::Queued::id);
+  update_queue_gauge(node);
+  mark_changed(node);  // its timer may no longer be needed
 }
 
 std::vector<OpId> Calls::take_queue(std::size_t node) {
   std::vector<OpId> operations;
   for (const Node::Queued& queued : std::exchange(nodes_[node].queue, {})) operations.push_back(queued.id);
-  count_queue(node);
+  update_queue_gauge(node);
   return operations;
 }
 
@@ -151,7 +151,7 @@ std::vector<OpId> Calls::take_queued(const std::unordered_set<std::uint32_t>& sh
       operations.push_back(queued.id);
       return true;
     });
-    count_queue(node);
+    update_queue_gauge(node);
   }
   return operations;
 }
@@ -165,7 +165,7 @@ std::optional<Calls::Turn> Calls::next_turn(TimePoint now) {
     if (!node.queue.empty() && has_slot(index, now)) {
       const OpId next = node.queue.front().id;
       node.queue.pop_front();
-      count_queue(index);
+      update_queue_gauge(index);
       return Turn{next, index};
     }
     changed_.pop_back();
@@ -177,14 +177,15 @@ std::optional<Calls::Turn> Calls::next_turn(TimePoint now) {
 
 // --- nodes ---
 
-std::vector<std::size_t> Calls::forget(const std::vector<std::size_t>& nodes, std::vector<bool> named, TimePoint now) {
-  named.resize(nodes_.size());
-  for (const auto& [id, call] : calls_) named[call.node] = true;
+std::vector<std::size_t> Calls::forget(const std::vector<std::size_t>& nodes, std::vector<bool> referenced,
+                                       TimePoint now) {
+  referenced.resize(nodes_.size());
+  for (const auto& [id, call] : calls_) referenced[call.node] = true;
   std::vector<std::size_t> forgotten;
   for (const std::size_t index : nodes) {
     Node& node = nodes_[index];
     drop_settled(node.settling, now);
-    if (named[index] || !node.settling.empty() || !node.queue.empty()) continue;
+    if (referenced[index] || !node.settling.empty() || !node.queue.empty()) continue;
     env_.timers.cancel(node.timer);
     node = Node{};
     forgotten.push_back(index);
@@ -198,6 +199,8 @@ std::size_t Calls::queued() const {
   return queued;
 }
 
-void Calls::count_breaker(std::size_t node) { nodes_[node].counters->breaker.set(number(breakers_[node].state())); }
+void Calls::update_breaker_gauge(std::size_t node) {
+  nodes_[node].counters->breaker.set(number(breakers_[node].state()));
+}
 
 }  // namespace norikv::core

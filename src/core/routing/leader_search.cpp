@@ -8,9 +8,9 @@
 namespace norikv::core {
 namespace {
 
-// A search makes them in 1.7 s; an election takes 0.15 to 0.4 s.
+// These rounds take 1.7 s; an election takes 0.15 to 0.4 s.
 constexpr std::uint32_t rounds_of_an_election = 16;
-// From then on a pause takes once to twice as long.
+// Later rounds pause for one to two times this long.
 constexpr Duration long_pause = std::chrono::seconds{1};
 
 }  // namespace
@@ -25,7 +25,7 @@ void LeaderSearch::wait(std::uint32_t shard, Waiter waiter, TimePoint latest) {
 void LeaderSearch::leave(std::uint32_t shard, OpId operation) {
   Search* const search = find(shard);
   if (search == nullptr) return;
-  take_out(search->waiters, operation, &Waiter::id);
+  erase_waiter(search->waiters, operation, &Waiter::id);
   mark_changed(shard);
 }
 
@@ -51,7 +51,7 @@ void LeaderSearch::explain(std::uint32_t shard, Error& error) const {
   if (error.attempts.empty()) return;
   const auto unreachable = [](const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; };
   if (error.code == ErrorCode::deadline_exceeded && std::ranges::all_of(error.attempts, unreachable)) {
-    // As for an operation that asks for itself: that it took all the time is not what is wrong.
+    // Report the cause instead of the timeout, as an operation with its own attempts would.
     error.code = ErrorCode::unavailable;
     error.message = error.attempts.back().detail;
   }

@@ -15,57 +15,56 @@
 
 namespace norikv::core {
 
-/// Who looks for the leader of a shard, and who waits for it: one operation goes around the nodes for all.
+/// Single-flight leader discovery: for each shard one operation, the searcher, tries the nodes while the others wait.
 class LeaderSearch {
  public:
   struct Waiter {
     OpId id{};
-    bool may_search = false;  ///< It is a read that only a leader answers: it can go around itself.
+    bool may_search = false;  ///< It is a read that only a leader answers, so it can be the searcher.
   };
   struct Search {
     std::optional<OpId> searcher{};
     std::deque<Waiter> waiters{};
-    Rotation rotation{};       ///< Where the next searcher goes on.
-    AttemptLog failures{};     ///< What searchers met, for the errors of those who wait.
-    std::uint32_t rounds = 0;  ///< Since the shard had a leader.
-    TimePoint next_round{};    ///< After so many rounds that only the cluster's recovery will help.
+    Rotation rotation{};       ///< Where the next searcher continues.
+    AttemptLog failures{};     ///< The searchers' failed attempts, for the waiters' errors.
+    std::uint32_t rounds = 0;  ///< Since the shard last had a known leader.
+    TimePoint next_round{};    ///< The end of the long pause during an outage.
   };
 
-  /// The operation waits, and has time for so long that the next round has to begin at `latest`.
+  /// Adds a waiter, whose deadline requires the next round to begin by `latest`.
   void wait(std::uint32_t shard, Waiter waiter, TimePoint latest);
-  /// It waits no more, or searches no more and has come as far as `rotation`.
+  /// Removes a waiter.
   void leave(std::uint32_t shard, OpId operation);
+  /// Removes the searcher, and saves its progress for the next one.
   void stop(std::uint32_t shard, OpId searcher, const Rotation& rotation);
-  /// A round is over without a leader, and the next one is to begin at `wanted`: when it does. After a long time the
-  /// pauses are long, for a thousand shards without leaders are a thousand searches. `fraction` is a random number in
-  /// (0, 1].
+  /// Counts a round that found no leader, and returns when the next begins: at `wanted`, or later in a long outage,
+  /// where the searches of many shards could overload the cluster. `fraction` is a random number in (0, 1].
   [[nodiscard]] TimePoint end_round(std::uint32_t shard, TimePoint wanted, TimePoint now, double fraction);
   void record_attempt(std::uint32_t shard, const Attempt& attempt) { searches_[shard].failures.add(attempt); }
-  /// Adds what the search has met to the error of an operation that waited for it.
+  /// Adds the search's failed attempts to the error of a waiter.
   void explain(std::uint32_t shard, Error& error) const;
 
   /// The search of a shard; null = none.
   [[nodiscard]] Search* find(std::uint32_t shard);
-  /// The leader is known: the search is over.
+  /// Removes and returns the search, once the leader is known.
   [[nodiscard]] std::optional<Search> end(std::uint32_t shard);
-  /// Nobody searches, and nobody waits: only the rounds so far are remembered.
+  /// Keeps only the round count and pause of a search that has neither searcher nor waiters.
   void suspend(std::uint32_t shard);
-  /// Who is the next one to search: the latest of those that can, which has most of its time left. It does not wait any
-  /// more. None: somebody has to search for those that wait.
+  /// Removes and returns the newest waiter that may search, as it has the most time left. None: a probe is needed.
   [[nodiscard]] static std::optional<OpId> take_searcher(Search& search);
 
-  // Shards whose search is to be looked at, because something has changed.
+  // Shards for which `Session::update_search` must run.
   void mark_changed(std::uint32_t shard) {
     if (!searches_.empty()) changed_.push_back(shard);
   }
   void mark_all_changed();
   [[nodiscard]] std::optional<std::uint32_t> take_changed();
 
-  /// Searches that somebody makes or waits for.
+  /// The number of searches with a searcher or waiters.
   [[nodiscard]] std::size_t size() const;
 
  private:
-  std::unordered_map<std::uint32_t, Search> searches_;  // also what is remembered of shards without a leader
+  std::unordered_map<std::uint32_t, Search> searches_;  // by shard, including suspended searches
   std::vector<std::uint32_t> changed_;
 };
 

@@ -12,13 +12,13 @@
 
 namespace norikv::core {
 
-/// What the session counts for one node; see the fields of the same names in `NodeStats`. Written by the loop's thread,
-/// read by any.
+/// The counters of one node; see the fields of the same names in `NodeStats`. Written by the loop's thread, read by
+/// any.
 struct NodeCounters {
   util::Counter attempts, failures, in_flight, abandoned, queued, breaker;
   util::Histogram latency;
 
-  /// [any thread] All that is counted, which leaves out the node's health.
+  /// [any thread] Fills in everything except the node's health.
   [[nodiscard]] NodeStats snapshot(std::string address) const {
     NodeStats stats;
     stats.node = std::move(address);

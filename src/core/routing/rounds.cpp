@@ -3,7 +3,7 @@
 namespace norikv::core {
 
 std::size_t Rounds::next(std::uint32_t shard, Rotation& rotation, TimePoint now) const {
-  const std::size_t count = cluster_.slot_count();
+  const std::size_t count = cluster_.index_count();
   if (round_over(rotation, now)) rotation.asked.assign(count, false);
   rotation.asked.resize(count);
   const auto may_be_asked = eligible(now);
@@ -16,17 +16,17 @@ std::size_t Rounds::next(std::uint32_t shard, Rotation& rotation, TimePoint now)
   return shard % count;  // not reached: there is a node, and a round that is not over has an eligible one left
 }
 
-void Rounds::count_in(std::size_t node, Rotation& rotation, TimePoint now) const {
+void Rounds::mark_asked(std::size_t node, Rotation& rotation, TimePoint now) const {
   if (node < rotation.asked.size() && rotation.asked[node]) return;
-  if (round_over(rotation, now)) rotation.asked.assign(cluster_.slot_count(), false);
-  rotation.asked.resize(cluster_.slot_count());
+  if (round_over(rotation, now)) rotation.asked.assign(cluster_.index_count(), false);
+  rotation.asked.resize(cluster_.index_count());
   rotation.asked[node] = true;
 }
 
 bool Rounds::round_over(const Rotation& rotation, TimePoint now) const {
   if (rotation.asked.empty()) return true;
   const auto may_be_asked = eligible(now);
-  for (std::size_t node = 0; node < cluster_.slot_count(); ++node) {
+  for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
     const bool asked = node < rotation.asked.size() && rotation.asked[node];
     if (!asked && may_be_asked(node)) return false;
   }
@@ -36,29 +36,29 @@ bool Rounds::round_over(const Rotation& rotation, TimePoint now) const {
 std::vector<std::size_t> Rounds::candidates(TimePoint now) const {
   std::vector<std::size_t> nodes;
   const auto may_be_asked = eligible(now);
-  for (std::size_t node = 0; node < cluster_.slot_count(); ++node) {
+  for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
     if (may_be_asked(node)) nodes.push_back(node);
   }
   return nodes;
 }
 
 std::optional<std::size_t> Rounds::other_replica(std::uint32_t shard, std::size_t first, TimePoint now) const {
-  const std::size_t count = cluster_.slot_count();
+  const std::size_t count = cluster_.index_count();
   for (std::size_t step = 1; step < count; ++step) {
     const std::size_t node = (first + step) % count;
-    if (cluster_.present(node) && cluster_.lists(node, shard) && fit(node, now)) return node;
+    if (cluster_.present(node) && cluster_.lists(node, shard) && is_usable(node, now)) return node;
   }
   return std::nullopt;
 }
 
-bool Rounds::fit(std::size_t node, TimePoint now) const {
+bool Rounds::is_usable(std::size_t node, TimePoint now) const {
   if (cluster_.health(node) == NodeHealth::down) return false;
   return breakers_[node].allows(now);
 }
 
-bool Rounds::anybody_fit(TimePoint now) const {
-  for (std::size_t node = 0; node < cluster_.slot_count(); ++node) {
-    if (cluster_.present(node) && fit(node, now)) return true;
+bool Rounds::any_usable(TimePoint now) const {
+  for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
+    if (cluster_.present(node) && is_usable(node, now)) return true;
   }
   return false;
 }

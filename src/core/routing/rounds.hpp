@@ -14,38 +14,38 @@ struct Rotation {
   std::vector<bool> asked;
 };
 
-/// The order in which nodes are asked if there is a choice: in rounds, without those that are down or whose circuit
-/// breaker is open. It has no state.
+/// The order in which nodes are tried if there is a choice. A round tries each node once, skipping those that are down
+/// or whose circuit breaker is open. Stateless.
 class Rounds {
  public:
   /// `breakers`: by node.
   Rounds(const ClusterState& cluster, const std::vector<Breaker>& breakers) : cluster_(cluster), breakers_(breakers) {}
 
-  /// The next node of the round, in an order that starts at another node for each shard; nodes that are unfit are left
-  /// out as long as another one is not. After the last one a new round begins.
+  /// Returns the next node of the round and marks it as asked; after the last one a new round begins. The first node
+  /// depends on the shard. Unusable nodes are skipped unless all are unusable.
   [[nodiscard]] std::size_t next(std::uint32_t shard, Rotation& rotation, TimePoint now) const;
 
-  /// Counts a node into the round that was chosen in another way than by `next`.
-  void count_in(std::size_t node, Rotation& rotation, TimePoint now) const;
+  /// Marks a node as asked that was not chosen by `next`.
+  void mark_asked(std::size_t node, Rotation& rotation, TimePoint now) const;
 
   /// Whether `next` would begin a new round.
   [[nodiscard]] bool round_over(const Rotation& rotation, TimePoint now) const;
 
-  /// The nodes that rounds go to now.
+  /// The nodes that a round currently includes.
   [[nodiscard]] std::vector<std::size_t> candidates(TimePoint now) const;
 
-  /// A second node for a read that any replica may answer: one that has the shard, is fit, and is not `first`.
+  /// A second node for a read that any replica may answer: one that has the shard, is usable, and is not `first`.
   [[nodiscard]] std::optional<std::size_t> other_replica(std::uint32_t shard, std::size_t first, TimePoint now) const;
 
-  /// Whether there is no reason to look past the node; after a pause there is none for one request, which tries it.
-  [[nodiscard]] bool fit(std::size_t node, TimePoint now) const;
+  /// Whether the node is not down and its circuit breaker allows a request, possibly as a trial.
+  [[nodiscard]] bool is_usable(std::size_t node, TimePoint now) const;
 
  private:
-  [[nodiscard]] bool anybody_fit(TimePoint now) const;
-  /// Who may be asked: nobody is left out if all would be. Found out once for all nodes.
+  [[nodiscard]] bool any_usable(TimePoint now) const;
+  /// Returns a predicate for the nodes of a round: the usable ones, or all present ones if none is usable.
   [[nodiscard]] auto eligible(TimePoint now) const {
-    return [this, now, choosy = anybody_fit(now)](std::size_t node) {
-      return cluster_.present(node) && (!choosy || fit(node, now));
+    return [this, now, skip_unusable = any_usable(now)](std::size_t node) {
+      return cluster_.present(node) && (!skip_unusable || is_usable(node, now));
     };
   }
 

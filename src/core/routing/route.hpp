@@ -73,7 +73,7 @@ class Route {
     pushbacks_[node] = std::max(pushbacks_[node], until);
   }
 
-  /// Marks the node numbers that are stored here, which must not be reused.
+  /// Marks the node indices that are stored here, which must not be reused.
   void mark_nodes(std::vector<bool>& marks) const {
     for (const std::optional<std::size_t>& node : {preferred_, hinted_, last_node_}) {
       if (node) marks[*node] = true;

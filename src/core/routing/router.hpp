@@ -18,33 +18,33 @@ class Router {
   Router(Environment& environment, const ClusterState& cluster, const Calls& calls)
       : env_(environment), cluster_(cluster), calls_(calls), rounds_(cluster, calls.breakers()) {}
 
-  /// Where an operation goes next: to a node, or nowhere before `at`; neither: its leader has to be found first.
+  /// Send to `node`, or pause until `at`. If neither is set, wait for the leader search.
   struct Target {
     std::optional<std::size_t> node{};
     std::optional<TimePoint> at{};
   };
-  /// `admitted_at`: the node at which it has waited for a slot.
+  /// `admitted_at`: the node whose queue has just granted the operation a slot.
   [[nodiscard]] Target next_target(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
   /// The node that a refusal names as the leader, if it is worth asking.
   [[nodiscard]] std::optional<std::size_t> usable_hint(const Operation& op, const CallRecord& call,
                                                        const Verdict& verdict, const Metadata& metadata) const;
 
   /// Whether a request of the operation is in flight to the node.
-  [[nodiscard]] bool asks(const Operation& op, std::size_t node) const;
-  /// False if the node is asked already, is full, or has sent a pushback time that is not over.
-  [[nodiscard]] bool takes(const Operation& op, std::size_t node, TimePoint now) const;
+  [[nodiscard]] bool has_request_at(const Operation& op, std::size_t node) const;
+  /// False if the node already has a request of the operation, is full, or its pushback time has not elapsed.
+  [[nodiscard]] bool can_send_to(const Operation& op, std::size_t node, TimePoint now) const;
 
   [[nodiscard]] const Rounds& rounds() const { return rounds_; }
-  /// The next node of the operation's round that takes it; if none is left that does, any.
+  /// The next node of the operation's round that satisfies `can_send_to`, or else the round's last node.
   [[nodiscard]] std::size_t next_in_round(Operation& op, TimePoint now) const;
-  /// The operation sends a request to the node.
+  /// Records a request to the node in the operation's round, if it makes rounds.
   void count_in_round(Operation& op, std::size_t node, TimePoint now) const;
 
   /// Whether another node than this one is known to lead the shard.
   [[nodiscard]] bool has_moved(std::uint32_t shard, std::size_t node) const;
-  /// Whether its request is in flight to a node that does not lead its shard any more.
+  /// Whether the operation has a request in flight to a former leader of its shard.
   [[nodiscard]] bool hangs_at_old_leader(const Operation& op) const;
-  /// How long its request may be without an answer before another node is asked; none = until its deadline.
+  /// How long the operation waits for an answer before `Session::send_second`; none = no second request.
   [[nodiscard]] std::optional<Duration> second_request_after(const Operation& op) const;
 
  private:

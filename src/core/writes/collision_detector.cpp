@@ -15,7 +15,7 @@ std::optional<CollisionDetector::Write> CollisionDetector::find(std::uint32_t sh
 
 void CollisionDetector::remember(std::uint32_t shard, const Write& write) {
   std::deque<Write>& writes = recent_[shard];
-  // What ended long before this write started can't have overlapped it.
+  // Drop writes that ended too long ago to overlap with any in flight.
   while (!writes.empty() && writes.front().acknowledged + forget_after < write.started) writes.pop_front();
   writes.push_back(write);
   if (writes.size() > remembered) writes.pop_front();

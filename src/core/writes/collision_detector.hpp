@@ -21,19 +21,19 @@ class CollisionDetector {
     TimePoint acknowledged;
   };
 
-  /// The earlier acknowledged write that `write` collides with. Not to be asked about writes with a key of the user's,
-  /// which the server answers with the version of whatever used the key before.
+  /// Returns the earlier acknowledged write that `write` collides with. Not for writes with a user's idempotency key,
+  /// which the server may answer with the version of an earlier write under that key.
   [[nodiscard]] std::optional<Write> find(std::uint32_t shard, const Write& write) const;
 
-  /// A write was acknowledged, and others are under way that may collide with it.
+  /// Records an acknowledged write while others that may collide with it are in flight.
   void remember(std::uint32_t shard, const Write& write);
-  /// No write is under way that could have overlapped those of the shard so far.
+  /// Drops the shard's records, once it has no write in flight.
   void forget(std::uint32_t shard) { recent_.erase(shard); }
-  /// Shards whose writes are remembered.
+  /// The number of shards with records.
   [[nodiscard]] std::size_t size() const { return recent_.size(); }
 
  private:
-  // More writes of one shard than this don't overlap: the server's window is a few milliseconds.
+  // Per shard. This suffices because writes collide only within a few milliseconds.
   static constexpr std::size_t remembered = 64;
   static constexpr Duration forget_after = std::chrono::seconds{10};
   std::unordered_map<std::uint32_t, std::deque<Write>> recent_;

@@ -8,19 +8,19 @@
 
 namespace norikv::core {
 
-/// A write that reads its key, decides, and then writes, and holds its place all the time.
+/// A write that reads its key, decides, and then writes, holding its `Place` throughout.
 struct Conditional {
   enum class Kind : std::uint8_t {
     absent,     ///< Writes if the key is missing.
     unchanged,  ///< Removes if the key has the version that was asked for; the server would not check it.
-    update,     ///< Writes what the user's function makes of the entry.
+    update,     ///< Writes the result of the user's function.
   };
   Kind kind{};
   std::string key;
-  UpdateFunction update;         ///< With `update`; empty while it is with the driver.
+  UpdateFunction update;         ///< With `update`; empty while the driver runs it.
   std::uint32_t max_rounds = 1;  ///< With `update`.
-  std::uint32_t rounds = 0;      ///< Times `update` was asked for.
-  bool decided = false;          ///< With `update`: what it has decided stands as long as the key does not change.
+  std::uint32_t rounds = 0;      ///< Calls of `update` so far.
+  bool decided = false;          ///< With `update`: there is a result, valid while the key is unchanged.
 
   [[nodiscard]] bool may_decide_again() const { return kind == Kind::update && rounds < max_rounds; }
 };

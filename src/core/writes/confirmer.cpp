@@ -49,7 +49,7 @@ bool Confirmer::proves_reliable(std::size_t node, Version acknowledged) {
 
 Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
                                            TimePoint now) const {
-  // An overdue timer tells since when the loop may have been blocked.
+  // The reply may have been waiting since the oldest overdue timer, if the loop was blocked.
   const TimePoint at = std::min(now, env_.timers.next_deadline().value_or(now));
   return {version, std::max(at, call.started), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
 }
@@ -85,19 +85,19 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
   write.at = acknowledged.at;
   write.typical_latency = typical_latency_.value_or(commit_interval);
   write.round_trip = acknowledged.round_trip;
-  // A server that loses no writes may commit at once, and then others have built on the write at once.
+  // A server that loses no writes may commit at once, so other clients may already have used the value.
   write.may_be_built_on = op.write.unknown_outcome() || acknowledged.version.term != 0;
   const wire::Stored stored = write.removes ? wire::Stored{} : wire::stored_by(*request.payload);
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
   bool own = !write.removes && found && found->value == stored.value;
-  // Without a condition it does not matter whose bytes they are. Nothing is learned from what may be older than this
-  // write: what the key had before, and after an unknown outcome, or under a key of the user's, another attempt's.
+  // Only a conditional write needs to know who stored equal bytes. `EntryOwners` must not learn from an entry that may
+  // predate this attempt: the first read's, or any after an unknown outcome or under a user's idempotency key.
   const bool is_new = own && write.before && write.before->version != found->version;
   if (is_new && write.conditional && !write.has_user_key && !op.write.unknown_outcome()) {
     const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
-    // With a wrong number of shards the differences of several shards are mixed up.
+    // With a wrong number of shards, `EntryOwners` mixes up the index differences of several shards.
     if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.cluster.shard_count_mismatches.value() > 0))
       return {Fate::unknown};
   }
@@ -130,7 +130,7 @@ void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
 void Confirmer::detect_collision(const Operation& op, const CallRecord& call, const std::string& node, Version version,
                                  std::size_t writes_in_shard, TimePoint now) {
   const std::uint32_t shard = op.shard();
-  const bool alone = writes_in_shard == 1;  // at its end: no write to come can have overlapped it
+  const bool alone = writes_in_shard == 1;  // then no later write can overlap this one
   if (!op.request().user_idempotency_key) {
     const CollisionDetector::Write write{static_cast<std::uint64_t>(op.id()), call.node, version, call.started, now};
     if (const auto other = collisions_.find(shard, write)) warn_of_collision(shard, node, *other, write);

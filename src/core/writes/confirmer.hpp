@@ -22,10 +22,10 @@ class Confirmer {
   void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
 
-  /// Whether the acknowledgements of a shard's leader, which may be unknown, are believed.
+  /// Whether writes to this leader, which may be unknown, need no confirmation.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
-  /// Among how many commits of the server a write chooses one at random, because others write there too; 0 = it need
-  /// not wait. `contention`: as many as its past conflicts call for.
+  /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
+  /// window from its past conflicts.
   [[nodiscard]] std::uint32_t commits_to_spread(const Operation& op, std::optional<std::size_t> leader,
                                                 std::uint32_t contention, TimePoint now) const;
 
@@ -38,7 +38,8 @@ class Confirmer {
                                                 TimePoint now) const;
   void on_read(const CallRecord& call, TimePoint now);
 
-  /// A blocked loop sees acknowledgements late. A short timer runs while one may come, and is then overdue.
+  /// Keeps a short timer running while an acknowledgement is expected. If the loop is blocked, the overdue timer lets
+  /// `acknowledgement` estimate when the reply really arrived.
   void check_loop(TimePoint now);
   void stop_checking_loop() { env_.timers.cancel(loop_check_); }
 
@@ -55,7 +56,7 @@ class Confirmer {
   // Writes that are not read back.
   /// Warns once that a node forbids reading.
   void warn_unconfirmed(std::uint32_t shard, const std::string& node);
-  /// Warns if another write of this client got the same version. `writes_in_shard`: under way, this one included.
+  /// Warns if another write of this client got the same version. `writes_in_shard`: in flight, including this one.
   void detect_collision(const Operation& op, const CallRecord& call, const std::string& node, Version version,
                         std::size_t writes_in_shard, TimePoint now);
   [[nodiscard]] std::size_t remembered_writes() const { return collisions_.size(); }
@@ -74,7 +75,7 @@ class Confirmer {
   std::vector<Node> nodes_;
   EntryOwners owners_;
   CollisionDetector collisions_;
-  std::optional<Duration> typical_latency_;  // how long writes take that take effect: a moving average
+  std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimerId loop_check_;
   bool warned_ = false;

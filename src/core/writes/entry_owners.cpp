@@ -29,7 +29,7 @@ EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optiona
   const auto usual = std::ranges::find_if(seen, [&](const auto& each) { return each.second >= most / 4; });
   state.is_known = usual->second >= enough || usual->first == state.lower_bound;
   if (difference <= usual->first || !state.is_known) return Owner::self;
-  // A few sightings at the lower bound may have been lost writes behind equal ones of others. But 0 is the
+  // A few samples at the lower bound may come from lost writes that followed another client's equal write. But 0 is the
   // difference of a server that was never restarted.
   return usual->second >= enough || usual->first == 0 ? Owner::other : Owner::unknown;
 }

@@ -14,28 +14,28 @@
 
 namespace norikv::core {
 
-/// Tells a conditional write's own bytes from the same bytes that somebody else has written at the same moment, as
-/// programs do that raise a counter.
+/// Decides whether an entry with a conditional write's bytes came from that write, or from another client that wrote
+/// the same bytes concurrently, as happens when both increment a counter.
 ///
-/// NoriKV 0.1.0 answers a write with its number in the shard's log and a read with the number in its store. Their
-/// difference is the same for all writes of a shard as long as the server runs, and larger if the entry belongs to a
-/// later write. It can be smaller, if the write is lost and an earlier one has stored the same bytes, but that is rare:
-/// what is seen much less often than another difference does not count. What a key had before a write is earlier in the
-/// log than the write, which tells how small the difference can be at least. A restart changes it: it is known as long
-/// as the same topology stream is open, or without one for less than a restart takes.
+/// NoriKV 0.1.0 answers a write with its index in the shard's log, and a read with the index in its store. The
+/// difference (read minus write) is constant for a shard while the server runs, so a larger one means that a later
+/// write made the entry. A smaller one means that the write was lost and an earlier one stored the same bytes; that is
+/// rare, so differences that are seen much less often than another are ignored. The first read's entry precedes the
+/// write in the log, which gives a lower bound. A restart changes the difference, so it is kept only while the same
+/// topology stream is open, or without a stream for less time than a restart takes.
 class EntryOwners {
  public:
   enum class Owner : std::uint8_t {
     self,  ///< Also if nothing is known yet, because a write that took effect must not be repeated.
     other,
-    unknown,  ///< Probably another one, but the evidence is too weak to repeat the write.
+    unknown,  ///< Probably another client, but the evidence is too weak to repeat the write.
   };
-  /// Who made an entry that has the bytes of a write. `before`: what the first read found. `stream`: that to the
-  /// shard's leader when the write was acknowledged, `at`.
+  /// `before`, `found`: the versions from the first read and the read-back. `at`: when the write was acknowledged.
+  /// `stream`: the topology stream to the leader at that time.
   [[nodiscard]] Owner owner_of(std::uint32_t shard, const std::optional<Version>& before, Version acknowledged,
                                Version found, std::optional<WatchId> stream, TimePoint sent, TimePoint at);
-  /// Whether the difference is not known, and the shard's last write, a moment ago, may have been somebody
-  /// else's. Clients that go on in step would take each other's writes for their own again and again.
+  /// Whether the shard was just written while its difference is still unknown. Clients that write in lockstep would
+  /// then keep mistaking each other's entries for their own.
   [[nodiscard]] bool may_be_in_lockstep(std::uint32_t shard, TimePoint now) const;
 
  private:
@@ -47,9 +47,9 @@ class EntryOwners {
     bool is_known = false;
   };
   static constexpr Duration restart = std::chrono::milliseconds{500};
-  static constexpr Duration lockstep_window = std::chrono::milliseconds{100};  // who is in step writes again at once
-  static constexpr std::size_t most_differences = 16;                          // of a shard
-  static constexpr std::uint32_t enough = 3;  // sightings of a difference rule out a larger one
+  static constexpr Duration lockstep_window = std::chrono::milliseconds{100};  // maximum gap between writes
+  static constexpr std::size_t most_differences = 16;                          // per shard
+  static constexpr std::uint32_t enough = 3;  // samples of a difference that rule out a larger one
   std::unordered_map<std::uint32_t, Shard> shards_;
 };
 

@@ -16,7 +16,7 @@ namespace {
 // NoriKV 0.1.0 answers a write that it commits, or loses, after 50 ms at the earliest.
 constexpr Duration fast = std::chrono::milliseconds{40};
 
-/// Whether the key is as it was. (After a restart another entry can have the same version.)
+/// Compares the value too, because after a restart another entry can have the same version.
 bool is_unchanged(const Before& before, const std::optional<Entry>& found) {
   if (!found) return !before.version;
   return before.version == found->version && (!before.value || before.value == key_hash(found->value));
@@ -26,8 +26,8 @@ bool may_have_expired(const WriteFacts& write, TimePoint now) { return write.ttl
 
 Fate fate_of_unanswered(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now) {
   if (is_unchanged(*write.before, found)) return may_have_expired(write, now) ? Fate::unknown : Fate::lost;
-  if (write.conditional) return Fate::unknown;  // the same bytes may be somebody else's
-  // What else is there may have come after the write or in its place.
+  if (write.conditional) return Fate::unknown;  // another client may have written the same bytes
+  // Any other entry may have overwritten the write, or the write was never applied.
   return own || (write.removes && !found) ? Fate::kept : Fate::unknown;
 }
 
@@ -38,8 +38,8 @@ bool is_conclusive(const WriteFacts& write, TimePoint now) {
          !write.may_be_built_on;
 }
 
-/// Whether what was found may build on the write however soon it was read: a fast server has no commit
-/// interval. Only an index that is not larger rules that out.
+/// Whether the entry may derive from the write however soon it was read, because a fast server has no commit interval.
+/// Only an index that is not larger rules that out.
 bool may_follow_at_once(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now) {
   return std::min(write.typical_latency, now - write.sent) < fast &&
          (!found || found->version.index > write.version.index);
@@ -66,7 +66,7 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
   if (own && !unchanged) return Fate::kept;
   // The user may have submitted it before. Equal bytes do not show that a time to live was renewed.
   if (own && write.has_user_key && (!write.ttl || was_recognised(write, *found, now))) return Fate::kept;
-  // A key that is missing still may have been written and removed; one with the same version has not been written.
+  // A key that is still missing may have been written and removed; one with the same version has not been written.
   if (unchanged && (found || conclusive)) return lost;
   if (write.conditional) return conclusive && !may_follow_at_once(write, found, now) ? Fate::conflict : Fate::unknown;
   if (!found) return conclusive ? lost : Fate::unknown;

@@ -11,40 +11,40 @@ namespace norikv::core {
 /// Of NoriKV 0.1.0.
 inline constexpr Duration commit_interval = std::chrono::milliseconds{150};
 
-/// What a key had before it was written.
+/// The state of a key before a write.
 struct Before {
   std::optional<Version> version;        ///< None: the key was missing.
-  std::optional<std::uint64_t> value{};  ///< Its hash, if it is known.
+  std::optional<std::uint64_t> value{};  ///< The hash of the value, if known.
 };
 [[nodiscard]] Before before_of(const std::optional<Entry>& entry);
 
-/// A write that the server has acknowledged, and which may be lost all the same; or one that it has not answered.
+/// The input of `fate_of`: a write that was acknowledged but may be lost, or that was not answered.
 struct WriteFacts {
   bool answered = true;
   bool removes = false;
-  bool conditional = false;   ///< It took effect only if nobody else has written meanwhile.
-  bool has_user_key = false;  ///< Under an idempotency key that the user chose: it is never sent under another.
+  bool conditional = false;   ///< It must take effect only if the key has not changed.
+  bool has_user_key = false;  ///< The user chose its idempotency key, so it is never resent under a new one.
   bool interrupted = false;   ///< A read-back has failed: the node may have been restarted.
-  Version version{};          ///< That it was acknowledged with.
+  Version version{};          ///< From the acknowledgement.
   std::optional<Duration> ttl{};
   std::optional<Before> before{};  ///< None: the key was not read.
-  Duration round_trip{};           ///< How long the way to the server and back takes, at least.
+  Duration round_trip{};           ///< The shortest one measured to the node.
   TimePoint sent{};
   TimePoint at{};                              ///< When the acknowledgement came, at the earliest.
-  bool may_be_built_on = false;                ///< An attempt before this one may have taken effect, at any time.
-  Duration typical_latency = commit_interval;  ///< How long writes take here that take effect.
+  bool may_be_built_on = false;                ///< Other clients may have seen its value before the acknowledgement.
+  Duration typical_latency = commit_interval;  ///< The average of confirmed writes.
 };
 
-/// What became of it.
+/// The outcome of a write according to its read-back.
 enum class Fate : std::uint8_t {
-  kept,      ///< It is there, or was until its time to live was over.
+  kept,      ///< It is stored, or was until it expired.
   replaced,  ///< Another write came right after it.
   lost,      ///< It did not take effect, and may be sent again.
-  conflict,  ///< Somebody else's write is there, and its condition does not hold.
-  unknown,   ///< It is not there, and may have been.
+  conflict,  ///< Another write is stored, so the condition does not hold.
+  unknown,   ///< It is not visible, but may have taken effect.
 };
 
-/// Judges by a second read of the key. For a put without a condition:
+/// Determines the outcome of a write from the second read of its key, the read-back. For a put without a condition:
 ///
 /// | the second read finds                | soon after the acknowledgement | later, or after a restart  |
 /// |--------------------------------------|--------------------------------|----------------------------|
@@ -54,16 +54,16 @@ enum class Fate : std::uint8_t {
 /// | nothing                              | lost                           | unknown                    |
 /// | the old bytes under another version  | replaced                       | unknown (the node is back) |
 ///
-/// A write that took effect must not be called lost or a conflict, since others may have built on it. Their writes take
-/// as long as is usual, on NoriKV 0.1.0 up to 150 ms (a commit tick), so a key that has changed tells something only
-/// for that long, half a tick at most, and nothing if the server itself was slow. `own`: the entry has the bytes of the
-/// write, and they are its own.
+/// A write that took effect must never be reported as lost or as a conflict, because other clients may have used its
+/// value. Their writes take the typical latency, on NoriKV 0.1.0 up to one commit interval. So a changed key is
+/// conclusive only for that long, at most `read_back_window`, and never if the server itself was slow. `own`: the entry
+/// has the write's bytes and is not attributed to another client.
 ///
-/// A write whose time to live may be over is never lost: it may have expired, and an older entry can then show again.
+/// A write that may have expired is never reported as lost, because expiry can uncover an older entry.
 ///
-/// A write without an answer is judged when it can't be applied any more. It is lost if the key is as it was before (a
-/// key that is missing still may have been written and removed meanwhile; that is taken for the rarer case), kept if
-/// its own bytes are there, and unknown otherwise: another entry may have come after it or in its place.
+/// An unanswered write is judged once it can no longer be applied. It is lost if the key is unchanged (ignoring the
+/// rare case that a missing key was written and removed meanwhile), kept if its own bytes are stored, and otherwise
+/// unknown, because another entry may have overwritten it.
 [[nodiscard]] Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now);
 /// Half a commit interval: for so long after an acknowledgement nobody else can have overwritten the write.
 inline constexpr Duration read_back_window = std::chrono::milliseconds{75};

@@ -2,7 +2,7 @@
 
 #include "core/operations/operation.hpp"
 
-// Which reads a write needs. `trusted`: the acknowledgements of its shard's leader are believed (`Confirmer::trusts`).
+// Which reads a write needs. `trusted`: writes to its shard's leader need no confirmation (`Confirmer::trusts`).
 namespace norikv::core {
 
 [[nodiscard]] bool reads_first(const Operation& op, bool trusted);

@@ -6,11 +6,11 @@
 
 namespace norikv::core {
 
-/// How far apart the writes of a shard start where several are in flight: closer while nothing is lost, further apart
-/// when something is. One for all shards, because the time in which a server loses writes is the same for all.
+/// The rate limit for pipelined writes of a shard: additive increase, multiplicative decrease on loss. One rate serves
+/// all shards, because the window in which a server loses writes is the same for all.
 class WritePace {
  public:
-  /// 0 = as they come.
+  /// The minimum interval between two writes; 0 = unlimited.
   [[nodiscard]] Duration distance() const {
     if (!limited_) return Duration{0};
     return std::chrono::duration_cast<Duration>(std::chrono::duration<double>{1 / per_second_});
@@ -18,19 +18,18 @@ class WritePace {
 
   /// A write took effect.
   void on_kept() { per_second_ = std::min(per_second_ + increase, most); }
-  /// A write took effect, which was known so late that a lost one would hardly have been recognised.
+  /// A write took effect, but its read-back was almost too late to detect a loss.
   void on_late() { per_second_ = std::max(per_second_ * decrease, least); }
   /// A write was acknowledged and lost.
   void on_lost() {
     limited_ = true;
     on_late();
   }
-  /// The server does not lose writes.
+  /// Removes the limit, for a server that loses no writes.
   void lift() { limited_ = false; }
 
  private:
-  // Writes per second and shard. Where `increase` for each write kept and `decrease` for each one lost balance, one in
-  // 30 is lost at 500 per second.
+  // Writes per second and shard. At 500 per second, `increase` and `decrease` balance when one write in 30 is lost.
   static constexpr double first = 100, least = 20, most = 1000, increase = 0.6, decrease = 0.965;
 
   bool limited_ = true;

@@ -6,12 +6,12 @@
 namespace norikv::core {
 
 WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
-  const Place place = normal(write.place);
+  const Place place = effective_place(write.place);
   Lane& lane = lanes_[place.lane];
   settle(place.lane, lane, now);
   const auto [taken, was_free] = places_.try_emplace(place);
   const bool starts = was_free && lane.ready.empty() && may_start(lane, write.share, now);
-  // Who waits for a key of its own keeps nobody else from waiting for the lane.
+  // Pipelined writes that wait for their key do not count against the lane's queue limit.
   const bool by_shard = options_.in_flight_per_shard == 1;
   const std::size_t in_line = by_shard ? lane.queued : lane.ready.size();
   const bool full = !starts && !unlimited() && (by_shard || was_free) && in_line >= options_.queued_per_shard;
@@ -31,13 +31,13 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
 }
 
 void WritePipeline::abandon(const Place& written, OpId write, TimePoint now) {
-  const Place place = normal(written);
+  const Place place = effective_place(written);
   const auto lane = lanes_.find(place.lane);
   const auto taken = places_.find(place);
   if (lane == lanes_.end() || taken == places_.end()) return;
-  changed_.push_back(place.lane);  // nobody may be left to wake up for
-  const auto take_out = [&](std::list<Waiting>& waiting) {
-    // The last one first: what is cancelled together is so from its end.
+  changed_.push_back(place.lane);  // its timer may no longer be needed
+  const auto erase_waiter = [&](std::list<Waiting>& waiting) {
+    // Check the last one first, because bulk cancellation starts from the back.
     const bool last = !waiting.empty() && waiting.back().id == write;
     const auto found = last ? std::prev(waiting.end()) : std::ranges::find(waiting, write, &Waiting::id);
     if (found == waiting.end()) return false;
@@ -45,14 +45,14 @@ void WritePipeline::abandon(const Place& written, OpId write, TimePoint now) {
     --lane->second.queued;
     return true;
   };
-  if (take_out(taken->second.waiting)) return;
-  if (!take_out(lane->second.ready)) return;
+  if (erase_waiter(taken->second.waiting)) return;
+  if (!erase_waiter(lane->second.ready)) return;
   free(lane->second, place);
   drop_if_idle(place.lane, now);
 }
 
 void WritePipeline::leave(const Place& left, Leave how, TimePoint now) {
-  const Place place = normal(left);
+  const Place place = effective_place(left);
   changed_.push_back(place.lane);
   Lane& lane = lanes_[place.lane];
   if (lane.in_flight > 0) --lane.in_flight;
@@ -86,7 +86,7 @@ void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Turns& turns, Time
     const Waiting next = lane.ready.front();
     lane.ready.pop_front();
     --lane.queued;
-    // Half as long again as usual, for writes differ. What is out of time altogether is ended by its own timer.
+    // Require 1.5 times the typical latency, as a margin. A write past its deadline is ended by its own timer.
     if (now < next.deadline && next.deadline - now < lane.typical_write * 3 / 2) {
       turns.late.push_back(next.id);
       free(lane, {id, next.key});
@@ -116,12 +116,12 @@ std::optional<TimePoint> WritePipeline::next_ready(std::uint32_t id) const {
   return next ? std::min(*next, settled) : settled;
 }
 
-void WritePipeline::observe(std::uint32_t lane, Duration time_on_wire) {
+void WritePipeline::observe(std::uint32_t lane, Duration latency) {
   const auto found = lanes_.find(lane);
   if (found == lanes_.end()) return;
   // An exponential moving average over about eight writes.
   Duration& typical = found->second.typical_write;
-  typical = typical == Duration{0} ? time_on_wire : (typical * 7 + time_on_wire) / 8;
+  typical = typical == Duration{0} ? latency : (typical * 7 + latency) / 8;
 }
 
 TimePoint WritePipeline::next_send(std::uint32_t lane) const {
@@ -136,19 +136,19 @@ void WritePipeline::sent(std::uint32_t lane, TimePoint now) {
 void WritePipeline::on_lost(const Place& place, TimePoint now) {
   pace_.on_lost();
   on_conflict(place, now);
-  // It may have met a write of another key. Those of other keys do not wait for long because of that.
-  if (const Place shared = normal(place); shared != place)
+  // It may have collided with a write of another key, so the whole shard backs off, with a lower cap.
+  if (const Place shared = effective_place(place); shared != place)
     contention_.on_conflict(shared, now, Contention::max_commits / 4);
 }
 
 void WritePipeline::on_kept(const Place& place, bool late) {
   late ? pace_.on_late() : pace_.on_kept();
   contention_.on_success(place);
-  if (const Place shared = normal(place); shared != place) contention_.on_success(shared);
+  if (const Place shared = effective_place(place); shared != place) contention_.on_success(shared);
 }
 
 std::uint32_t WritePipeline::contention(const Place& place, TimePoint now) const {
-  return std::max(contention_.commits(place, now), contention_.commits(normal(place), now));
+  return std::max(contention_.commits(place, now), contention_.commits(effective_place(place), now));
 }
 
 std::size_t WritePipeline::queued(std::uint32_t lane) const {
@@ -162,7 +162,7 @@ std::size_t WritePipeline::taken(std::uint32_t lane) const {
 }
 
 // With one write in flight per shard its writes share one place.
-Place WritePipeline::normal(const Place& place) const {
+Place WritePipeline::effective_place(const Place& place) const {
   return options_.in_flight_per_shard == 1 ? Place{place.lane, 0} : place;
 }
 
@@ -175,7 +175,7 @@ void WritePipeline::settle(std::uint32_t id, Lane& lane, TimePoint now) {
   }
 }
 
-// The next one that waits for the place gets it, and waits for the lane in the order of submission.
+// Passes the place to its next waiter, which then queues for the lane in the order of submission.
 void WritePipeline::free(Lane& lane, const Place& place) {
   const auto taken = places_.find(place);
   if (taken == places_.end()) return;
@@ -208,22 +208,22 @@ void WritePipeline::begin(std::uint32_t id, Lane& lane, Share share, TimePoint n
   if (const Duration apart = distance(id); apart > Duration{0}) lane.next_start = now + apart;
 }
 
-/// Whether the writes before it leave a write too little time, if they take as long as usual. The first of them is
-/// under way and may end at any moment. Behind nobody it waits for time alone, in vain or not: refused at once it would
-/// be submitted again at once.
+/// Whether a write would time out behind the queued ones at their typical latency. The write in flight is not counted,
+/// because it may end at any moment. False for an empty queue even if the wait is too long, because a caller would
+/// resubmit the rejected write in a tight loop.
 bool WritePipeline::misses_deadline(const Lane& lane, const Taken& place, TimePoint deadline, TimePoint now) const {
   const auto in_place = static_cast<std::int64_t>(place.waiting.size());
   const auto in_lane = static_cast<std::int64_t>(lane.ready.size());
   if (in_place + in_lane == 0) return false;
   Duration wait = lane.typical_write * in_place;
   if (!unlimited()) wait = std::max(wait, lane.typical_write * in_lane / options_.in_flight_per_shard);
-  // The distance that the client finds may be another one by then.
+  // Only the configured spacing counts, because the adaptive interval may change meanwhile.
   wait = std::max(wait, options_.spacing * (in_place + in_lane));
   return std::max({now, place.settles.value_or(now), lane.closed_until, lane.next_start}) + wait >= deadline;
 }
 
 Duration WritePipeline::distance(std::uint32_t lane) const {
-  // Writes of vectors are not read back: nothing would ever tell that they may follow each other more closely.
+  // Vector writes are not read back, so there would be no feedback to raise their rate.
   const bool paced = options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never && lane != vector_lane;
   return paced ? std::max(options_.spacing, pace_.distance()) : options_.spacing;
 }

@@ -17,14 +17,13 @@
 
 namespace norikv::core {
 
-/// Who writes when: the order and the pace of a client's writes.
+/// Controls the order and rate of a client's writes. See place.hpp for the terms lane and place.
 ///
-/// A write waits until its turn comes, takes a place, and leaves it when it is confirmed. After an unknown outcome the
-/// place stays taken for `lane_settle`, because the write may still be carried out. Writes that share a place follow
-/// each other in the order of submission: those of a shard if one is in flight per shard, else those of a key.
+/// A write waits for its turn, then holds its place until it ends. After an unknown outcome the place "settles": it
+/// stays held for `lane_settle`, because the server may still apply the write. If `in_flight_per_shard` is 1, all
+/// writes of a shard share one place; otherwise those of a key do.
 ///
-/// Writes of a shard start at a distance from each other: what the user wants, or where several are in flight what the
-/// server turns out to bear.
+/// Writes of a shard start at least `spacing` apart. With several in flight, `WritePace` may lengthen the interval.
 ///
 /// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard.
 class WritePipeline {
@@ -33,6 +32,7 @@ class WritePipeline {
                 std::pmr::memory_resource* memory = std::pmr::get_default_resource())
       : options_(options), timers_(timers), lanes_(memory), places_(memory) {}
 
+  /// How much of its lane an operation needs; `all` = exclusive.
   enum class Share : std::uint8_t { one, all };
   struct Write {
     OpId id{};
@@ -42,53 +42,52 @@ class WritePipeline {
   };
 
   enum class Entry : std::uint8_t { started, queued, full, misses_deadline };
-  /// A write wants to start. `misses_deadline`: it could not make its deadline behind the writes before it.
+  /// Starts, queues or rejects a write. `misses_deadline`: it would time out in the queue.
   Entry enter(const Write& write, TimePoint now);
 
-  /// A write that waited gave up.
+  /// Removes a queued write.
   void abandon(const Place& place, OpId write, TimePoint now);
 
-  /// A place is free again: at once, or (`settle`) after `lane_settle`.
+  /// When `leave` frees the place: at once, or after `lane_settle`.
   enum class Leave : std::uint8_t { at_once, settle };
   void leave(const Place& place, Leave how, TimePoint now);
 
-  /// Those whose turn it is, in order. Who is `started` holds a place from here on; who is `late` has too little time
-  /// left: sent now, it would end with an unknown outcome.
+  /// Dequeued writes, in order. The `started` ones now hold their place. The `late` ones have so little time left that
+  /// sending them would end in an unknown outcome.
   struct Turns {
     std::vector<OpId> started;
     std::vector<OpId> late;
   };
   Turns take_ready(std::uint32_t lane, TimePoint now);
-  /// A lane in which somebody may start, or has given up: `take_ready` is to be asked, and when a timer of the lane is
-  /// due. None = there is none.
+  /// Returns the next lane whose queue has changed, if any. Call `take_ready` for it, and when a lane's timer fires.
   [[nodiscard]] std::optional<std::uint32_t> take_changed();
 
-  /// When somebody may start without anything else happening; none = never.
+  /// When a queued write can start without any further event; none = never.
   [[nodiscard]] std::optional<TimePoint> next_ready(std::uint32_t lane) const;
 
-  /// A write of this lane took so long on the wire; what `enter` estimates with.
-  void observe(std::uint32_t lane, Duration time_on_wire);
+  /// Records a write's latency, for estimates of the queueing time.
+  void observe(std::uint32_t lane, Duration latency);
 
-  /// When the request of a write may go on the wire. After a search for the leader, or a loop that was blocked, those
-  /// of several writes would leave together.
+  /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
+  /// blocked loop, several started writes would be sent together.
   [[nodiscard]] TimePoint next_send(std::uint32_t lane) const;
   void sent(std::uint32_t lane, TimePoint now);
 
-  // What became of writes that were confirmed.
-  /// `late`: what told that came so long after the acknowledgement that a lost write could hardly have been recognised.
+  // Feedback from read-backs.
+  /// `late`: the read-back was almost too late to detect a loss.
   void on_kept(const Place& place, bool late);
   void on_lost(const Place& place, TimePoint now);
   void on_reliable_server() { pace_.lift(); }
-  /// Somebody else writes here too.
+  /// Another client writes to this place too.
   void on_conflict(const Place& place, TimePoint now) { contention_.on_conflict(place, now); }
-  /// To how many commits of the server writers of this place should spread, so that about half of their writes meet
-  /// nobody else's; 0 = nobody else has been noticed for some seconds.
+  /// The backoff window in server commits, sized so that about half of the writes avoid a conflict; 0 = no conflict in
+  /// the last few seconds.
   [[nodiscard]] std::uint32_t contention(const Place& place, TimePoint now) const;
 
   [[nodiscard]] std::size_t queued(std::uint32_t lane) const;
-  /// Places taken, settling ones included.
+  /// The number of the lane's writes that are in flight or settling.
   [[nodiscard]] std::size_t taken(std::uint32_t lane) const;
-  /// The same of all lanes.
+  /// The number of held places in all lanes.
   [[nodiscard]] std::size_t places() const { return places_.size(); }
 
   /// Whether any number of writes of a shard may be in flight.
@@ -101,8 +100,7 @@ class WritePipeline {
     TimePoint deadline{};
     Share share{};
   };
-  // A place that is taken: by a write in flight, by one that is first among those that wait for the lane, or by one
-  // that settles.
+  // A place that is held by a write that is in flight, is in `Lane::ready`, or is settling.
   struct Taken {
     std::optional<TimePoint> settles{};
     std::list<Waiting> waiting{};
@@ -110,21 +108,21 @@ class WritePipeline {
   struct Lane {
     std::uint32_t in_flight = 0;
     std::size_t queued = 0;
-    bool exclusive = false;               // the one in flight has all of the lane
-    std::list<Waiting> ready{};           // whose place is theirs, in the order of submission
-    std::list<std::uint64_t> settling{};  // keys, in the order in which they have settled
-    TimePoint quiet{};                    // what settles has ended by then
-    TimePoint closed_until{};             // an exclusive operation settles
+    bool exclusive = false;               // an exclusive operation is in flight
+    std::list<Waiting> ready{};           // hold their place and wait for the lane, in the order of submission
+    std::list<std::uint64_t> settling{};  // keys of settling places, earliest first
+    TimePoint quiet{};                    // when the last of them becomes free
+    TimePoint closed_until{};             // while an exclusive operation settles
     TimePoint next_start{};
     TimePoint next_send{};
-    Duration typical_write{};  // moving average while it is busy; 0 = nothing known yet
+    Duration typical_write{};  // moving average of the latency; 0 = unknown
   };
 
   void start_ready(std::uint32_t id, Lane& lane, Turns& turns, TimePoint now);
-  [[nodiscard]] Place normal(const Place& place) const;
+  [[nodiscard]] Place effective_place(const Place& place) const;
   void settle(std::uint32_t id, Lane& lane, TimePoint now);
   void free(Lane& lane, const Place& place);
-  /// When this much of the lane is free by time alone; none if an answer has to come first.
+  /// When the lane can start an operation with this share; none if one in flight has to end first.
   [[nodiscard]] std::optional<TimePoint> free_at(const Lane& lane, Share share) const;
   [[nodiscard]] bool may_start(const Lane& lane, Share share, TimePoint now) const;
   void begin(std::uint32_t id, Lane& lane, Share share, TimePoint now);
