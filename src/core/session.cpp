@@ -155,6 +155,7 @@ void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
 }
 
 void Session::fail(const Operation& op, Error error, TimePoint now) {
+  if (op.write.acknowledged()) error.message += "; the write was acknowledged, but could not be confirmed";
   finish(op.id(), tl::make_unexpected(std::move(error)), now);
 }
 

@@ -381,6 +381,27 @@ TEST_CASE("The same bytes of an earlier write are somebody else's, and no update
   }
 }
 
+TEST_CASE("The error of a put whose node stays down after the acknowledgement mentions the acknowledgement") {
+  Confirming script;
+  const auto put = script.put(0);
+  script.before(missing());
+  script.acknowledge(4);
+  for (; put.pending(); script.wait(1ms)) {
+    for (const OnWire& request : script.unanswered()) script.answer(request, not_sent());
+  }
+  REQUIRE(put.failed_with(ErrorCode::unavailable));
+  CHECK(put.error().maybe_applied);
+  CHECK(put.error().message == "connection refused; the write was acknowledged, but could not be confirmed");
+}
+
+TEST_CASE("A put that was never sent ends without maybe_applied") {
+  Confirming script{{.confirm = Confirm::never}};
+  const auto put = script.put(0);
+  script.answer(script.expect(a_put), not_sent());
+  script.cancel(put);
+  CHECK_FALSE(put.error().maybe_applied);
+}
+
 TEST_CASE("An entry that is found after the node was gone may be older than the acknowledged put") {
   Confirming script;
   const auto put = script.put(0);

@@ -95,7 +95,6 @@ Error Operation::error(ErrorCode code, std::string_view message) const {
   const bool may_be_repetition = code == ErrorCode::precondition_failed && request_.user_idempotency_key;
   result.maybe_applied = (in_flight.any() && effect() == Effect::write) || write.unknown_outcome() ||
                          write.acknowledged() || may_be_repetition;
-  if (write.acknowledged()) result.message += "; the write was acknowledged, but could not be confirmed";
   return result;
 }
 
