@@ -18,6 +18,8 @@ norikv_core_sources = files(
     'routing/router.cpp',
     'session.cpp',
     'session_cluster.cpp',
+    'session_control.cpp',
+    'session_ending.cpp',
     'session_replies.cpp',
     'session_requests.cpp',
     'session_search.cpp',

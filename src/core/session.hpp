@@ -106,7 +106,12 @@ class Session {
   // session.cpp: an operation from its start to its end
   void run(TimePoint now);
   void advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at = {});
+  void send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at = {});
+  void apply_decision(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now);
+  void pause(Operation& op, TimePoint until, Waits waits);
   void finish(OpId id, Outcome&& outcome, TimePoint now);
+
+  // session_ending.cpp: ending an operation wherever it waits
   void fail(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   void fail(const Operation& op, Error error, TimePoint now);
   void on_deadline(OpId id, TimePoint now);
@@ -114,12 +119,12 @@ class Session {
   void stop_searching(Operation& op);
   void leave_queue(Operation& op);
   void abandon_calls(Operation& op, ErrorCode why, TimePoint now);
-  void pause(Operation& op, TimePoint until, Waits waits);
+
+  // session_control.cpp: start, timers and close
   void on_timer(const TimerToken& token, TimePoint now);
   void fail_all(TimePoint now);
 
   // session_requests.cpp: from an operation to a request
-  void send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at = {});
   void launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now);
   void schedule_second(Operation& op, TimePoint now);
   void send_second(Operation& op, TimePoint now);
@@ -140,7 +145,6 @@ class Session {
   void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_final, TimePoint now);
-  void apply_decision(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now);
   void retry_at(Operation& op, TimePoint wanted, TimePoint now);
   void on_node_answer(std::size_t node, TimePoint now);
   void on_request_timeout(const CallRecord& call, TimePoint now);
@@ -156,12 +160,12 @@ class Session {
   void write(Operation& op);
   [[nodiscard]] bool keep_pace(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
   void on_acknowledged(Operation& op, const CallRecord& call, Version version, TimePoint now);
-  void on_unknown_fate(Operation& op, const std::optional<Entry>& found, TimePoint now);
   void on_read_back(Operation& op, const CallRecord& call, const std::optional<Entry>& found, TimePoint now);
+  void on_unknown_fate(Operation& op, const std::optional<Entry>& found, TimePoint now);
   [[nodiscard]] Decision on_stage_failed(Operation& op, FailedAttempt attempt);
   void on_read_forbidden(Operation& op);
-  void on_first_read_failed(Operation& op, TimePoint now);
-  void on_read_back_failed(Operation& op, TimePoint now);
+  void give_up_first_read(Operation& op, TimePoint now);
+  void give_up_read_back(Operation& op, TimePoint now);
   void complete(Operation& op, Version version, TimePoint now);
   void fail_condition(Operation& op, const std::optional<Entry>& found, TimePoint now);
   [[nodiscard]] bool trusts_leader(const Operation& op) const;

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/grpc_status.hpp"
 #include "core/operations/success.hpp"
 #include "core/session.hpp"
 #include "util/text.hpp"
@@ -17,20 +16,6 @@ Success nothing(wire::Method method) {
 }
 
 }  // namespace
-
-void Session::on_reply(Reply&& reply, TimePoint now) {
-  const std::optional<CallRecord> call = calls_.take(reply.id);
-  if (!call) return;
-  if (reply.status == 0) tokens_.on_accepted(call->token);
-  if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
-  if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
-    op->in_flight.remove(reply.id);
-    handle_reply(*op, *call, reply, now);
-  } else {
-    handle_abandoned_reply(*call, reply, now);
-  }
-  run(now);
-}
 
 /// The operation has ended, but the reply still shows whether the node is reachable and a write's outcome is known.
 void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now) {
@@ -101,7 +86,7 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   record_attempt(op, call, verdict.code, util::one_line(verdict.detail), now);
 
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict, metadata);
-  FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.effect(),
+  FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.stage_effect(),
                         call.node, hint,         call.token};
   attempt.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
                   router_.has_moved(op.shard(), call.node);
@@ -178,28 +163,6 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
 
 void Session::on_request_timeout(const CallRecord& call, TimePoint now) {
   if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
-}
-
-void Session::apply_decision(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now) {
-  // If another request is in flight, wait for its reply. Only a search, or a repeat with the other name of the
-  // consistency level, continues in parallel.
-  const bool in_parallel = op.route.searching() || decision.kind == Decision::Kind::repeat;
-  if (op.in_flight.any() && (!in_parallel || decision.kind == Decision::Kind::finish)) return schedule_second(op, now);
-  switch (decision.kind) {
-    case Decision::Kind::reroute:
-      return operations_.resume(op);
-    case Decision::Kind::repeat:
-      // The node may have been removed while the request was in flight.
-      return topology_.cluster().present(call.node) ? send(op, call.node, now) : operations_.resume(op);
-    case Decision::Kind::wait:
-      return retry_at(op, decision.until, now);
-    case Decision::Kind::read_again:
-      return begin_stages(op, now);
-    case Decision::Kind::finish:
-      if (op.stage() == Stage::read_back) return on_read_back_failed(op, now);
-      if (op.reads_for_write()) return on_first_read_failed(op, now);
-      return fail(op, op.last_error(), now);
-  }
 }
 
 void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {

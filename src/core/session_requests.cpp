@@ -6,27 +6,6 @@
 // Sending the requests of an operation.
 namespace norikv::core {
 
-void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at) {
-  // The pending reply or the deadline timer continues the operation.
-  if (router_.has_request_at(op, node) || op.request().deadline <= now) return;
-  if (!may_send(op, now)) return await_token(op);
-  leave_queue(op);  // it waits for one slot at a time
-  if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
-  const bool has_turn = admitted_at == node || !calls_.has_queue(node);
-  if (!has_turn || !calls_.has_slot(node, now)) {
-    op.wait_for_slot(node);
-    return calls_.enqueue(node, op.id(), op.shard());
-  }
-  if (op.effect() == Effect::write) {
-    writes_.sent(op.request().place().lane, now);
-    op.write.on_sent(now);
-    if (!trusts_leader(op)) confirmer_.on_sent(now);
-  }
-  launch(op, node, op.take_reason(), now);
-  // Not for a write, which may go to a former leader on purpose: that node may know the idempotency key.
-  if (op.effect() == Effect::read) schedule_second(op, now);
-}
-
 void Session::launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now) {
   const Request& request = op.request();
   const Dialect dialect = calls_.dialect(node);
@@ -81,9 +60,9 @@ void Session::send_second(Operation& op, TimePoint now) {
   if (op.route.wants_leader()) {
     if (!router_.hangs_at_old_leader(op)) return;
     const std::size_t leader = *topology_.cluster().known_leader(op.shard());
-    if (op.effect() == Effect::read && !router_.can_send_to(op, leader, now)) return schedule_second(op, now);
+    if (op.stage_effect() == Effect::read && !router_.can_send_to(op, leader, now)) return schedule_second(op, now);
     counters.requests.moved_attempts.add();
-    if (op.effect() == Effect::write) return calls_.cancel(op.in_flight.first());
+    if (op.stage_effect() == Effect::write) return calls_.cancel(op.in_flight.first());
     return launch(op, leader, AttemptReason::moved, now);
   }
   const std::optional<std::size_t> node = router_.rounds().other_replica(op.shard(), *op.route.last_node(), now);

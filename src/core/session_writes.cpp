@@ -226,7 +226,7 @@ Decision Session::on_stage_failed(Operation& op, FailedAttempt attempt) {
   const bool reads = reads_before_retry(op, verdict, trusts_leader(op));
   if (reads || !writes_.unlimited()) attempt.settle = settle;
   const Decision decision = op.retries.after(attempt, op.route);
-  if (gives_up_first_read(op, verdict)) return {Decision::Kind::finish};
+  if (first_read_keeps_failing(op, verdict)) return {Decision::Kind::finish};
   if (reads && decision.kind != Decision::Kind::finish) op.enter(Stage::read_back);
   if (!reads_again_after(op, verdict)) return decision;
 
@@ -243,7 +243,7 @@ void Session::on_read_forbidden(Operation& op) {
 }
 
 /// Called when the first read will not be retried. If the node itself has failed it, the write proceeds without it.
-void Session::on_first_read_failed(Operation& op, TimePoint now) {
+void Session::give_up_first_read(Operation& op, TimePoint now) {
   const Verdict& verdict = op.retries.last_verdict();
   const bool server_fails = verdict.failure == Failure::permanent || verdict.failure == Failure::ambiguous;
   if (!verdict.node_answered || !server_fails) return fail(op, op.last_error(), now);
@@ -251,9 +251,9 @@ void Session::on_first_read_failed(Operation& op, TimePoint now) {
   write(op);
 }
 
-/// Called when the read-back will not be retried, as when the node has died and no leader is found in time: the write
-/// ends with `maybe_applied`. Only if the server forbids reading does the write proceed unconfirmed.
-void Session::on_read_back_failed(Operation& op, TimePoint now) {
+/// The write ends with `maybe_applied`; it proceeds unconfirmed only if the server forbids reading. A write whose node
+/// stays down usually does not get here: it waits for a leader until `on_deadline`.
+void Session::give_up_read_back(Operation& op, TimePoint now) {
   if (op.retries.last_verdict().code != ErrorCode::permission_denied) {
     Error error = op.write.acknowledged() ? op.last_error() : op.error_of(*op.write.unknown_outcome());
     return fail(op, std::move(error), now);

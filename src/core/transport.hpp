@@ -22,7 +22,7 @@ namespace norikv::core {
 
 /// Whether a failed call can have reached the server.
 enum class Sent : std::uint8_t {
-  not_sent,             ///< Nothing of it left this process.
+  not_sent,             ///< Nothing of it left this process, as when the connection was refused.
   refused_unprocessed,  ///< The peer reported it as unprocessed (GOAWAY above the last stream, REFUSED_STREAM).
   unknown,              ///< It may have been executed. Also used for every status from the server itself.
 };

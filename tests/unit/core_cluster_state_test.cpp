@@ -43,7 +43,7 @@ struct Cluster {
     return apply(state.on_hint(shard, node, asked, tick()));
   }
   ClusterState::Change refuse(std::uint32_t shard, std::size_t node, TimePoint asked) {
-    return apply(state.on_refusal(shard, node, "refusal", asked, tick()));
+    return apply(state.forget_leader(shard, node, "refusal", asked, tick()));
   }
   [[nodiscard]] std::int32_t leader(std::uint32_t shard) const { return state.leader(shard); }
   [[nodiscard]] const NodeView& node(std::size_t index) const { return state.snapshot()->nodes[index]; }

@@ -160,8 +160,8 @@ ClusterState::Change ClusterState::on_hint(std::uint32_t shard, std::size_t lead
   return change;
 }
 
-ClusterState::Change ClusterState::on_refusal(std::uint32_t shard, std::size_t node, std::string cause, TimePoint asked,
-                                              TimePoint now) {
+ClusterState::Change ClusterState::forget_leader(std::uint32_t shard, std::size_t node, std::string cause,
+                                                 TimePoint asked, TimePoint now) {
   Change change;
   if (leader(shard) != static_cast<std::int32_t>(node) || asked < shards_[shard].changed) return change;
   change.cause = std::move(cause);

@@ -74,8 +74,8 @@ class ClusterState {
   /// The reply to a request sent at `asked` named another node as the leader.
   [[nodiscard]] Change on_hint(std::uint32_t shard, std::size_t leader, TimePoint asked, TimePoint now);
   /// The node refused a request that was sent at `asked`, or could not be reached for it.
-  [[nodiscard]] Change on_refusal(std::uint32_t shard, std::size_t node, std::string cause, TimePoint asked,
-                                  TimePoint now);
+  [[nodiscard]] Change forget_leader(std::uint32_t shard, std::size_t node, std::string cause, TimePoint asked,
+                                     TimePoint now);
   [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause);
   /// The node acknowledged a write to this shard: its views have to list it from now on.
   void on_written(std::uint32_t shard, std::size_t node, TimePoint now);

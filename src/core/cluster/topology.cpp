@@ -64,7 +64,7 @@ void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_
                              TimePoint now) {
   std::string cause{why};
   cause += " " + cluster_.address(node);
-  apply(cluster_.on_refusal(shard, node, std::move(cause), asked, now));
+  apply(cluster_.forget_leader(shard, node, std::move(cause), asked, now));
 }
 
 // --- changes ---

@@ -27,7 +27,7 @@ void Operation::enter(Stage stage) {
 }
 
 std::string Operation::suffix(Dialect dialect) const {
-  if (effect() == Effect::read) {
+  if (stage_effect() == Effect::read) {
     const std::optional<std::string>& text = request_.consistency_text;
     return wire::encode_consistency(text ? std::string_view{*text} : consistency_text(request_.consistency, dialect),
                                     method());
@@ -93,7 +93,7 @@ Error Operation::error(ErrorCode code, std::string_view message) const {
   failures.add_to(result);
   // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
   const bool may_be_repetition = code == ErrorCode::precondition_failed && request_.user_idempotency_key;
-  result.maybe_applied = (in_flight.any() && effect() == Effect::write) || write.unknown_outcome() ||
+  result.maybe_applied = (in_flight.any() && stage_effect() == Effect::write) || write.unknown_outcome() ||
                          write.acknowledged() || may_be_repetition;
   return result;
 }

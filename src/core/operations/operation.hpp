@@ -60,9 +60,9 @@ class Operation {
   }
   /// The fields that are appended to the payload for a node with this dialect.
   [[nodiscard]] std::string suffix(Dialect dialect) const;
-  [[nodiscard]] Effect effect() const { return effect_of(method()); }
+  [[nodiscard]] Effect stage_effect() const { return effect_of(method()); }
   /// Whether the request is safe to send twice.
-  [[nodiscard]] bool repeatable() const { return effect() == Effect::read || request_.has_idempotency_key; }
+  [[nodiscard]] bool repeatable() const { return stage_effect() == Effect::read || request_.has_idempotency_key; }
   /// Whether the request is a read that serves only to confirm the write.
   [[nodiscard]] bool reads_for_write() const {
     return stage() == Stage::read_back || (stage() == Stage::first_read && !request_.conditional);

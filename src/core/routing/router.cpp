@@ -36,7 +36,7 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
   const bool breaker_closed = preferred && calls_.breaker_closed(*preferred);
   // A retried write goes to the node that may know its idempotency key, even if there is a new leader. It queues for a
   // slot there only if the node is healthy.
-  if (preferred && op.effect() == Effect::write && (breaker_closed || calls_.has_slot(*preferred, now)))
+  if (preferred && op.stage_effect() == Effect::write && (breaker_closed || calls_.has_slot(*preferred, now)))
     return {preferred};
   if (leader && cluster_.leader_is_confirmed(shard)) return {leader};
   // A leader that is unconfirmed or down is tried only by the operation that got the hint, the searcher, and operations
@@ -44,8 +44,8 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
   if (route.hinted() && cluster_.present(*route.hinted())) return {route.hinted()};
   const bool may_try = route.searching() || !route.wants_leader();
   if (leader && may_try && !op.route.refused_by(*leader) && can_send_to(op, *leader, now)) return {leader};
-  if (breaker_closed) return {preferred};
-  if (!may_try) return {};  // it waits for the search
+  if (breaker_closed) return {preferred};  // a read also tries its node once more before it needs a search
+  if (!may_try) return {};                 // it waits for the search
   // Use the slot that the operation has waited for, because the next node may be full too.
   if (admitted_at && !op.route.refused_by(*admitted_at) && can_send_to(op, *admitted_at, now)) return {admitted_at};
   const std::size_t next = next_in_round(op, now);
@@ -120,7 +120,7 @@ std::optional<Duration> Router::second_request_after(const Operation& op) const 
   if (!op.repeatable() || op.in_flight.two()) return std::nullopt;
   const RetryOptions& retry = env_.options.retry;
   if (hangs_at_old_leader(op)) return std::max(retry.moved_patience, min_moved_patience);
-  if (op.effect() == Effect::write || (op.route.wants_leader() && !op.route.searching())) return std::nullopt;
+  if (op.stage_effect() == Effect::write || (op.route.wants_leader() && !op.route.searching())) return std::nullopt;
   const Duration after = op.route.searching() ? retry.join_probe_after : retry.hedge_after;
   if (after <= Duration{0}) return std::nullopt;
   return after;

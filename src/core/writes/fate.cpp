@@ -54,7 +54,7 @@ bool was_recognised(const WriteFacts& write, const Entry& found, TimePoint now) 
 }  // namespace
 
 Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now) {
-  // An entry that expires uncovers an older one. That is neither this write, whatever its bytes, nor a later one.
+  // Either an expiry has uncovered an older entry, which may have the same bytes, or a restart has renumbered entries.
   if (found && write.before && found->version.index < write.before->version.value_or(Version{}).index)
     return Fate::unknown;
   if (!write.answered) return fate_of_unanswered(write, found, own, now);

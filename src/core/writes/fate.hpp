@@ -54,6 +54,8 @@ enum class Fate : std::uint8_t {
 /// | nothing                              | lost                           | unknown                    |
 /// | the old bytes under another version  | replaced                       | unknown (the node is back) |
 ///
+/// Before any other rule, a version below that of the first read means unknown, whatever the bytes.
+///
 /// A write that took effect must never be reported as lost or as a conflict, because other clients may have used its
 /// value. Their writes take the typical latency, on NoriKV 0.1.0 up to one commit interval. So a changed key is
 /// conclusive only for that long, at most `read_back_window`, and never if the server itself was slow. `own`: the entry

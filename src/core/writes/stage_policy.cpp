@@ -17,7 +17,7 @@ bool first_read_is_stale(const Operation& op, bool trusted, TimePoint now) {
   return !op.write.unknown_outcome() || !trusted;
 }
 
-bool gives_up_first_read(const Operation& op, const Verdict& verdict) {
+bool first_read_keeps_failing(const Operation& op, const Verdict& verdict) {
   constexpr std::uint32_t max_failures = 3;
   return op.stage() == Stage::first_read && op.reads_for_write() && verdict.failure == Failure::ambiguous &&
          verdict.node_answered && op.failures.count() >= max_failures;
@@ -25,7 +25,7 @@ bool gives_up_first_read(const Operation& op, const Verdict& verdict) {
 
 bool reads_again_after(const Operation& op, const Verdict& verdict) {
   const Request& request = op.request();
-  if (!request.conditional || op.effect() != Effect::write || op.write.unknown_outcome()) return false;
+  if (!request.conditional || op.stage_effect() != Effect::write || op.write.unknown_outcome()) return false;
   if (!request.only_client_checks())
     return verdict.code == ErrorCode::precondition_failed && request.conditional->may_decide_again();
   return verdict.failure == Failure::not_leader || verdict.failure == Failure::unavailable ||

@@ -11,7 +11,7 @@ namespace norikv::core {
 [[nodiscard]] bool first_read_is_stale(const Operation& op, bool trusted, TimePoint now);
 
 /// Whether a write goes without its first read: a server that fails to read repeatedly may still accept writes.
-[[nodiscard]] bool gives_up_first_read(const Operation& op, const Verdict& verdict);
+[[nodiscard]] bool first_read_keeps_failing(const Operation& op, const Verdict& verdict);
 
 /// Whether a conditional write that was certainly not applied repeats its first read: the key has changed, or may
 /// change before the retry without the server checking it.

@@ -1,0 +1,134 @@
+#include <utility>
+
+#include "core/session.hpp"
+
+// The session as a whole: start, timers, close, and queries.
+namespace norikv::core {
+
+Session::Session(const ClientOptions& options, std::uint64_t seed)
+    : env_(options, seed),
+      tokens_(options.tokens),
+      topology_(env_),
+      streams_(env_),
+      observer_(env_, topology_.cluster()),
+      operations_(options.total_shards, env_.out, &env_.memory),
+      calls_(env_, topology_.cluster().index_count()),
+      router_(env_, topology_.cluster(), calls_),
+      writes_(options.writes, env_.timers, &env_.memory),
+      confirmer_(env_, topology_.cluster().index_count()),
+      readiness_(env_),
+      budget_(options.retry.budget) {
+  const ClusterState& cluster = topology_.cluster();
+  for (std::size_t node = 0; node < cluster.index_count(); ++node) streams_.add(node, cluster.address(node), {});
+}
+
+void Session::start(TimePoint now) {
+  streams_.start(now);
+  run(now);
+}
+
+void Session::cancel(OpId id, TimePoint now) {
+  fail(id, ErrorCode::cancelled, "cancelled", now);
+  run(now);
+}
+
+void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoint now) {
+  observer_.on_refusal(kind, error.code, now);
+  env_.out.deliveries.emplace_back(
+      Completion{std::move(callback), tl::make_unexpected(std::move(error)), std::nullopt});
+}
+
+std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback callback) {
+  const std::uint64_t id = readiness_.wait(need, deadline, std::move(callback));
+  if (closing_.begun) readiness_.fail(id, ErrorCode::closed, "the client is closed");
+  readiness_.on_nodes(topology_.cluster().nodes_up(), topology_.cluster().node_count());
+  return id;
+}
+
+void Session::advance_to(TimePoint now) {
+  while (const std::optional<TimerToken> token = env_.timers.take_due(now)) on_timer(*token, now);
+  run(now);
+}
+
+void Session::on_timer(const TimerToken& token, TimePoint now) {
+  switch (token.kind) {
+    case TimerKind::operation_deadline:
+      return on_deadline(OpId{token.subject}, now);
+    case TimerKind::operation_wake:
+      if (Operation* op = operations_.find(OpId{token.subject})) {
+        if (op->waits() == Waits::pause) op->route.on_pause_end();
+        operations_.resume(*op);
+      }
+      return;
+    case TimerKind::operation_second:
+      if (Operation* op = operations_.find(OpId{token.subject})) send_second(*op, now);
+      return;
+    case TimerKind::loop_check:
+      return confirmer_.check_loop(now);
+    case TimerKind::lane:
+      return start_writes(static_cast<std::uint32_t>(token.subject), now);
+    case TimerKind::node_slot:
+      return calls_.mark_changed(token.subject);
+    case TimerKind::view:
+      topology_.on_view_timer(token.subject, now);
+      return after_view(now);
+    case TimerKind::watch:
+      return on_stream_timer(token.subject, now);
+    case TimerKind::ready_deadline:
+      return readiness_.fail(token.subject, ErrorCode::deadline_exceeded, why_not_ready());
+    case TimerKind::token:
+      // Operations for which this token was refused will wait again.
+      if (tokens_.use(now) != nullptr) resume_token_waiters(now);
+      return;
+    case TimerKind::close_grace:
+      return fail_all(now);
+  }
+}
+
+void Session::close(Duration grace, TimePoint now) {
+  const TimePoint ends = now + grace;
+  if (!std::exchange(closing_.begun, true)) {
+    streams_.close();
+    topology_.close();
+    readiness_.fail_all(ErrorCode::closed, "the client was closed");
+  } else if (ends >= closing_.grace_ends) {
+    return;  // the earliest end applies
+  }
+  closing_.grace_ends = ends;
+  env_.timers.cancel(closing_.timer);
+  if (grace <= Duration{0})
+    fail_all(now);
+  else
+    closing_.timer = env_.timers.schedule(ends, {TimerKind::close_grace, 0});
+  run(now);
+}
+
+void Session::fail_all(TimePoint now) {
+  for (const OpId id : operations_.ids()) fail(id, ErrorCode::closed, "the client was closed", now);
+}
+
+// --- outputs ---
+
+Ticket* Session::undecided(OpId id) {
+  Operation* const op = operations_.find(id);
+  return op == nullptr ? nullptr : &op->ticket();
+}
+
+bool Session::busy() const {
+  return operations_.size() > 0 || !readiness_.empty() || !env_.out.deliveries.empty() || operations_.draining();
+}
+
+Session::Held Session::held() const {
+  return {operations_.size(), calls_.size(),   search_.size(), env_.timers.size(), confirmer_.remembered_writes(),
+          calls_.queued(),    writes_.places()};
+}
+
+NodeCounterList Session::node_counters() const {
+  NodeCounterList list;
+  for (std::size_t node = 0; node < calls_.nodes(); ++node) {
+    if (topology_.cluster().present(node)) list.push_back(calls_.counters(node));
+  }
+  return list;
+}
+
+}  // namespace norikv::core

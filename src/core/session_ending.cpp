@@ -1,0 +1,88 @@
+#include <chrono>
+#include <utility>
+
+#include "core/session.hpp"
+#include "util/text.hpp"
+
+// Ending an operation wherever it waits: releasing what it holds, and building its error.
+namespace norikv::core {
+namespace {
+
+// A timer that fires this late means that the application has blocked the loop.
+constexpr Duration noticeable_delay = std::chrono::milliseconds{100};
+
+}  // namespace
+
+/// Removes the operation from the leader search, the token waiters and its node's queue.
+void Session::stop_waiting(Operation& op) {
+  const OpId id = op.id();
+  if (op.route.searching()) stop_searching(op);
+  if (op.waits() == Waits::leader) search_.leave(op.shard(), id);
+  if (op.waits() == Waits::token) token_waiters_.operations.erase(id);
+  leave_queue(op);
+}
+
+void Session::stop_searching(Operation& op) {
+  op.route.stop_search();
+  search_.stop(op.shard(), op.id(), op.route.rotation());
+}
+
+void Session::leave_queue(Operation& op) {
+  if (const std::optional<std::size_t> node = op.leave_queue()) calls_.leave_queue(*node, op.id());
+}
+
+/// Cancels the operation's requests, which stay in `Calls` until they complete. A write keeps its place until then.
+void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
+  while (op.in_flight.any()) {
+    const CallId id = op.in_flight.first();
+    const CallRecord& call = calls_.at(id);
+    observer_.on_attempt_end(op, call, why, now);
+    const bool holds_place = effect_of(call.method) == Effect::write && op.write.has_place();
+    calls_.abandon(id, holds_place ? std::optional{op.request().place()} : std::nullopt);
+    op.in_flight.remove(id);
+  }
+}
+
+void Session::fail(const Operation& op, Error error, TimePoint now) {
+  if (op.write.acknowledged()) error.message += "; the write was acknowledged, but could not be confirmed";
+  finish(op.id(), tl::make_unexpected(std::move(error)), now);
+}
+
+/// Ends an operation for a reason other than a reply, wherever it waits.
+void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now) {
+  Operation* const op = operations_.find(id);
+  if (op == nullptr) return;
+  std::vector<CallRecord> unanswered;
+  for (const CallId call : {op->in_flight.first(), op->in_flight.second()}) {
+    if (call == CallId{}) continue;
+    unanswered.push_back(calls_.at(call));
+    record_attempt(*op, unanswered.back(), code, "no answer yet", now);
+  }
+  const bool out_of_time = code == ErrorCode::deadline_exceeded;
+  // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
+  // more than a timeout would.
+  const bool tried_all = out_of_time && op->route.searching() && !op->in_flight.any() && op->failures.count() > 0 &&
+                         env_.timers.pending(op->timers.wake);
+  Error error = tried_all ? op->last_error() : op->error(code, why);
+  // Adds the attempts of the search. If no node was reachable, a timeout becomes `unavailable`.
+  if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
+  const bool answer_is_late = out_of_time && now - op->request().deadline < noticeable_delay;
+  fail(*op, std::move(error), now);
+  if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
+  for (const CallRecord& call : unanswered) {
+    calls_.on_no_answer(call.node, now);
+    on_request_timeout(call, now);
+  }
+}
+
+void Session::on_deadline(OpId id, TimePoint now) {
+  const Operation* const op = operations_.find(id);
+  if (op == nullptr) return;
+  std::string why = "out of time";
+  if (op->waits() == Waits::token && !tokens_.failure().empty()) why += "; " + tokens_.failure();
+  if (const Duration late = now - op->request().deadline; late >= noticeable_delay)
+    why += "; the event loop was blocked: it noticed this " + util::to_text(late) + " late";
+  fail(id, ErrorCode::deadline_exceeded, why, now);
+}
+
+}  // namespace norikv::core
