@@ -77,7 +77,8 @@ class Client {
   /// thread that runs the first turn becomes the loop's thread. If the loop later moves to another thread, the old
   /// thread must not call the client until a task posted (`post`) by the new thread has run. The client keeps the loop
   /// alive until the first turn and while operations are pending, but not while it is idle.
-  /// Errors: `invalid_argument`, naming the field and its value; `unavailable` if libuv can't create a handle.
+  /// Errors: `invalid_argument`, naming the field and its value; `unavailable` if libuv can't create a handle, or gRPC
+  /// lacks descriptors or threads.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(uv_loop_s* loop, ClientOptions options);
 
   /// Creates a client with its own loop and thread. Errors: `invalid_argument`, naming the field and its value;

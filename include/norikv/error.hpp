@@ -35,7 +35,7 @@ enum class ErrorCode : int {
   not_found = 15,           ///< The target does not exist. Never from `get`: a missing key is a success.
   already_exists = 16,      ///< The object to create already exists.
   out_of_range = 17,        ///< A message exceeds the server's limit or `max_reply_size`.
-  aborted = 18,             ///< The server aborted the request, or acknowledged a write that it did not store.
+  aborted = 18,             ///< The server aborted the request, or acknowledged a write that could not be confirmed.
   data_loss = 19,           ///< The server lost data.
   unknown = 20,             ///< A status the client does not know.
 };

@@ -17,7 +17,7 @@
 /// The operations of a client with a `std::future` in the place of the callback:
 /// `std::future<Result<Written>> written = future::put(client, "key", "value");`.
 ///
-/// Call these functions and wait for their futures on any thread except the loop's, where waiting would deadlock. As
+/// Wait for the futures on any thread except the loop's, where waiting would deadlock. As
 /// long as the loop runs every future becomes ready: with `closed` if the client closes first, with `cancelled` if the
 /// operation's scope ends. Destroying a future does not cancel the operation.
 namespace norikv::future {

@@ -75,7 +75,7 @@ struct Stats {
   std::uint64_t deadline_exceeded = 0;       ///< Part of `failed`: timed out.
   std::uint64_t maybe_applied = 0;           ///< Part of `failed`: writes with an unknown outcome.
   std::uint64_t attempts = 0;                ///< Requests handed to the transport, probes included.
-  std::uint64_t retries = 0;                 ///< Part of `attempts`: not the first of their operation.
+  std::uint64_t retries = 0;                 ///< Part of `attempts`: after a failed attempt, or beside a slow one.
   std::uint64_t not_leader = 0;              ///< NOT_LEADER answers.
   std::uint64_t probes = 0;                  ///< Searches made only to find a leader; one may take several requests.
   std::uint64_t leader_changes = 0;          ///< Changes of a shard's known leader.

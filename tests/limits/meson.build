@@ -1,5 +1,5 @@
-# A sanitizer needs threads and descriptors of its own, and replaces pthread_create.
-if get_option('b_sanitize') != 'none'
+# AddressSanitizer and ThreadSanitizer need threads and descriptors of their own, and replace pthread_create.
+if get_option('b_sanitize') not in ['none', 'undefined']
   subdir_done()
 endif
 slow_threads = shared_module('slow_threads', 'slow_threads.cpp', build_by_default: false, dependencies: dependency('dl'))
