@@ -66,7 +66,7 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
   Error error = tried_all ? op->last_error() : op->error(code, why);
   // Adds the attempts of the search. If no node was reachable, a timeout becomes `unavailable`.
   if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
-  const bool answer_is_late = out_of_time && now - op->request().deadline < noticeable_delay;
+  const bool answer_is_late = out_of_time && now - noticeable_delay < op->request().deadline;
   fail(*op, std::move(error), now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
   for (const CallRecord& call : unanswered) {
