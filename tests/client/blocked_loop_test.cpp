@@ -57,11 +57,12 @@ TEST_CASE("Answers that came while the loop was blocked count, also after the de
   Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value")) == "ok");
-  const Fault slow = cluster.delay(100ms);
+  const auto scale = static_cast<int>(patience());  // under a sanitizer, sending alone takes longer than 80 ms
+  const Fault slow = cluster.delay(100ms * scale);
   std::vector<GetOutcome> reads(600);  // more than one turn can process
-  for (const GetOutcome& read : reads) guest->get("key", {.timeout = 300ms}, read.callback());
-  guest.loop().run_for(80ms);  // they are sent
-  std::this_thread::sleep_for(500ms);
+  for (const GetOutcome& read : reads) guest->get("key", {.timeout = 300ms * scale}, read.callback());
+  guest.loop().run_for(80ms * scale);  // they are sent
+  std::this_thread::sleep_for(500ms * scale);
   REQUIRE(guest.wait(reads));
   for (const GetOutcome& read : reads) CHECK(ended(read) == "ok");
 }

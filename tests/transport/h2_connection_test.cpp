@@ -13,6 +13,7 @@
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
+#include "support/patience.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
 #include "transport/raw_peer.hpp"
@@ -411,7 +412,7 @@ TEST_CASE("h2: of views that come faster than they are decoded no more than a wi
     client.views.at(id).clear();
   };
   id = client.watch(peer.address());
-  REQUIRE(client.run_until([&] { return told == views; }, 60s));
+  REQUIRE(client.run_until([&] { return told == views; }, 60s * static_cast<int>(patience())));
   // One window, plus the view that is being decoded.
   CHECK(most_waiting <= stream_window + Flood::view_size());
 }
