@@ -55,9 +55,11 @@ TEST_CASE("A loop that was blocked for longer than attempts may take repeats no 
 
 TEST_CASE("Answers that came while the loop was blocked count, also after the deadline") {
   Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "value")) == "ok");
   const auto scale = static_cast<int>(patience());  // under a sanitizer, sending alone takes longer than 80 ms
+  ClientOptions options = cluster.client_options();
+  options.retry.attempt_timeout *= scale;
+  Guest guest{std::move(options)};
+  REQUIRE(ended(guest.put("key", "value")) == "ok");
   const Fault slow = cluster.delay(100ms * scale);
   std::vector<GetOutcome> reads(600);  // more than one turn can process
   for (const GetOutcome& read : reads) guest->get("key", {.timeout = 300ms * scale}, read.callback());
