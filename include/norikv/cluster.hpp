@@ -144,6 +144,8 @@ enum class WarningKind : std::uint8_t {
   write_collision,
   shard_count_mismatch,  ///< The server does not have `ClientOptions::total_shards` shards.
   writes_unconfirmed,    ///< The client lacks read permission, so it can't confirm writes. Reported once.
+  /// A shard keeps acknowledging a write without storing it. Reported once, until the shard stores a write again.
+  writes_dropped,
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(WarningKind kind) noexcept;

@@ -96,6 +96,7 @@ struct Error {
   std::optional<VersionMismatch> mismatch;  ///< With `precondition_failed`, if the server reported them.
   std::vector<Attempt> attempts;            ///< The first and the most recent attempts, oldest first, at most 16.
   std::uint32_t attempts_made = 0;          ///< Total number of attempts.
+  bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
 
   /// Whether and when to retry.
   [[nodiscard]] NORIKV_EXPORT Advice advice() const noexcept;

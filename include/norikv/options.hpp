@@ -80,7 +80,8 @@ struct RetryOptions {
   Backoff ambiguous{std::chrono::milliseconds{25}, std::chrono::seconds{1}};
   /// The server is out of some resource.
   Backoff throttled{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-  /// Timeout of a retryable attempt. Other attempts may run until the operation's deadline.
+  /// Timeout of a retryable attempt. Other attempts may run until the operation's deadline. A read that may be
+  /// opening a shard on its node is left running for a minute, or for this time if that is longer.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};
@@ -211,8 +212,8 @@ struct ClientOptions {
 struct PutOptions {
   std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
   std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
-  /// The key expires this long after the server applied the write. Positive; under 1 ms rounds up. The server loses the
-  /// TTL when it flushes or restarts.
+  /// The key expires this long after the server applied the write. Positive; under 1 ms rounds up. NoriKV 0.1.0 forgets
+  /// it at a restart and at every flush, about every 30 s on an active shard, and expiry can uncover an older value.
   std::optional<Duration> ttl{};
   std::optional<Precondition> precondition{};  ///< `at(version)` or `absent`.
   IdempotencyKey idempotency_key{};            ///< Text or `automatic`.

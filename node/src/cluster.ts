@@ -37,7 +37,7 @@ export interface ConnectionEvent {
 
 /** A problem that no single call can report. */
 export interface WarningEvent {
-  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed';
+  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped';
   message: string;
   node: string | null;
   shard: number;

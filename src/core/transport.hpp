@@ -23,7 +23,7 @@ namespace norikv::core {
 /// Whether a failed call can have reached the server.
 enum class Sent : std::uint8_t {
   not_sent,             ///< Nothing of it left this process, as when the connection was refused.
-  refused_unprocessed,  ///< The peer reported it as unprocessed (GOAWAY above the last stream, REFUSED_STREAM).
+  refused_unprocessed,  ///< The peer is replacing the connection, and its GOAWAY names the call as not taken.
   unknown,              ///< It may have been executed. Also used for every status from the server itself.
 };
 
@@ -52,6 +52,9 @@ struct Reply {
   /// Initial and trailing metadata under the keys the core asks about (`wanted_metadata`); each value at most 1024
   /// bytes. Only with status != 0.
   Metadata metadata;
+  /// The HTTP status of an answer without `grpc-status`, which is a proxy's and not the node's; otherwise 0. `status`
+  /// is then not 0, and `message` names the HTTP status and its likely cause.
+  int http_status = 0;
 };
 
 /// The reply metadata a transport passes on; all other is dropped unread.

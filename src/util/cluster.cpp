@@ -56,6 +56,8 @@ std::string_view to_string(WarningKind kind) noexcept {
       return "shard_count_mismatch";
     case WarningKind::writes_unconfirmed:
       return "writes_unconfirmed";
+    case WarningKind::writes_dropped:
+      return "writes_dropped";
   }
   return "unknown";
 }

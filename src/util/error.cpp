@@ -171,6 +171,7 @@ std::string_view to_string(Advice advice) noexcept {
 }
 
 Advice Error::advice() const noexcept {
+  if (permanent) return Advice::do_not_retry;
   const Advice advice = facts(code).advice;
   // `retry_now` promises that nothing was applied: the other version may be the work of our own earlier attempt.
   return advice == Advice::retry_now && maybe_applied ? Advice::retry_later : advice;
