@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <iterator>
 
@@ -13,13 +12,15 @@ enum class OpId : std::uint64_t {};     ///< One operation of a user, or one pro
 enum class CallId : std::uint64_t {};   ///< One request in flight.
 enum class WatchId : std::uint64_t {};  ///< One topology stream.
 
-/// Removes an operation from a queue, if it is there. Fast for the two common cases: timeouts remove from the front,
-/// and bulk cancellation from the back.
-template <class Waiting, class Id = std::identity>
-void erase_waiter(std::deque<Waiting>& waiting, OpId id, Id id_of = {}) {
+/// Removes an operation from a queue; false if it is not there. Fast for the two common cases: timeouts remove from the
+/// front, and bulk cancellation from the back.
+template <class Queue, class Id = std::identity>
+bool erase_waiter(Queue& waiting, OpId id, Id id_of = {}) {
   const bool last = !waiting.empty() && std::invoke(id_of, waiting.back()) == id;
   const auto place = last ? std::prev(waiting.end()) : std::ranges::find(waiting, id, id_of);
-  if (place != waiting.end()) waiting.erase(place);
+  if (place == waiting.end()) return false;
+  waiting.erase(place);
+  return true;
 }
 
 }  // namespace norikv::core

@@ -20,6 +20,7 @@ norikv_core_sources = files(
     'session_cluster.cpp',
     'session_control.cpp',
     'session_ending.cpp',
+    'session_openings.cpp',
     'session_replies.cpp',
     'session_requests.cpp',
     'session_search.cpp',
@@ -31,7 +32,7 @@ norikv_core_sources = files(
     'writes/confirmer.cpp',
     'writes/entry_owners.cpp',
     'writes/fate.cpp',
-    'writes/stage_policy.cpp',
+    'writes/write_fsm.cpp',
     'writes/write_pipeline.cpp')
 norikv_core = static_library('norikv_core', norikv_core_sources,
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,

@@ -47,6 +47,9 @@ void Session::run(TimePoint now) {
     }
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
+  if (closed()) {
+    for (const CallId call : openings_.calls()) calls_.cancel(call);
+  }
   if (tokens_.enabled()) poll_token_cache(now);
 }
 
@@ -61,10 +64,15 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   if (op.in_flight.two() || op.request().deadline <= now) return;
   // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
-  if (op.stage_effect() == Effect::write && !keep_pace(op, now, admitted_at)) return;
+  if (op.stage_effect() == Effect::write) {
+    const auto waited = admitted_at ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
+    const step::Send next = op.write.on_ready_to_send(write_context(now), waited);
+    if (next.not_before) return pause(op, *next.not_before, Waits::turn);
+    if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
+  }
   const Router::Target target = router_.next_target(op, now, admitted_at);
   if (target.node) return send(op, *target.node, now, admitted_at);
-  op.write.release_interval();  // its first read may be stale after the wait
+  op.write.on_no_node();
   if (target.at) return pause(op, *target.at, Waits::pause);
   await_leader(op, now);
 }
@@ -77,16 +85,13 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   if (!may_send(op, now)) return await_token(op);
   leave_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
+  if (router_.must_wait(op, node)) return await_opening(op, now);
   const bool has_turn = admitted_at == node || !calls_.has_queue(node);
   if (!has_turn || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
     return calls_.enqueue(node, op.id(), op.shard());
   }
-  if (op.stage_effect() == Effect::write) {
-    writes_.sent(op.request().place().lane, now);
-    op.write.on_sent(now);
-    if (!trusts_leader(op)) confirmer_.on_sent(now);
-  }
+  if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));
   launch(op, node, op.take_reason(), now);
   // Not for a write, which may go to a former leader on purpose: that node may know the idempotency key.
   if (op.stage_effect() == Effect::read) schedule_second(op, now);
@@ -98,6 +103,10 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
 void Session::on_reply(Reply&& reply, TimePoint now) {
   const std::optional<CallRecord> call = calls_.take(reply.id);
   if (!call) return;
+  if (call->opens) {
+    openings_.end(call->node, call->shard);
+    resume_opening_waiters(call->shard);
+  }
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
@@ -124,11 +133,11 @@ void Session::apply_decision(Operation& op, const CallRecord& call, const Decisi
       return topology_.cluster().present(call.node) ? send(op, call.node, now) : operations_.resume(op);
     case Decision::Kind::wait:
       return retry_at(op, decision.until, now);
-    case Decision::Kind::read_again:
-      return begin_stages(op, now);
+    case Decision::Kind::start_over:
+      return execute(op, op.write.start(write_context(now)), now);
     case Decision::Kind::finish:
-      if (op.stage() == Stage::read_back) return give_up_read_back(op, now);
-      if (op.reads_for_write()) return give_up_first_read(op, now);
+      if (op.writes())
+        return execute(op, op.write.on_no_retry(write_context(now), op.retries.last_verdict(), call.node), now);
       return fail(op, op.last_error(), now);
   }
 }

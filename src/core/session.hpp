@@ -140,35 +140,30 @@ class Session {
   void handle_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now);
   void handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now);
   void on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now);
-  void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
-                  TimePoint now);
+  void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
   void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_final, TimePoint now);
+  void learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now);
   void retry_at(Operation& op, TimePoint wanted, TimePoint now);
   void on_node_answer(std::size_t node, TimePoint now);
   void on_request_timeout(const CallRecord& call, TimePoint now);
 
-  // session_writes.cpp: the turns and the stages of writes
+  // session_openings.cpp: requests that may be opening a shard
+  void await_opening(Operation& op, TimePoint now);
+  void resume_opening_waiters(std::uint32_t shard);
+  void on_opening_timer(CallId id, TimePoint now);
+  void explain_opening(std::uint32_t shard, Error& error) const;
+
+  // session_writes.cpp: the turns of writes, and the steps that their `WriteFsm` returns
   void await_turn(Operation& op, TimePoint now);
   void start_writes(std::uint32_t lane, TimePoint now);
-  void start_write(Operation& op, TimePoint now);
   void leave_place(const Place& place, bool outcome_unknown, TimePoint now);
-  void begin_stages(Operation& op, TimePoint now);
-  void on_key_read(Operation& op, const CallRecord& call, std::optional<Entry> found, TimePoint now);
-  void on_first_read(Operation& op, std::optional<Entry> found, TimePoint now);
-  void write(Operation& op);
-  [[nodiscard]] bool keep_pace(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
-  void on_acknowledged(Operation& op, const CallRecord& call, Version version, TimePoint now);
-  void on_read_back(Operation& op, const CallRecord& call, const std::optional<Entry>& found, TimePoint now);
-  void on_unknown_fate(Operation& op, const std::optional<Entry>& found, TimePoint now);
-  [[nodiscard]] Decision on_stage_failed(Operation& op, FailedAttempt attempt);
-  void on_read_forbidden(Operation& op);
-  void give_up_first_read(Operation& op, TimePoint now);
-  void give_up_read_back(Operation& op, TimePoint now);
-  void complete(Operation& op, Version version, TimePoint now);
-  void fail_condition(Operation& op, const std::optional<Entry>& found, TimePoint now);
-  [[nodiscard]] bool trusts_leader(const Operation& op) const;
+  void on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now);
+  void execute(Operation& op, WriteStep&& next, TimePoint now);
+  [[nodiscard]] WriteContext write_context(TimePoint now) {
+    return {env_, topology_.cluster(), writes_, confirmer_, now};
+  }
 
   // session_cluster.cpp: topology streams and changes of the cluster
   void open_stream(const Streams::Due& due, TimePoint now);
@@ -204,6 +199,7 @@ class Session {
   ObserverFeed observer_;
   Operations operations_;
   Calls calls_;
+  Openings openings_;
   Router router_;
   WritePipeline writes_;
   Confirmer confirmer_;

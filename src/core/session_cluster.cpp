@@ -40,6 +40,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   const std::optional<std::size_t> node = streams_.node_of(end.id);
   if (!node) return;
   tokens_.redact(end.message);
+  if (!streams_.is(*node, ConnectionState::connecting)) topology_.on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))
     topology_.on_health(*node, report->health, report->cause);
@@ -79,7 +80,12 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
   };
   for (const std::uint32_t shard : shards) {
     search_.mark_changed(shard);
-    operations_.for_each_of_shard(shard, watch);
+    confirmer_.on_leader_change(shard);
+    resume_opening_waiters(shard);
+    operations_.for_each_of_shard(shard, [&](Operation& op) {
+      op.write.on_leader_change(write_context(now));
+      watch(op);
+    });
   }
   for (const OpId id : waited) {
     Operation& op = *operations_.find(id);

@@ -13,7 +13,8 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       observer_(env_, topology_.cluster()),
       operations_(options.total_shards, env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
-      router_(env_, topology_.cluster(), calls_),
+      openings_(env_),
+      router_(env_, topology_.cluster(), calls_, openings_),
       writes_(options.writes, env_.timers, &env_.memory),
       confirmer_(env_, topology_.cluster().index_count()),
       readiness_(env_),
@@ -56,7 +57,7 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return on_deadline(OpId{token.subject}, now);
     case TimerKind::operation_wake:
       if (Operation* op = operations_.find(OpId{token.subject})) {
-        if (op->waits() == Waits::pause) op->route.on_pause_end();
+        if (op->waits() == Waits::pause || op->waits() == Waits::opening) op->route.on_pause_end();
         operations_.resume(*op);
       }
       return;
@@ -69,6 +70,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return start_writes(static_cast<std::uint32_t>(token.subject), now);
     case TimerKind::node_slot:
       return calls_.mark_changed(token.subject);
+    case TimerKind::opening:
+      return on_opening_timer(CallId{token.subject}, now);
     case TimerKind::view:
       topology_.on_view_timer(token.subject, now);
       return after_view(now);

@@ -31,12 +31,13 @@ void Session::leave_queue(Operation& op) {
   if (const std::optional<std::size_t> node = op.leave_queue()) calls_.leave_queue(*node, op.id());
 }
 
-/// Cancels the operation's requests, which stay in `Calls` until they complete. A write keeps its place until then.
+/// Abandons the operation's requests, which stay in `Calls` until they complete. A write keeps its place until then.
 void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
   while (op.in_flight.any()) {
     const CallId id = op.in_flight.first();
     const CallRecord& call = calls_.at(id);
     observer_.on_attempt_end(op, call, why, now);
+    calls_.counters(call.node)->failures.add();
     const bool holds_place = effect_of(call.method) == Effect::write && op.write.has_place();
     calls_.abandon(id, holds_place ? std::optional{op.request().place()} : std::nullopt);
     op.in_flight.remove(id);
@@ -44,7 +45,7 @@ void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
 }
 
 void Session::fail(const Operation& op, Error error, TimePoint now) {
-  if (op.write.acknowledged()) error.message += "; the write was acknowledged, but could not be confirmed";
+  op.write.explain(error);
   finish(op.id(), tl::make_unexpected(std::move(error)), now);
 }
 
@@ -62,10 +63,11 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
   // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
   // more than a timeout would.
   const bool tried_all = out_of_time && op->route.searching() && !op->in_flight.any() && op->failures.count() > 0 &&
-                         env_.timers.pending(op->timers.wake);
+                         op->waits() != Waits::opening && env_.timers.pending(op->timers.wake);
   Error error = tried_all ? op->last_error() : op->error(code, why);
   // Adds the attempts of the search. If no node was reachable, a timeout becomes `unavailable`.
   if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
+  if (out_of_time) explain_opening(op->shard(), error);
   const bool answer_is_late = out_of_time && now - noticeable_delay < op->request().deadline;
   fail(*op, std::move(error), now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time

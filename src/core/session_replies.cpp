@@ -15,16 +15,26 @@ Success nothing(wire::Method method) {
   return std::optional<Entry>{};
 }
 
+// Whether the node has looked at the shard before it failed the request.
+bool comes_from_shard(const Verdict& verdict) {
+  return verdict.code == ErrorCode::not_leader || verdict.code == ErrorCode::precondition_failed ||
+         verdict.code == ErrorCode::server_error || verdict.code == ErrorCode::not_found;
+}
+
 }  // namespace
 
 /// The operation has ended, but the reply still shows whether the node is reachable and a write's outcome is known.
 void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now) {
-  const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method);
+  const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method, call.role);
   if (reply.status == 0 || verdict.node_answered) {
     on_node_answer(call.node, now);
   } else {
     calls_.on_dropped(call);
   }
+  if (reply.status != 0)
+    learn_about_shard(call, verdict, now);
+  else if (is_of_key(call.method))
+    topology_.on_shard_answer(call.shard, call.node, call.started);
   if (effect_of(call.method) == Effect::read) return;
   const bool unknown = reply.status != 0
                            ? verdict.applied_unknown
@@ -37,7 +47,7 @@ void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, 
   op.wait_for(Waits::answer);
   const Effect effect = effect_of(call.method);
   if (reply.status != 0) {
-    Verdict verdict = classify(reply, call.method);
+    Verdict verdict = classify(reply, call.method, call.role);
     if (tokens_.enabled() && !reply.message.empty()) {
       // Servers may echo a token. Redact the full message, because a truncated token might not be recognised.
       tokens_.redact(reply.message);
@@ -48,11 +58,11 @@ void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, 
     if (verdict.code == ErrorCode::unauthenticated && reply.message.empty())
       verdict.detail = call.token != 0 ? "the server refused the token" : "the server wants a token, and none was sent";
     if (verdict.failure == Failure::missing) return on_success(op, call, nothing(call.method), now);
-    return on_failure(op, call, verdict, reply.metadata, now);
+    return on_failure(op, call, verdict, now);
   }
-  if (!reply.body) return on_failure(op, call, malformed("the reply has no message", effect), reply.metadata, now);
+  if (!reply.body) return on_failure(op, call, malformed("the reply has no message", effect), now);
   wire::Decoded<Success> success = decode_success(call.method, call.shard, std::move(*reply.body));
-  if (!success) return on_failure(op, call, malformed(std::move(success.error()), effect), reply.metadata, now);
+  if (!success) return on_failure(op, call, malformed(std::move(success.error()), effect), now);
   on_success(op, call, std::move(*success), now);
 }
 
@@ -61,23 +71,15 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);
   stop_waiting(op);  // a second request of it may have waited for a slot
-  const Version* const version = std::get_if<Version>(&success);
-  if (effect_of(call.method) == Effect::write) op.write.on_known_outcome();
-  if (version != nullptr) {
-    writes_.observe(op.request().place().lane, now - call.started);
-    topology_.on_written(shard, call.node, now);
-  }
+  if (is_of_key(call.method)) topology_.on_shard_answer(shard, call.node, call.started);
   budget_.on_success(now);
   on_node_answer(call.node, now);
   if (op.request().proves_leader()) topology_.on_leader_answer(shard, call.node, call.started, now);
-  if (op.stage() != Stage::request)
-    return on_key_read(op, call, std::get<std::optional<Entry>>(std::move(success)), now);
-  if (version != nullptr) return on_acknowledged(op, call, *version, now);
+  if (op.writes()) return on_write_answer(op, call, std::move(success), now);
   finish(op.id(), std::move(success), now);
 }
 
-void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, const Metadata& metadata,
-                         TimePoint now) {
+void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
   using Kind = Decision::Kind;
   NodeCounters& counters = *calls_.counters(call.node);
   counters.failures.add();
@@ -85,23 +87,22 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   observer_.on_attempt_end(op, call, verdict.code, now);
   record_attempt(op, call, verdict.code, util::one_line(verdict.detail), now);
 
-  const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict, metadata);
+  const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict);
   FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.stage_effect(),
                         call.node, hint,         call.token};
   attempt.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
                   router_.has_moved(op.shard(), call.node);
   attempt.now = now;
   attempt.fraction = env_.random.unit();
-  const Decision decision = op.writes() ? on_stage_failed(op, attempt) : op.retries.after(attempt, op.route);
+  Decision decision = op.retries.after(attempt, op.route);
+  decision.reason = hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry;
+  if (op.writes()) decision = op.write.on_failure(write_context(now), verdict, op.failures.count(), decision);
   // With another request in flight there is no retry: the operation waits for that one.
   if (decision.kind != Kind::finish && (op.route.searching() || !op.in_flight.any())) {
-    const bool starts_read_back = attempt.effect == Effect::write && op.stage() == Stage::read_back;
-    if (!starts_read_back)
-      op.set_reason(hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry);
+    op.set_reason(decision.reason);
     observer_.on_retry(op, call, verdict, decision, now);
   }
   if (verdict.failure == Failure::unknown_level && !op.request().consistency_text) calls_.on_dialect_refused(call);
-  if (!verdict.node_answered) calls_.on_no_answer(call.node, now);
 
   learn_from_failure(op, call, verdict, hint, decision.kind == Kind::finish, now);
   // A node that has tried to serve the shard is its leader, so the search is complete.
@@ -121,9 +122,13 @@ void Session::record_attempt(Operation& op, const CallRecord& call, ErrorCode co
 void Session::learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                                  std::optional<std::size_t> hint, bool is_final, TimePoint now) {
   const std::uint32_t shard = op.shard();
+  if (verdict.reconnecting) return calls_.on_dropped(call);
+  learn_about_shard(call, verdict, now);
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) tokens_.on_accepted(call.token);
     on_node_answer(call.node, now);
+  } else {
+    calls_.on_no_answer(call.node, now);
   }
   switch (verdict.failure) {
     case Failure::not_leader:
@@ -152,7 +157,18 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   }
   // After any other failure the node has at least tried to serve the shard. Treat it as the leader, so that the waiting
   // operations send their own requests.
-  if (op.route.searching()) topology_.on_leader_answer(shard, call.node, call.started, now);
+  const Evidence evidence = comes_from_shard(verdict) ? Evidence::proven : Evidence::presumed;
+  if (op.route.searching()) topology_.on_leader_answer(shard, call.node, call.started, now, evidence);
+}
+
+/// Updates whether the shard is open on the node after a failed request.
+void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now) {
+  if (is_of_key(call.method) && comes_from_shard(verdict))
+    topology_.on_shard_answer(call.shard, call.node, call.started);
+  // A restart ends the node's topology stream. Without one, a failed connection is the sign of it.
+  const bool connection_failed = verdict.code == ErrorCode::unavailable && !call.cancelled && !verdict.reconnecting;
+  if (connection_failed && !streams_.is(call.node, ConnectionState::connected))
+    topology_.on_possible_restart(call.node, now);
 }
 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
@@ -162,6 +178,7 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
 }
 
 void Session::on_request_timeout(const CallRecord& call, TimePoint now) {
+  topology_.on_shard_timeout(call.shard, call.node);
   if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
 }
 

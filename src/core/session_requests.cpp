@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/server_assumptions.hpp"
 #include "core/session.hpp"
 
 // Sending the requests of an operation.
@@ -24,12 +25,17 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   router_.count_in_round(op, node, now);
 
   CallRecord record{request.id, node, request.shard, call.method, dialect, op.in_flight.total() + 1, now};
+  if (topology_.cluster().has_led(node, request.shard)) record.role = Role::leader;
+  record.opens = is_of_key(call.method) && !topology_.cluster().has_opened(node, request.shard);
+  if (record.runs_on())
+    call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);
   if (tokens_.enabled()) {
     const TokenCache::Usable& token = *tokens_.use(now);  // not null: callers have checked `may_send`
     call.metadata.emplace_back(tokens_.metadata_key(), token.value);
     record.token = token.generation;
   }
   call.id = calls_.add(record, op.repeatable());
+  if (record.opens) openings_.watch(node, request.shard, call.id, now);
   op.in_flight.add(call.id);
   op.wait_for(Waits::answer);
   op.route.on_sent(node);

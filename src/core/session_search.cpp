@@ -19,7 +19,7 @@ void Session::await_leader(Operation& op, TimePoint now) {
   const std::uint32_t shard = op.shard();
   op.wait_for(Waits::leader);
   // A read that confirms a write can't search, because it handles failures differently (a write-only token, say).
-  const bool may_search = op.method() == wire::Method::get && op.request().proves_leader() && !op.reads_for_write();
+  const bool may_search = op.method() == wire::Method::get && op.request().proves_leader() && !op.write.confirms();
   const TimePoint half = now + (op.request().deadline - now) / 2;
   search_.wait(shard, {op.id(), may_search}, half);
   // Shorten the searcher's backoff, which may exceed this operation's timeout, unless the server is throttling.
@@ -84,7 +84,7 @@ void Session::end_search(const LeaderSearch::Search& search, TimePoint now) {
       fail(*search.searcher, ErrorCode::cancelled, "the leader is known", now);
     } else {
       schedule_second(searcher, now);
-      if (searcher.waits() == Waits::pause || searcher.waits() == Waits::slot) {
+      if (searcher.waits() == Waits::pause || searcher.waits() == Waits::slot || searcher.waits() == Waits::opening) {
         leave_queue(searcher);
         operations_.resume(searcher);
       }

@@ -16,7 +16,8 @@ enum class TimerKind : std::uint8_t {
   loop_check,        // detects a blocked loop
   lane,
   node_slot,
-  view,  // processes the next slice of a view
+  opening,  // checks a request that may be opening a shard
+  view,     // processes the next slice of a view
   watch,
   ready_deadline,
   close_grace,
@@ -25,7 +26,7 @@ enum class TimerKind : std::uint8_t {
 
 struct TimerToken {
   TimerKind kind{};
-  std::uint64_t subject = 0;  ///< The operation, lane, node or waiter, depending on `kind`.
+  std::uint64_t subject = 0;  ///< The operation, call, lane, node or waiter, depending on `kind`.
   friend bool operator==(const TimerToken&, const TimerToken&) = default;
 };
 

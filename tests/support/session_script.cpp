@@ -437,10 +437,13 @@ void Script::check_start(const core::Call& call, const OnWire& request) const {
   REQUIRE(call.deadline > now_);
   if (request.about == core::OpId{}) return;
   const Submitted::State& state = *submitted_.at(static_cast<std::uint64_t>(request.about) - 1).state_;
-  if (!request.probe) {
-    REQUIRE(state.told == 0);
-    REQUIRE(call.deadline <= state.deadline);
+  if (!request.probe) REQUIRE(state.told == 0);
+  if (request.opens()) {
+    for (const auto& [id, other] : on_wire_)
+      REQUIRE_FALSE((other.opens() && other.node == request.node && other.shard == request.shard));
+    return;
   }
+  if (!request.probe) REQUIRE(call.deadline <= state.deadline);
   if (core::effect_of(call.method) == core::Effect::read) {
     REQUIRE(call.deadline <= now_ + options_.retry.attempt_timeout);
   } else {

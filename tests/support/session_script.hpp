@@ -165,6 +165,8 @@ struct OnWire {
   core::Metadata metadata{};
   std::string suffix{};  ///< What is appended to the operation's own message.
 
+  /// Whether it has the time to open its shard.
+  [[nodiscard]] bool opens() const { return method == a_get && deadline - started == std::chrono::minutes{1}; }
   [[nodiscard]] bool is_about(const Submitted& operation) const { return about == operation.id(); }
 };
 

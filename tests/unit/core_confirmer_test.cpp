@@ -1,6 +1,5 @@
 #include "core/writes/confirmer.hpp"
 
-#include "core/writes/stage_policy.hpp"
 #include "support/catch.hpp"
 #include "support/core_parts.hpp"
 
@@ -20,13 +19,11 @@ struct Part : test::CoreParts {
   core::Operation& put = add(wire::Method::put);
 };
 
-TEST_CASE_METHOD(Part, "Writes read their key unless their leader has answered with a real term") {
+TEST_CASE_METHOD(Part, "A node is trusted once it has answered with a real term") {
   CHECK_FALSE(confirmer.proves_reliable(0, {0, 5}));
   CHECK(confirmer.proves_reliable(1, {3, 5}));
-  CHECK(reads_first(put, confirmer.trusts(0)));
-  CHECK_FALSE(reads_first(put, confirmer.trusts(1)));
-  CHECK_FALSE(reads_back(put, Confirm::automatic, {3, 6}));
-  CHECK(reads_back(put, Confirm::automatic, {0, 6}));
+  CHECK_FALSE(confirmer.trusts(0));
+  CHECK(confirmer.trusts(1));
 }
 
 TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back to that timer") {
@@ -42,15 +39,16 @@ TEST_CASE_METHOD(Part, "A slow read proves nothing of a write without an answer"
 }
 
 TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was read back") {
-  put.write.on_first_read(std::nullopt, start);
-  put.write.on_sent(start);
+  WriteHistory history;
+  history.before = Before{};
+  history.sent = start;
   confirmer.on_sent(start);
-  put.write.on_acknowledged(confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms));
-  CHECK(confirmer.judge(put, std::nullopt, start + 21ms).fate == Fate::lost);
+  history.acknowledged = confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms);
+  CHECK(confirmer.judge(put.request(), history, std::nullopt, start + 21ms).fate == Fate::lost);
   Entry found;
   found.value = "new";
   found.version = {1, 9};
-  const Confirmer::Finding finding = confirmer.judge(put, found, start + 21ms);
+  const Confirmer::Finding finding = confirmer.judge(put.request(), history, found, start + 21ms);
   CHECK(finding.fate == Fate::kept);
   CHECK(finding.version == found.version);
 }

@@ -47,25 +47,6 @@ TEST_CASE("A compare-and-swap on a missing key tells what it expected") {
   CHECK_FALSE(error.mismatch->actual);
 }
 
-TEST_CASE("An unknown outcome is not forgotten") {
-  auto put = operation(wire::Method::put);
-  put.write.on_unknown_outcome(server_error(), start);
-  put.write.on_known_outcome();
-  CHECK(put.error_of(server_error()).maybe_applied);
-}
-
-TEST_CASE("After a read-back has timed out, an unanswered write may be applied at any time") {
-  WriteState write;
-  write.on_unknown_outcome(server_error(), start + 1s);
-  CHECK(write.may_still_apply(start));
-  write.on_read_back_failed(ErrorCode::unavailable);
-  CHECK_FALSE(write.may_still_apply(start + 1s));
-  write.on_read_back_failed(ErrorCode::deadline_exceeded);
-  CHECK(write.may_still_apply(start + 1h));
-  write.may_apply_until(start + 2s);
-  CHECK_FALSE(write.may_still_apply(start + 2s));
-}
-
 TEST_CASE("A write on the wire may be applied, a queued one not, and a read never") {
   auto write = operation(wire::Method::put);
   CHECK_FALSE(write.error(ErrorCode::cancelled, "cancelled").maybe_applied);

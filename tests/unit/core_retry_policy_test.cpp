@@ -23,7 +23,6 @@ struct Trial {
     verdict.code = ErrorCode::server_error;
     verdict.applied_unknown = unknown;
     FailedAttempt attempt{verdict, request, options, rounds, request.effect()};
-    attempt.settle = 500ms;
     attempt.now = now;
     return policy.after(attempt, route);
   }
@@ -61,16 +60,10 @@ TEST_CASE("A request that was certainly not executed is retried, even a write wi
   CHECK(decision.until == start + 20ms);
 }
 
-TEST_CASE("An ambiguous failure ends a write without key") {
-  Trial write{wire::Method::put};
-  CHECK(write.fails(Failure::ambiguous, true).kind == Kind::finish);
-}
-
-TEST_CASE("An ambiguous failure of a write with key waits at least for its lane to settle") {
+TEST_CASE("An ambiguous failure of a write with key is retried at the same node, once") {
   Trial write{wire::Method::put, true};
   const auto decision = write.fails(Failure::ambiguous, true);
   CHECK(decision.kind == Kind::wait);
-  CHECK(decision.until == start + 500ms);
   CHECK(write.route.preferred() == 0u);
   static_cast<void>(write.fails(Failure::ambiguous, true));
   CHECK_FALSE(write.route.preferred());

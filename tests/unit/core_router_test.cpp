@@ -12,7 +12,8 @@ struct Part : test::CoreParts {
   CallId send(std::size_t node) { return calls.add({OpId{1}, node}, true); }
 
   Calls calls{env, 3};
-  Router router{env, cluster, calls};
+  Openings openings{env};
+  Router router{env, cluster, calls, openings};
 };
 
 TEST_CASE_METHOD(Part, "An operation that needs the leader has no node until the leader is known") {

@@ -51,7 +51,9 @@ unit_test_files = files(
   'core_session_lanes_test.cpp',
   'core_session_nodes_test.cpp',
   'core_session_observer_test.cpp',
+  'core_session_opening_test.cpp',
   'core_session_outage_test.cpp',
+  'core_session_outcome_test.cpp',
   'core_session_repeat_test.cpp',
   'core_session_retry_test.cpp',
   'core_session_routing_test.cpp',
@@ -63,6 +65,7 @@ unit_test_files = files(
   'core_token_cache_test.cpp',
   'core_topology_test.cpp',
   'core_watch_op_test.cpp',
+  'core_write_fsm_test.cpp',
   'core_write_pipeline_test.cpp',
   '../support/session_script.cpp',
 )

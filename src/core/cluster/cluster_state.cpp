@@ -38,6 +38,7 @@ std::size_t ClusterState::index_of(const std::string& address) {
   }
   Node& node = nodes_.emplace_back();
   node.view.address = address;
+  node.answered.resize(shards_.size());
   node.claims.assign(shards_.size(), unlisted);
   return known->second;
 }
@@ -94,6 +95,7 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
   std::erase_if(ids_, [index](const auto& entry) { return entry.second == index; });
   const std::uint64_t incarnation = node.view.incarnation;
   node.view = NodeView{std::move(node.view.address), {}, {}, NodeHealth::unknown, incarnation, 0, {}};
+  on_possible_restart(index, now);
   node.peers.clear();
   node.pending.reset();
   node.unlisted_writes.clear();
@@ -133,20 +135,23 @@ std::vector<std::string> ClusterState::addresses() const {
 // --- replies to requests ---
 
 ClusterState::Change ClusterState::on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked,
-                                                    TimePoint now) {
+                                                    TimePoint now, Evidence evidence) {
   Change change;
   // A request that was sent before the last change may reflect the older state.
   if (asked < shards_[shard].changed) return change;
   if (!nodes_[node].present) return change;
   if (leader(shard) == static_cast<std::int32_t>(node)) {
+    const bool was_confirmed = leader_is_confirmed(shard);
+    if (!was_confirmed || evidence == Evidence::proven) shards_[shard].evidence = evidence;
     shards_[shard].changed = asked;  // refusals of earlier requests are now outdated
     const LeaderSource source = std::exchange(shards_[shard].view.source, LeaderSource::answer);
     if (source != LeaderSource::answer) snapshots_.set_shard(shard, shards_[shard].view);
-    if (source == LeaderSource::hint) change.confirmed.push_back(shard);
+    if (!was_confirmed) change.confirmed.push_back(shard);
     return change;
   }
   change.cause = "answer of " + address(node);
   set_leader(shard, static_cast<std::int32_t>(node), LeaderSource::answer, now, change);
+  shards_[shard].evidence = evidence;
   return change;
 }
 
@@ -185,6 +190,11 @@ void ClusterState::on_written(std::uint32_t shard, std::size_t node, TimePoint n
   nodes_[node].unlisted_writes.try_emplace(shard, now);  // keeps the first time, or steady writes would defer the check
 }
 
+void ClusterState::on_possible_restart(std::size_t node, TimePoint now) {
+  nodes_[node].possible_restart = now;
+  nodes_[node].answered.assign(shards_.size(), false);
+}
+
 std::size_t ClusterState::nodes_up() const {
   return static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const Node& node) {
     return node.present && node.view.health == NodeHealth::up;
@@ -214,14 +224,16 @@ void ClusterState::forget_unlisted(std::uint32_t shard) {
 void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSource source, TimePoint now,
                               Change& change) {
   Shard& entry = shards_[shard];
+  const bool was_confirmed = leader_is_confirmed(shard);
   entry.changed = now;
+  entry.evidence = Evidence::proven;
   const std::int32_t before = std::exchange(entry.view.leader, leader);
-  const LeaderSource source_before = std::exchange(entry.view.source, source);
+  entry.view.source = source;
   // Admission counts operations for the last known leader until there is a new one.
   if (leader >= 0) table_.set(shard, leader);
   snapshots_.set_shard(shard, entry.view);
   if (before == leader) {
-    if (source_before == LeaderSource::hint && source != source_before) change.confirmed.push_back(shard);
+    if (!was_confirmed && leader_is_confirmed(shard)) change.confirmed.push_back(shard);
     return;
   }
   const auto name = [this](std::int32_t node) {

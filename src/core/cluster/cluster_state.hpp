@@ -14,9 +14,14 @@
 
 #include "core/cluster/leader_table.hpp"
 #include "core/cluster/snapshots.hpp"
+#include "core/server_assumptions.hpp"
 #include "wire/view.hpp"
 
 namespace norikv::core {
+
+/// How an answer shows a leader. `presumed`: the node has failed the request without looking at the shard, as for a
+/// token that only permits writing.
+enum class Evidence : std::uint8_t { proven, presumed };
 
 /// The client's knowledge of the cluster: its nodes, their health, and the leader of each shard.
 ///
@@ -52,7 +57,7 @@ class ClusterState {
     /// A view omits this shard although its node has acknowledged a write to it, so `total_shards` is larger than the
     /// server's. Reported once per incarnation.
     std::optional<std::uint32_t> shard_not_listed;
-    std::vector<std::uint32_t> confirmed;  ///< Shards whose hinted leader is now confirmed.
+    std::vector<std::uint32_t> confirmed;  ///< Shards whose leader is the same and now confirmed.
     [[nodiscard]] bool empty() const {
       return nodes.empty() && leaders.empty() && added.empty() && removed.empty() && confirmed.empty();
     }
@@ -70,7 +75,8 @@ class ClusterState {
   [[nodiscard]] bool has_pending_slices(std::size_t node) const { return nodes_[node].pending != nullptr; }
   [[nodiscard]] Change on_next_slice(std::size_t node);
   /// The node gave an answer that only a leader gives, to a request sent at `asked`.
-  [[nodiscard]] Change on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now);
+  [[nodiscard]] Change on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now,
+                                        Evidence evidence = Evidence::proven);
   /// The reply to a request sent at `asked` named another node as the leader.
   [[nodiscard]] Change on_hint(std::uint32_t shard, std::size_t leader, TimePoint asked, TimePoint now);
   /// The node refused a request that was sent at `asked`, or could not be reached for it.
@@ -79,17 +85,36 @@ class ClusterState {
   [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause);
   /// The node acknowledged a write to this shard: its views have to list it from now on.
   void on_written(std::uint32_t shard, std::size_t node, TimePoint now);
+  /// The shard on this node has answered a request sent at `asked`, so it is open.
+  void on_shard_answer(std::uint32_t shard, std::size_t node, TimePoint asked) {
+    if (asked >= nodes_[node].possible_restart) nodes_[node].answered[shard] = true;
+  }
+  /// Without a topology stream, a timeout may be the only sign of a restart.
+  void on_shard_timeout(std::uint32_t shard, std::size_t node) { nodes_[node].answered[shard] = false; }
+  /// The node's open shards and leaderships count again only after a later answer or view.
+  void on_possible_restart(std::size_t node, TimePoint now);
 
   [[nodiscard]] std::int32_t leader(std::uint32_t shard) const { return shards_[shard].view.leader; }
   [[nodiscard]] std::optional<std::size_t> known_leader(std::uint32_t shard) const {
     if (leader(shard) < 0) return std::nullopt;
     return static_cast<std::size_t>(leader(shard));
   }
-  /// Whether the leader is known from more than a hint, and is not down.
+  /// Whether the leader is known from more than a hint, is not down, and has shown no sign of a restart since.
   [[nodiscard]] bool leader_is_confirmed(std::uint32_t shard) const {
-    const std::int32_t node = leader(shard);
-    return node >= 0 && shards_[shard].view.source != LeaderSource::hint &&
-           health(static_cast<std::size_t>(node)) != NodeHealth::down;
+    const std::optional<std::size_t> node = known_leader(shard);
+    return node && shards_[shard].view.source != LeaderSource::hint && health(*node) != NodeHealth::down &&
+           shards_[shard].changed >= nodes_[*node].possible_restart;
+  }
+  /// Whether a view or the node's own answer has shown that it leads the shard.
+  [[nodiscard]] bool has_led(std::size_t node, std::uint32_t shard) const {
+    return known_leader(shard) == node && shards_[shard].view.source != LeaderSource::hint &&
+           shards_[shard].evidence == Evidence::proven;
+  }
+  /// Whether the shard is known to be open on the node, so that a request for it will not open it.
+  [[nodiscard]] bool has_opened(std::size_t index, std::uint32_t shard) const {
+    const Node& node = nodes_[index];
+    return node.answered[shard] || !server::opens_on_request(shard) ||
+           (lists(index, shard) && node.view.last_view >= node.possible_restart);
   }
   /// Whether the node's latest view has the shard.
   [[nodiscard]] bool lists(std::size_t node, std::uint32_t shard) const {
@@ -151,6 +176,8 @@ class ClusterState {
     bool no_peers_yet = false;  // its current stream has listed no other node yet
     std::uint64_t removal = 0;  // sequence number of its latest removal
     TimePoint stream_opened{};
+    TimePoint possible_restart{};
+    std::vector<bool> answered;        // per shard: since `possible_restart`
     std::vector<std::int32_t> claims;  // per shard
     std::vector<std::size_t> peers;    // the other nodes in its latest view whose addresses can be translated
     std::unique_ptr<PendingView> pending;
@@ -159,6 +186,7 @@ class ClusterState {
   struct Shard {
     ShardView view;
     TimePoint changed{};  // replies to requests sent before this time are outdated
+    Evidence evidence = Evidence::proven;
   };
 
   using Translations = std::vector<std::optional<std::string>>;

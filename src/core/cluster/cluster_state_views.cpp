@@ -70,7 +70,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
 }
 
 void ClusterState::begin_incarnation(Node& node) {
-  ++node.view.incarnation;
+  if (node.view.incarnation++ > 0) node.answered.assign(shards_.size(), false);
   node.view.shards_complete = false;
   node.range_reported = false;
   node.absence_reported = false;

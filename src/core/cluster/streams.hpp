@@ -44,6 +44,10 @@ class Streams {
   [[nodiscard]] std::optional<WatchId> stream_to(std::size_t node) const {
     return has(node) ? streams_[node]->id : std::nullopt;
   }
+  /// Whether the node's stream is in this state; false without a stream.
+  [[nodiscard]] bool is(std::size_t node, ConnectionState state) const {
+    return has(node) && streams_[node]->op.state() == state;
+  }
   [[nodiscard]] std::uint64_t token(std::size_t node) const { return streams_[node]->token; }
 
   /// What a stream shows about its node.

@@ -49,8 +49,9 @@ class Topology {
 
   // Answers to requests.
   void on_answer(std::size_t node);
-  void on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now) {
-    apply(cluster_.on_leader_answer(shard, node, asked, now));
+  void on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now,
+                        Evidence evidence = Evidence::proven) {
+    apply(cluster_.on_leader_answer(shard, node, asked, now, evidence));
   }
   void on_hint(std::uint32_t shard, std::size_t leader, TimePoint asked, TimePoint now) {
     apply(cluster_.on_hint(shard, leader, asked, now));
@@ -58,6 +59,11 @@ class Topology {
   /// Forgets the shard's leader if it is `node`. The event's cause is `why` ("refusal of") and the node's address.
   void forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
   void on_written(std::uint32_t shard, std::size_t node, TimePoint now) { cluster_.on_written(shard, node, now); }
+  void on_shard_answer(std::uint32_t shard, std::size_t node, TimePoint asked) {
+    cluster_.on_shard_answer(shard, node, asked);
+  }
+  void on_shard_timeout(std::uint32_t shard, std::size_t node) { cluster_.on_shard_timeout(shard, node); }
+  void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }
 
   using Changes = ClusterChanges;
   /// Returns the changes since the last call, if any.

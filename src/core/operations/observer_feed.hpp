@@ -22,7 +22,7 @@ class ObserverFeed {
   }
   void on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
     counters_.requests.attempts.add();
-    if (op.reads_for_write()) counters_.writes.confirmations.add();
+    if (op.write.confirms()) counters_.writes.confirmations.add();
     if (op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
     if (on_) report_attempt(op, call, reason);
   }

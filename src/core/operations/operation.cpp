@@ -1,7 +1,5 @@
 #include "core/operations/operation.hpp"
 
-#include <memory>
-
 namespace norikv::core {
 namespace {
 
@@ -14,17 +12,7 @@ Route::Goal goal_of(const Request& request) {
 }  // namespace
 
 Operation::Operation(Request&& request, Callback&& callback)
-    : route(goal_of(request)), request_(std::move(request)), callback_(std::move(callback)) {}
-
-void Operation::enter(Stage stage) {
-  next_.stage = stage;
-  if (stage == Stage::request) return retries.forget_ambiguous();
-  if (reads_for_write()) next_.reason = AttemptReason::confirm;
-  if (next_.read) return;
-  // An update has no payload before its first round.
-  next_.read = std::make_shared<const std::string>(request_.conditional ? wire::encode_get(request_.conditional->key)
-                                                                        : wire::encode_get_of(*request_.payload));
-}
+    : request_(std::move(request)), route(goal_of(request_)), write(request_), callback_(std::move(callback)) {}
 
 std::string Operation::suffix(Dialect dialect) const {
   if (stage_effect() == Effect::read) {
@@ -32,26 +20,8 @@ std::string Operation::suffix(Dialect dialect) const {
     return wire::encode_consistency(text ? std::string_view{*text} : consistency_text(request_.consistency, dialect),
                                     method());
   }
-  if (next_.idempotency_key.empty()) return {};
-  return wire::encode_idempotency_key(next_.idempotency_key, method());
-}
-
-UpdateFunction Operation::begin_round() {
-  waits_ = Waits::decision;
-  ++request_.conditional->rounds;
-  return std::move(request_.conditional->update);
-}
-
-void Operation::end_round(UpdateFunction update, const Change& change, std::optional<Version> found,
-                          std::string_view idempotency_key) {
-  Conditional& conditional = *request_.conditional;
-  conditional.update = std::move(update);
-  conditional.decided = true;
-  const wire::PutRequest put{conditional.key, *change.value(), wire::ttl_in_milliseconds(change.ttl()), idempotency_key,
-                             found};
-  request_.payload = std::make_shared<const std::string>(wire::encode(put));
-  request_.expected = found;
-  next_.idempotency_key.clear();
+  if (write.idempotency_key().empty()) return {};
+  return wire::encode_idempotency_key(write.idempotency_key(), method());
 }
 
 Phase Operation::phase() const {
@@ -60,6 +30,7 @@ Phase Operation::phase() const {
     case Waits::token:
       return Phase::awaiting_token;
     case Waits::leader:
+    case Waits::opening:
       return Phase::awaiting_leader;
     case Waits::pause:
       return Phase::backing_off;
@@ -78,6 +49,7 @@ Error Operation::error_of(const Verdict& verdict) const {
   if (message.empty()) message = to_string(verdict.code);
   Error result = error(verdict.code, message);
   result.mismatch = verdict.mismatch;
+  result.permanent = verdict.do_not_retry;
   // "CAS failed: key does not exist" leaves out what was expected.
   if (!result.mismatch && request_.expected && verdict.detail.starts_with("CAS failed"))
     result.mismatch = VersionMismatch{*request_.expected, std::nullopt};
@@ -91,10 +63,7 @@ Error Operation::error(ErrorCode code, std::string_view message) const {
   result.shard = shard();
   result.phase = phase();
   failures.add_to(result);
-  // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
-  const bool may_be_repetition = code == ErrorCode::precondition_failed && request_.user_idempotency_key;
-  result.maybe_applied = (in_flight.any() && stage_effect() == Effect::write) || write.unknown_outcome() ||
-                         write.acknowledged() || may_be_repetition;
+  result.maybe_applied = in_flight.any() && stage_effect() == Effect::write;
   return result;
 }
 

@@ -13,24 +13,18 @@
 #include "core/operations/retry_policy.hpp"
 #include "core/routing/route.hpp"
 #include "core/timer_queue.hpp"
-#include "core/writes/write_state.hpp"
+#include "core/writes/write_fsm.hpp"
 
 namespace norikv::core {
-
-/// The stages of a write. A read has only `request`.
-enum class Stage : std::uint8_t {
-  first_read,  ///< Reads the key, to check a condition or to compare with the read-back.
-  request,     ///< Sends the request itself.
-  read_back,   ///< Reads the key again, to see whether the write took effect.
-};
 
 /// What an operation waits for. A slow earlier request of it may be in flight meanwhile.
 enum class Waits : std::uint8_t {
   turn,      ///< Its turn among the writes.
   decision,  ///< The result of the user's update function.
   token,
-  leader,  ///< The result of a leader search.
-  slot,    ///< A free slot at a node.
+  leader,   ///< The result of a leader search.
+  opening,  ///< The end of another request, which may be opening its shard.
+  slot,     ///< A free slot at a node.
   pause,
   answer,
 };
@@ -40,6 +34,8 @@ inline constexpr std::uint64_t probe_id_bit = std::uint64_t{1} << 63;
 
 /// One operation from submission to completion: what it sends next, and what it waits for.
 class Operation {
+  Request request_;  // first, because `write` refers to it
+
  public:
   Operation(Request&& request, Callback&& callback);
 
@@ -52,33 +48,17 @@ class Operation {
   [[nodiscard]] Callback take_callback() { return std::move(callback_); }
 
   // The current stage and its request.
-  void enter(Stage stage);
-  [[nodiscard]] Stage stage() const { return next_.stage; }
+  [[nodiscard]] Stage stage() const { return write.stage(); }
   [[nodiscard]] wire::Method method() const { return stage() == Stage::request ? request_.method : wire::Method::get; }
-  [[nodiscard]] const wire::Payload& payload() const {
-    return stage() == Stage::request ? request_.payload : next_.read;
-  }
+  [[nodiscard]] const wire::Payload& payload() const { return write.payload(); }
   /// The fields that are appended to the payload for a node with this dialect.
   [[nodiscard]] std::string suffix(Dialect dialect) const;
   [[nodiscard]] Effect stage_effect() const { return effect_of(method()); }
   /// Whether the request is safe to send twice.
-  [[nodiscard]] bool repeatable() const { return stage_effect() == Effect::read || request_.has_idempotency_key; }
-  /// Whether the request is a read that serves only to confirm the write.
-  [[nodiscard]] bool reads_for_write() const {
-    return stage() == Stage::read_back || (stage() == Stage::first_read && !request_.conditional);
-  }
+  [[nodiscard]] bool repeatable() const { return stage_effect() == Effect::read || request_.repeatable(); }
   /// Why the next request is sent, for the observer.
-  void set_reason(AttemptReason reason) { next_.reason = reason; }
-  [[nodiscard]] AttemptReason take_reason() { return std::exchange(next_.reason, AttemptReason::first); }
-  /// For repeating a lost write, which the server would skip under its old key.
-  void replace_idempotency_key(std::string key) { next_.idempotency_key = std::move(key); }
-
-  // The rounds of an update. The user's function runs outside the session, between the first two calls.
-  [[nodiscard]] UpdateFunction begin_round();
-  /// Builds the put that replaces version `found` with the function's result.
-  void end_round(UpdateFunction update, const Change& change, std::optional<Version> found,
-                 std::string_view idempotency_key);
-  void discard_round() { request_.conditional->decided = false; }
+  void set_reason(AttemptReason reason) { reason_ = reason; }
+  [[nodiscard]] AttemptReason take_reason() { return std::exchange(reason_, AttemptReason::first); }
 
   // Waiting.
   [[nodiscard]] Waits waits() const { return waits_; }
@@ -91,7 +71,7 @@ class Operation {
   std::optional<std::size_t> leave_queue() { return std::exchange(queued_at_, std::nullopt); }
   [[nodiscard]] Phase phase() const;
 
-  // Errors.
+  // Errors. `WriteFsm::explain` completes them when the operation ends.
   [[nodiscard]] Error last_error() const { return error_of(retries.last_verdict()); }
   [[nodiscard]] Error error_of(const Verdict& verdict) const;
   [[nodiscard]] Error error(ErrorCode code, std::string_view message) const;
@@ -103,7 +83,7 @@ class Operation {
   InFlight in_flight;
   AttemptLog failures;
   RetryPolicy retries;
-  WriteState write;
+  WriteFsm write;
   struct Timers {
     TimerId deadline;
     TimerId wake;
@@ -111,16 +91,8 @@ class Operation {
   } timers;
 
  private:
-  struct NextRequest {
-    Stage stage = Stage::request;
-    AttemptReason reason = AttemptReason::first;
-    wire::Payload read;           // the get of a write's key
-    std::string idempotency_key;  // overrides the payload's, unless empty
-  };
-
-  Request request_;
   Callback callback_;
-  NextRequest next_;
+  AttemptReason reason_ = AttemptReason::first;
   Waits waits_ = Waits::turn;
   std::optional<std::size_t> queued_at_;
 

@@ -44,6 +44,8 @@ struct Request {
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
+  /// Whether it may be sent again after an attempt with an unknown outcome.
+  [[nodiscard]] bool repeatable() const { return effect() == Effect::read || has_idempotency_key; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }

@@ -81,16 +81,14 @@ Decision RetryPolicy::after_not_leader(const FailedAttempt& attempt, Route& rout
 }
 
 Decision RetryPolicy::after_ambiguous(const FailedAttempt& attempt, Route& route) {
-  if (attempt.effect == Effect::write && !attempt.request.has_idempotency_key) return give_up;
   // Nodes do not share their idempotency keys, so the first retry goes to the same node.
   if (++ambiguous_ == 1 && !route.searching() && !attempt.moved) route.prefer(attempt.node);
   // Otherwise another node's hint would lead back to the overloaded node at once.
   if (makes_rounds(route) && throttled()) route.on_pushback(attempt.node, attempt.now + attempt.options.throttled.base);
   if (has_nodes_left(attempt, route)) return reroute;
-  const Duration settle = attempt.verdict.applied_unknown ? attempt.settle : Duration{0};
   const Duration pushback = makes_rounds(route) ? Duration{0} : attempt.verdict.pause;  // a round skips that node
   const Backoff& backoff = throttled() ? attempt.options.throttled : attempt.options.ambiguous;
-  return back_off(attempt, backoff, ambiguous_, std::max(settle, pushback));
+  return back_off(attempt, backoff, ambiguous_, pushback);
 }
 
 /// Counted per node, because two nodes that are asked at once may both refuse the first name.

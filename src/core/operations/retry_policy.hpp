@@ -16,11 +16,12 @@ struct Decision {
     reroute,     ///< Choose a node again, at once.
     repeat,      ///< Send to the same node, at once.
     wait,        ///< Wait until `until`, then choose a node.
-    read_again,  ///< Restart the write with its first read, because the key has changed.
+    start_over,  ///< Start the write again, because the key has changed.
     finish,      ///< Do not retry.
   };
   Kind kind = Kind::finish;
   TimePoint until{};
+  AttemptReason reason = AttemptReason::retry;  ///< Of the next request.
 };
 
 /// A failed attempt and its circumstances.
@@ -34,12 +35,12 @@ struct FailedAttempt {
   std::optional<std::size_t> hint{};  ///< The leader that the reply names, if it is worth trying.
   std::uint64_t token = 0;            ///< The generation of the token that was sent; 0 = none.
   bool moved = false;                 ///< The node has not answered, and another one leads the shard now.
-  Duration settle{0};                 ///< The shortest pause of a write after an unknown outcome.
   TimePoint now{};
   double fraction = 1;  ///< A random number in (0, 1].
 };
 
-/// Counts the failures of one operation, and decides whether and when it retries.
+/// Counts the failures of one operation, and decides whether and when a retry is worthwhile. Whether that of a write
+/// is safe is decided by `WriteFsm`.
 class RetryPolicy {
  public:
   /// Also records refusals, hints and pushback times in `route`.

@@ -12,83 +12,116 @@ namespace {
 
 using enum grpc_status::Code;
 
-// "NOT_LEADER", "NOT_LEADER: CAS requires leader", and the vector service's "Not leader".
-bool says_not_leader(std::string_view text) { return text.starts_with("NOT_LEADER") || text.starts_with("Not leader"); }
+/// What has ended an attempt.
+enum class Source : std::uint8_t {
+  unsent,  ///< The transport, before anything left this process.
+  goaway,  ///< A GOAWAY that names the request as not taken.
+  proxy,   ///< An answer without `grpc-status`; `Row::status` is its HTTP status.
+  /// A status of the node, or of the transport after sending. Includes REFUSED_STREAM, which HAProxy also sends for
+  /// requests that it has forwarded.
+  grpc,
+};
 
-Verdict verdict_of(Failure failure, ErrorCode code, bool applied_unknown, bool node_answered) {
-  Verdict verdict;
-  verdict.failure = failure;
-  verdict.code = code;
-  verdict.applied_unknown = applied_unknown;
-  verdict.node_answered = node_answered;
-  return verdict;
-}
-Verdict refused(Failure failure, ErrorCode code) { return verdict_of(failure, code, false, true); }
-Verdict uncertain(Failure failure, ErrorCode code, Effect effect) {
-  return verdict_of(failure, code, effect == Effect::write, true);
-}
-// A status that gRPC generates for a broken connection or a timeout; the node has not answered.
-Verdict silent(ErrorCode code, Effect effect) {
-  return verdict_of(Failure::ambiguous, code, effect == Effect::write, false);
+/// Can the attempt have taken effect?
+enum class Applied : std::uint8_t {
+  no,
+  maybe,
+  /// Maybe, if the node had led the shard and names no successor: a leader that is deposed while it waits for a commit
+  /// refuses the write, and its successor commits it.
+  if_deposed,
+};
+
+struct Row {
+  Source source;
+  int status;
+  std::string_view text;  // the start of the message; with a leading *, any part of it
+  Applied applied;
+  Failure failure;
+  ErrorCode code;
+};
+
+constexpr int any_status = -1;
+
+// The first row that matches applies.
+// clang-format off
+constexpr Row outcomes[] = {
+  {Source::unsent, deadline_exceeded, "",        Applied::no,    Failure::unavailable, ErrorCode::deadline_exceeded},
+  {Source::unsent, any_status, "",               Applied::no,    Failure::unavailable, ErrorCode::unavailable},
+  {Source::goaway, deadline_exceeded, "",        Applied::no,    Failure::unavailable, ErrorCode::deadline_exceeded},
+  {Source::goaway, any_status, "",               Applied::no,    Failure::unavailable, ErrorCode::unavailable},
+
+  // A proxy checks credentials, size and rate before it forwards. Other statuses can follow a forwarded request: nginx
+  // answers 404 or 403 after a timeout if it can't read its error page.
+  {Source::proxy, 401, "",                       Applied::no,    Failure::permanent,   ErrorCode::unauthenticated},
+  {Source::proxy, 413, "",                       Applied::no,    Failure::permanent,   ErrorCode::out_of_range},
+  {Source::proxy, 429, "",                       Applied::no,    Failure::throttled,   ErrorCode::throttled},
+  {Source::proxy, 403, "",                       Applied::maybe, Failure::permanent,   ErrorCode::permission_denied},
+  {Source::proxy, any_status, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+
+  // A put compares versions before it appends to the log. "Not leader" is the text of the Vector service.
+  {Source::grpc, unavailable, "NOT_LEADER: CAS", Applied::no,    Failure::not_leader,  ErrorCode::not_leader},
+  {Source::grpc, unavailable, "NOT_LEADER",      Applied::if_deposed, Failure::not_leader,  ErrorCode::not_leader},
+  {Source::grpc, unavailable, "Not leader",      Applied::if_deposed, Failure::not_leader,  ErrorCode::not_leader},
+  {Source::grpc, failed_precondition, "NOT_LEADER: CAS",
+                                                 Applied::no,    Failure::not_leader,  ErrorCode::not_leader},
+  {Source::grpc, failed_precondition, "NOT_LEADER",
+                                                 Applied::if_deposed, Failure::not_leader,  ErrorCode::not_leader},
+  {Source::grpc, failed_precondition, "Not leader",
+                                                 Applied::if_deposed, Failure::not_leader,  ErrorCode::not_leader},
+
+  // The server refuses these before it appends.
+  {Source::grpc, failed_precondition, "",        Applied::no,    Failure::permanent,   ErrorCode::precondition_failed},
+  {Source::grpc, internal, "Failed to check current version",
+                                                 Applied::no,    Failure::unavailable, ErrorCode::server_error},
+  {Source::grpc, invalid_argument, "Unknown consistency level",
+                                                 Applied::no,    Failure::unknown_level, ErrorCode::invalid_argument},
+  {Source::grpc, invalid_argument, "",           Applied::no,    Failure::permanent,   ErrorCode::invalid_argument},
+  {Source::grpc, out_of_range, "",               Applied::no,    Failure::permanent,   ErrorCode::out_of_range},
+  {Source::grpc, permission_denied, "",          Applied::no,    Failure::permanent,   ErrorCode::permission_denied},
+  {Source::grpc, unauthenticated, "",            Applied::no,    Failure::permanent,   ErrorCode::unauthenticated},
+  {Source::grpc, unimplemented, "",              Applied::no,    Failure::permanent,   ErrorCode::not_supported},
+
+  // No answer. The server's own timer says CANCELLED where others say DEADLINE_EXCEEDED.
+  {Source::grpc, deadline_exceeded, "",          Applied::maybe, Failure::ambiguous,   ErrorCode::deadline_exceeded},
+  {Source::grpc, cancelled, "Timeout expired",   Applied::maybe, Failure::ambiguous,   ErrorCode::deadline_exceeded},
+  {Source::grpc, cancelled, "",                  Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+  {Source::grpc, unavailable, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+
+  // Other failures. Both transports say "larger than" for a message above a size limit of either side.
+  {Source::grpc, resource_exhausted, "*larger than",
+                                                 Applied::maybe, Failure::permanent,   ErrorCode::out_of_range},
+  {Source::grpc, resource_exhausted, "",         Applied::maybe, Failure::throttled,   ErrorCode::throttled},
+  {Source::grpc, internal, "",                   Applied::maybe, Failure::ambiguous,   ErrorCode::server_error},
+  {Source::grpc, not_found, "",                  Applied::maybe, Failure::permanent,   ErrorCode::not_found},
+  {Source::grpc, already_exists, "",             Applied::maybe, Failure::permanent,   ErrorCode::already_exists},
+  {Source::grpc, aborted, "",                    Applied::maybe, Failure::permanent,   ErrorCode::aborted},
+  {Source::grpc, data_loss, "",                  Applied::maybe, Failure::permanent,   ErrorCode::data_loss},
+  {Source::grpc, any_status, "",                 Applied::maybe, Failure::permanent,   ErrorCode::unknown},
+};
+// clang-format on
+
+Source source_of(const Reply& reply) {
+  if (reply.sent == Sent::not_sent) return Source::unsent;
+  if (reply.sent == Sent::refused_unprocessed) return Source::goaway;
+  return reply.http_status != 0 ? Source::proxy : Source::grpc;
 }
 
-Verdict classify_precondition(std::string_view text) {
-  if (says_not_leader(text)) return refused(Failure::not_leader, ErrorCode::not_leader);
-  Verdict verdict = refused(Failure::permanent, ErrorCode::precondition_failed);
-  if (text.starts_with("Version mismatch")) verdict.mismatch = parse_version_mismatch(text);
-  return verdict;
+const Row& row_of(const Reply& reply) {
+  const Source source = source_of(reply);
+  const int status = source == Source::proxy ? reply.http_status : reply.status;
+  return *std::ranges::find_if(outcomes, [&](const Row& row) {
+    if (row.source != source || (row.status != status && row.status != any_status)) return false;
+    return row.text.starts_with('*') ? reply.message.find(row.text.substr(1)) != std::string::npos
+                                     : reply.message.starts_with(row.text);
+  });
 }
 
-Verdict classify_internal(std::string_view text, Effect effect) {
-  // The read before a compare-and-swap failed: nothing was proposed.
-  if (text.starts_with("Failed to check current version"))
-    return refused(Failure::unavailable, ErrorCode::server_error);
-  return uncertain(Failure::ambiguous, ErrorCode::server_error, effect);
-}
-
-Verdict classify_status(const Reply& reply, Effect effect) {
-  switch (reply.status) {
-    case cancelled:
-      // The server's own timer says CANCELLED "Timeout expired" where others say DEADLINE_EXCEEDED.
-      return silent(reply.message == "Timeout expired" ? ErrorCode::deadline_exceeded : ErrorCode::unavailable, effect);
-    case invalid_argument:
-      if (reply.message.starts_with("Unknown consistency level"))
-        return refused(Failure::unknown_level, ErrorCode::invalid_argument);
-      return refused(Failure::permanent, ErrorCode::invalid_argument);
-    case deadline_exceeded:
-      return silent(ErrorCode::deadline_exceeded, effect);
-    case not_found:
-      return effect == Effect::read ? refused(Failure::missing, ErrorCode::not_found)
-                                    : uncertain(Failure::permanent, ErrorCode::not_found, effect);
-    case already_exists:
-      return uncertain(Failure::permanent, ErrorCode::already_exists, effect);
-    case permission_denied:
-      return refused(Failure::permanent, ErrorCode::permission_denied);
-    case resource_exhausted:
-      // Both transports use this text for a message above a size limit of either side. A retry can't succeed.
-      if (reply.message.find("larger than") != std::string::npos)
-        return uncertain(Failure::permanent, ErrorCode::out_of_range, effect);
-      return uncertain(Failure::throttled, ErrorCode::throttled, effect);
-    case failed_precondition:
-      return classify_precondition(reply.message);
-    case aborted:
-      return uncertain(Failure::permanent, ErrorCode::aborted, effect);
-    case out_of_range:
-      return refused(Failure::permanent, ErrorCode::out_of_range);
-    case unimplemented:
-      return refused(Failure::permanent, ErrorCode::not_supported);
-    case internal:
-      return classify_internal(reply.message, effect);
-    case unavailable:
-      if (says_not_leader(reply.message)) return refused(Failure::not_leader, ErrorCode::not_leader);
-      return silent(ErrorCode::unavailable, effect);
-    case data_loss:
-      return uncertain(Failure::permanent, ErrorCode::data_loss, effect);
-    case unauthenticated:
-      return refused(Failure::permanent, ErrorCode::unauthenticated);
-    default:
-      return uncertain(Failure::permanent, ErrorCode::unknown, effect);
+// A name of the leader in a reply's metadata; empty if there is none.
+std::string_view leader_hint(const Metadata& metadata) {
+  for (const auto& [key, value] : metadata) {
+    if ((key == "leader-hint" || key == "x-norikv-leader") && !value.empty()) return value;
   }
+  return {};
 }
 
 // A server without the service answers UNIMPLEMENTED with no message.
@@ -105,6 +138,7 @@ void refine_vectors(Verdict& verdict, const Reply& reply, wire::Method method) {
   const std::string_view text = reply.message;
   if (reply.status != internal || !text.starts_with("Failed to ") || text.find("Timeout") != text.npos) return;
   verdict.failure = Failure::permanent;
+  verdict.do_not_retry = true;
   if (effect_of(method) == Effect::read && text.find("not yet implemented") != text.npos)
     verdict.code = ErrorCode::not_supported;
 }
@@ -128,32 +162,39 @@ void refine_admin(Verdict& verdict, const Reply& reply) {
 
 }  // namespace
 
-Verdict classify(const Reply& reply, wire::Method method) {
-  Verdict verdict = classify(reply, effect_of(method));
-  if (reply.sent != Sent::unknown) return verdict;
+Verdict classify(const Reply& reply, wire::Method method, Role role) {
+  // Administration appends nothing to the log.
+  Verdict verdict = classify(reply, effect_of(method), wire::is_admin(method) ? Role::unknown : role);
+  if (source_of(reply) != Source::grpc) return verdict;
   explain_missing_service(verdict, reply, method);
   if (wire::is_vector(method)) refine_vectors(verdict, reply, method);
   if (wire::is_admin(method)) refine_admin(verdict, reply);
   return verdict;
 }
 
-Verdict classify(const Reply& reply, Effect effect) {
+Verdict classify(const Reply& reply, Effect effect, Role role) {
+  const Row& row = row_of(reply);
   Verdict verdict;
-  if (reply.sent == Sent::unknown) {
-    verdict = classify_status(reply, effect);
-  } else {
-    // An unprocessed request can't have been applied, whatever the status says.
-    const bool late = reply.status == deadline_exceeded;
-    verdict =
-        verdict_of(Failure::unavailable, late ? ErrorCode::deadline_exceeded : ErrorCode::unavailable, false, false);
-  }
+  verdict.failure = row.code == ErrorCode::not_found && effect == Effect::read ? Failure::missing : row.failure;
+  verdict.code = row.code;
+  verdict.leader = leader_hint(reply.metadata);
+  const bool deposed = row.applied == Applied::if_deposed && role == Role::leader && verdict.leader.empty();
+  verdict.applied_unknown = effect == Effect::write && (row.applied == Applied::maybe || deposed);
+  verdict.node_answered = row.code != ErrorCode::unavailable && row.code != ErrorCode::deadline_exceeded;
+  verdict.reconnecting = row.source == Source::goaway;
+  if (row.code == ErrorCode::precondition_failed && reply.message.starts_with("Version mismatch"))
+    verdict.mismatch = parse_version_mismatch(reply.message);
   verdict.pause = parse_pushback(reply.metadata);
   verdict.detail = util::one_line(reply.message);
   return verdict;
 }
 
 Verdict malformed(std::string detail, Effect effect) {
-  Verdict verdict = uncertain(Failure::permanent, ErrorCode::protocol, effect);
+  Verdict verdict;
+  verdict.failure = Failure::permanent;
+  verdict.code = ErrorCode::protocol;
+  verdict.applied_unknown = effect == Effect::write;
+  verdict.node_answered = true;
   verdict.detail = std::move(detail);
   return verdict;
 }

@@ -20,9 +20,17 @@ enum class Effect : std::uint8_t { read, write };
   return reads ? Effect::read : Effect::write;
 }
 
+/// Whether a method reads or writes a key.
+[[nodiscard]] constexpr bool is_of_key(wire::Method method) {
+  return method == wire::Method::get || method == wire::Method::put || method == wire::Method::remove;
+}
+
+/// What the client knew about a node when it sent it a request.
+enum class Role : std::uint8_t { unknown, leader };
+
 /// What a failed attempt means for the operation.
 enum class Failure : std::uint8_t {
-  not_leader,     ///< The node does not lead the shard. Not applied.
+  not_leader,     ///< The node does not lead the shard.
   unavailable,    ///< Certainly not executed; may be retried.
   ambiguous,      ///< May have been executed; retried only if that is safe.
   throttled,      ///< As `ambiguous`, and the server asks for a pause.
@@ -37,18 +45,18 @@ struct Verdict {
   ErrorCode code{};
   bool applied_unknown = false;  ///< For writes: it may have been, or may yet be, applied.
   bool node_answered = false;    ///< The status came from the server, not the transport.
+  bool reconnecting = false;     ///< The peer only replaces its connection, which says nothing about the node.
+  bool do_not_retry = false;     ///< See `Error::permanent`.
   std::string detail;            ///< The server's or transport's message.
   std::optional<VersionMismatch> mismatch;
-  std::string leader;  ///< The shard's leader, if the message names it.
+  std::string leader;  ///< The shard's leader, if the reply names it.
   Duration pause{0};   ///< The server's pushback time (`grpc-retry-pushback-ms`).
 };
 
-/// Classifies a reply with a status other than OK, by the table of the server's texts. For a write every code that is
-/// not one of the server's definite refusals leaves the outcome unknown, unless the transport knows that the request
-/// was not processed.
-[[nodiscard]] Verdict classify(const Reply& reply, Effect effect);
+/// Classifies a reply with a status other than OK, by one table for both transports.
+[[nodiscard]] Verdict classify(const Reply& reply, Effect effect, Role role = Role::unknown);
 /// Also handles the statuses and texts specific to the Vector and Admin services.
-[[nodiscard]] Verdict classify(const Reply& reply, wire::Method method);
+[[nodiscard]] Verdict classify(const Reply& reply, wire::Method method, Role role = Role::unknown);
 
 /// The verdict on an OK reply that is missing or does not decode.
 [[nodiscard]] Verdict malformed(std::string detail, Effect effect);

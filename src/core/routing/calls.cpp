@@ -63,6 +63,14 @@ void Calls::on_dropped(const CallRecord& call) {
   update_breaker_gauge(call.node);
 }
 
+void Calls::end_trial(CallId id) {
+  CallRecord& call = calls_.at(id);
+  on_dropped(call);
+  if (!std::exchange(call.trial, false)) return;
+  --nodes_[call.node].trials;
+  mark_changed(call.node);
+}
+
 // --- requests ---
 
 CallId Calls::add(CallRecord call, bool repeatable) {
@@ -103,8 +111,7 @@ void Calls::abandon(CallId id, std::optional<Place> place) {
   call.operation.reset();
   call.place = place;
   nodes_[call.node].counters->abandoned.add();
-  nodes_[call.node].counters->failures.add();
-  cancel(id);
+  call.runs_on() ? end_trial(id) : cancel(id);
 }
 
 void Calls::cancel(CallId id) {

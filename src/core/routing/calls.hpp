@@ -13,6 +13,7 @@
 #include "core/environment.hpp"
 #include "core/ids.hpp"
 #include "core/operations/consistency.hpp"
+#include "core/operations/status_policy.hpp"
 #include "core/routing/breaker.hpp"
 #include "core/routing/node_counters.hpp"
 #include "core/writes/place.hpp"
@@ -32,6 +33,11 @@ struct CallRecord {
   bool trial = false;            ///< It tests a node whose circuit breaker is not closed.
   bool cancelled = false;        ///< `CancelCall` was emitted.
   std::optional<Place> place{};  ///< Held by an abandoned write until the request completes.
+  Role role = Role::unknown;     ///< Of the node, when the request was sent.
+  bool opens = false;            ///< It may be opening its shard: see `Openings`.
+
+  /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.
+  [[nodiscard]] bool runs_on() const { return opens && effect_of(method) == Effect::read; }
 };
 
 /// The requests in flight, and each node's circuit breaker and queue. A slot is the capacity for one request: a node
@@ -62,8 +68,10 @@ class Calls {
   void on_answer(std::size_t node, TimePoint now);
   /// The node could not be reached, or did not answer.
   void on_no_answer(std::size_t node, TimePoint now);
-  /// An abandoned request has ended without an answer, which says nothing of its node.
+  /// A request has ended without an answer, in a way that says nothing of its node.
   void on_dropped(const CallRecord& call);
+  /// A request that may take long stops being a trial, so that others can test its node.
+  void end_trial(CallId id);
   /// Counts a timeout. Returns true from the second in a row, because a single request may just be slow.
   [[nodiscard]] bool on_timeout(std::size_t node) { return ++nodes_[node].timeouts >= 2; }
 
@@ -75,7 +83,8 @@ class Calls {
   [[nodiscard]] std::optional<CallRecord> take(CallId id);
   /// Asks the transport to cancel the request. A reply still follows.
   void cancel(CallId id);
-  /// Detaches the request from its operation and cancels it. A write request takes over the operation's `place`.
+  /// Detaches the request from its operation and cancels it, unless it `runs_on`. A write request takes over the
+  /// operation's `place`.
   void abandon(CallId id, std::optional<Place> place);
   /// Occupies a slot for as long as the server may still execute an abandoned write.
   void settle(std::size_t node, TimePoint until) { nodes_[node].settling.push_back(until); }

@@ -5,12 +5,12 @@
 #include <iterator>
 #include <utility>
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::core {
 namespace {
 
-// These rounds take 1.7 s; an election takes 0.15 to 0.4 s.
-constexpr std::uint32_t rounds_of_an_election = 16;
-// Later rounds pause for one to two times this long.
+// Rounds after those of an election pause for one to two times this long.
 constexpr Duration long_pause = std::chrono::seconds{1};
 
 }  // namespace
@@ -39,7 +39,7 @@ void LeaderSearch::stop(std::uint32_t shard, OpId searcher, const Rotation& rota
 
 TimePoint LeaderSearch::end_round(std::uint32_t shard, TimePoint wanted, TimePoint now, double fraction) {
   Search& search = searches_[shard];
-  if (++search.rounds <= rounds_of_an_election) return wanted;
+  if (++search.rounds <= server::rounds_of_an_election) return wanted;
   const auto more = std::chrono::duration_cast<Duration>(fraction * long_pause);
   return search.next_round = std::max(wanted, now + long_pause + more);
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string_view>
 
 #include "util/earlier.hpp"
 
@@ -11,14 +10,6 @@ namespace {
 
 // Lower bound for `moved_patience`: a timer that is rescheduled with no delay would fire in an endless loop.
 constexpr Duration min_moved_patience = std::chrono::milliseconds{1};
-
-// A name of the leader in a reply's metadata; empty if there is none.
-std::string_view leader_hint(const Metadata& metadata) {
-  for (const auto& [key, value] : metadata) {
-    if ((key == "leader-hint" || key == "x-norikv-leader") && !value.empty()) return value;
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -31,8 +22,9 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
     const std::optional<std::size_t> other = rounds_.other_replica(shard, *leader, now);
     if (other && can_send_to(op, *other, now)) return {other};
   }
+  const auto is_choice = [&](std::size_t node) { return cluster_.present(node) && !must_wait(op, node); };
   std::optional<std::size_t> preferred = route.preferred();
-  if (preferred && !cluster_.present(*preferred)) preferred.reset();
+  if (preferred && !is_choice(*preferred)) preferred.reset();
   const bool breaker_closed = preferred && calls_.breaker_closed(*preferred);
   // A retried write goes to the node that may know its idempotency key, even if there is a new leader. It queues for a
   // slot there only if the node is healthy.
@@ -41,7 +33,7 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
   if (leader && cluster_.leader_is_confirmed(shard)) return {leader};
   // A leader that is unconfirmed or down is tried only by the operation that got the hint, the searcher, and operations
   // that need no leader; and not by one that it has just refused.
-  if (route.hinted() && cluster_.present(*route.hinted())) return {route.hinted()};
+  if (route.hinted() && is_choice(*route.hinted())) return {route.hinted()};
   const bool may_try = route.searching() || !route.wants_leader();
   if (leader && may_try && !op.route.refused_by(*leader) && can_send_to(op, *leader, now)) return {leader};
   if (breaker_closed) return {preferred};  // a read also tries its node once more before it needs a search
@@ -57,7 +49,8 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
 }
 
 bool Router::can_send_to(const Operation& op, std::size_t node, TimePoint now) const {
-  return !has_request_at(op, node) && calls_.has_slot(node, now) && op.route.not_before(node) <= now;
+  return !has_request_at(op, node) && !must_wait(op, node) && calls_.has_slot(node, now) &&
+         op.route.not_before(node) <= now;
 }
 
 std::size_t Router::next_in_round(Operation& op, TimePoint now) const {
@@ -69,11 +62,12 @@ std::size_t Router::next_in_round(Operation& op, TimePoint now) const {
 }
 
 /// When the next round begins for an operation with no node left in this one: after a backoff, or when a node's
-/// pushback time ends. None if every node is full or already has its request; the operation then waits for one of them.
+/// pushback time ends. None if every node is full, is opening the shard or already has its request; the operation then
+/// waits for one of them.
 std::optional<TimePoint> Router::next_round(const Operation& op, TimePoint now) {
   std::optional<TimePoint> earliest;
   for (const std::size_t node : rounds_.candidates(now)) {
-    if (has_request_at(op, node) || !calls_.has_slot(node, now)) continue;
+    if (has_request_at(op, node) || must_wait(op, node) || !calls_.has_slot(node, now)) continue;
     const TimePoint wanted = op.route.not_before(node);
     const TimePoint at =
         wanted > now ? wanted : now + op.retries.round_pause(env_.options.retry.not_leader, env_.random.unit());
@@ -94,11 +88,11 @@ void Router::count_in_round(Operation& op, std::size_t node, TimePoint now) cons
   if (op.route.tries_each_node() || (op.route.searching() && in_round())) rounds_.mark_asked(node, rotation, now);
 }
 
-std::optional<std::size_t> Router::usable_hint(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                                               const Metadata& metadata) const {
+std::optional<std::size_t> Router::usable_hint(const Operation& op, const CallRecord& call,
+                                               const Verdict& verdict) const {
   if (verdict.failure != Failure::not_leader || op.route.hint_hops() >= env_.options.retry.max_hint_hops)
     return std::nullopt;
-  const std::int32_t hinted = cluster_.find(verdict.leader.empty() ? leader_hint(metadata) : verdict.leader);
+  const std::int32_t hinted = cluster_.find(verdict.leader);
   if (hinted < 0) return std::nullopt;
   const auto node = static_cast<std::size_t>(hinted);
   if (node == call.node || op.route.refused_by(node) || has_request_at(op, node)) return std::nullopt;

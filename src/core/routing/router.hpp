@@ -6,6 +6,7 @@
 
 #include "core/operations/operation.hpp"
 #include "core/routing/calls.hpp"
+#include "core/routing/openings.hpp"
 #include "core/routing/rounds.hpp"
 
 namespace norikv::core {
@@ -15,8 +16,8 @@ namespace norikv::core {
 /// if no other node can answer.
 class Router {
  public:
-  Router(Environment& environment, const ClusterState& cluster, const Calls& calls)
-      : env_(environment), cluster_(cluster), calls_(calls), rounds_(cluster, calls.breakers()) {}
+  Router(Environment& environment, const ClusterState& cluster, const Calls& calls, const Openings& openings)
+      : env_(environment), cluster_(cluster), calls_(calls), openings_(openings), rounds_(cluster, calls.breakers()) {}
 
   /// Send to `node`, or pause until `at`. If neither is set, wait for the leader search.
   struct Target {
@@ -27,11 +28,20 @@ class Router {
   [[nodiscard]] Target next_target(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at);
   /// The node that a refusal names as the leader, if it is worth asking.
   [[nodiscard]] std::optional<std::size_t> usable_hint(const Operation& op, const CallRecord& call,
-                                                       const Verdict& verdict, const Metadata& metadata) const;
+                                                       const Verdict& verdict) const;
 
   /// Whether a request of the operation is in flight to the node.
   [[nodiscard]] bool has_request_at(const Operation& op, std::size_t node) const;
-  /// False if the node already has a request of the operation, is full, or its pushback time has not elapsed.
+  /// Whether a request in flight may be opening the shard on the node.
+  [[nodiscard]] bool is_opening(std::size_t node, std::uint32_t shard) const {
+    return openings_.has(node, shard) && !cluster_.has_opened(node, shard);
+  }
+  /// Whether the operation's request could open its shard on the node a second time.
+  [[nodiscard]] bool must_wait(const Operation& op, std::size_t node) const {
+    return is_opening(node, op.shard()) && is_of_key(op.method());
+  }
+  /// False if the node already has a request of the operation, is opening its shard, is full, or its pushback time has
+  /// not elapsed.
   [[nodiscard]] bool can_send_to(const Operation& op, std::size_t node, TimePoint now) const;
 
   [[nodiscard]] const Rounds& rounds() const { return rounds_; }
@@ -53,6 +63,7 @@ class Router {
   Environment& env_;
   const ClusterState& cluster_;
   const Calls& calls_;
+  const Openings& openings_;
   Rounds rounds_;
 };
 

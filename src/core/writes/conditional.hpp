@@ -21,8 +21,6 @@ struct Conditional {
   std::uint32_t max_rounds = 1;  ///< With `update`.
   std::uint32_t rounds = 0;      ///< Calls of `update` so far.
   bool decided = false;          ///< With `update`: there is a result, valid while the key is unchanged.
-
-  [[nodiscard]] bool may_decide_again() const { return kind == Kind::update && rounds < max_rounds; }
 };
 
 [[nodiscard]] inline std::optional<Version> version_of(const std::optional<Entry>& entry) {

@@ -21,9 +21,8 @@ bool Confirmer::is_reliable(std::optional<std::size_t> leader) const {
   return leader ? nodes_[*leader].reliable : std::ranges::any_of(nodes_, &Node::reliable);
 }
 
-std::uint32_t Confirmer::commits_to_spread(const Operation& op, std::optional<std::size_t> leader,
+std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional<std::size_t> leader,
                                            std::uint32_t contention, TimePoint now) const {
-  const Request& request = op.request();
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
   if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))
     contention = std::max(contention, 2U);
@@ -38,20 +37,20 @@ void Confirmer::on_sent(TimePoint now) {
 }
 
 void Confirmer::check_loop(TimePoint now) {
-  if (env_.timers.pending(loop_check_) || now - last_sent_ > slowest_prompt_answer) return;
+  if (env_.timers.pending(loop_check_) || now - last_sent_ > server::slowest_prompt_answer) return;
   loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
 }
 
 bool Confirmer::proves_reliable(std::size_t node, Version acknowledged) {
   bool& reliable = nodes_[node].reliable;
-  return !std::exchange(reliable, acknowledged.term != 0) && reliable;
+  return !std::exchange(reliable, !server::may_lose_writes(acknowledged)) && reliable;
 }
 
 Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
                                            TimePoint now) const {
   // The reply may have been waiting since the oldest overdue timer, if the loop was blocked.
   const TimePoint at = std::min(now, env_.timers.next_deadline().value_or(now));
-  return {version, std::max(at, call.started), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
+  return {version, call.node, std::max(at, call.started), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
 }
 
 void Confirmer::on_read(const CallRecord& call, TimePoint now) {
@@ -64,36 +63,37 @@ void Confirmer::on_read(const CallRecord& call, TimePoint now) {
 bool Confirmer::detect_stall(const CallRecord& read, TimePoint now) {
   const Duration took = now - read.started;
   std::optional<Duration>& round_trip = nodes_[read.node].round_trip;
-  if (took - round_trip.value_or(took) <= slowest_prompt_answer) return false;
+  if (took - round_trip.value_or(took) <= server::slowest_prompt_answer) return false;
   round_trip = took;  // in case the network has become slower
   return true;
 }
 
-Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Entry>& found, TimePoint now) {
-  const Request& request = op.request();
-  const Acknowledgement acknowledged = op.write.acknowledged().value_or(Acknowledgement{});
+Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& history,
+                                    const std::optional<Entry>& found, TimePoint now) {
+  const Acknowledgement acknowledged = history.acknowledged.value_or(Acknowledgement{});
   WriteFacts write;
-  write.answered = op.write.acknowledged().has_value();
+  write.answered = history.acknowledged.has_value();
   write.removes = request.method == wire::Method::remove;
   write.conditional = request.has_condition();
   write.has_user_key = request.user_idempotency_key;
   write.interrupted = acknowledged.interrupted;
+  write.leader_changed = acknowledged.leader_changed;
   write.version = acknowledged.version;
-  write.before = op.write.before();
+  write.before = history.before;
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
-  write.sent = op.write.sent();
+  write.sent = history.sent;
   write.at = acknowledged.at;
-  write.typical_latency = typical_latency_.value_or(commit_interval);
+  write.typical_latency = typical_latency_.value_or(server::commit_interval);
   write.round_trip = acknowledged.round_trip;
   // A server that loses no writes may commit at once, so other clients may already have used the value.
-  write.may_be_built_on = op.write.unknown_outcome() || acknowledged.version.term != 0;
+  write.may_be_built_on = history.unknown_outcome || !server::may_lose_writes(acknowledged.version);
   const wire::Stored stored = write.removes ? wire::Stored{} : wire::stored_by(*request.payload);
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
   bool own = !write.removes && found && found->value == stored.value;
   // Only a conditional write needs to know who stored equal bytes. `EntryOwners` must not learn from an entry that may
   // predate this attempt: the first read's, or any after an unknown outcome or under a user's idempotency key.
   const bool is_new = own && write.before && write.before->version != found->version;
-  if (is_new && write.conditional && !write.has_user_key && !op.write.unknown_outcome()) {
+  if (is_new && write.conditional && !write.has_user_key && !history.unknown_outcome && !write.leader_changed) {
     const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
@@ -103,13 +103,30 @@ Confirmer::Finding Confirmer::judge(const Operation& op, const std::optional<Ent
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
-  finding.late = write.answered && now - write.at - write.round_trip > read_back_window / 2;
+  finding.late = write.answered && now - write.at - write.round_trip > server::read_back_window / 2;
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
   if (finding.fate == Fate::kept && own && write.answered) {
+    dropping_.erase(request.shard);
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
   }
   return finding;
+}
+
+std::string never_stored(std::uint32_t losses) {
+  return "acknowledged " + (losses == 1 ? "once" : std::to_string(losses) + " times") +
+         ", never stored (see docs/server.md#storage-faults)";
+}
+
+void Confirmer::warn_dropped(std::uint32_t shard, const std::string& node, std::uint32_t losses) {
+  if (!dropping_.insert(shard).second) return;
+  WarningEvent event;
+  event.kind = WarningKind::writes_dropped;
+  event.node = node;
+  event.shard = shard;
+  event.message =
+      "shard " + std::to_string(shard) + " on " + node + " seems to drop writes: one was " + never_stored(losses);
+  env_.out.deliveries.emplace_back(std::move(event));
 }
 
 // --- writes that are not read back ---
@@ -127,12 +144,12 @@ void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
   env_.out.deliveries.emplace_back(std::move(event));
 }
 
-void Confirmer::detect_collision(const Operation& op, const CallRecord& call, const std::string& node, Version version,
-                                 std::size_t writes_in_shard, TimePoint now) {
-  const std::uint32_t shard = op.shard();
+void Confirmer::detect_collision(const Request& request, const CallRecord& call, const std::string& node,
+                                 Version version, std::size_t writes_in_shard, TimePoint now) {
+  const std::uint32_t shard = request.shard;
   const bool alone = writes_in_shard == 1;  // then no later write can overlap this one
-  if (!op.request().user_idempotency_key) {
-    const CollisionDetector::Write write{static_cast<std::uint64_t>(op.id()), call.node, version, call.started, now};
+  if (!request.user_idempotency_key) {
+    const CollisionDetector::Write write{static_cast<std::uint64_t>(request.id), call.node, version, call.started, now};
     if (const auto other = collisions_.find(shard, write)) warn_of_collision(shard, node, *other, write);
     if (!alone) collisions_.remember(shard, write);
   }

@@ -3,9 +3,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <unordered_set>
 #include <vector>
 
-#include "core/operations/operation.hpp"
+#include "core/operations/request.hpp"
 #include "core/routing/calls.hpp"
 #include "core/writes/collision_detector.hpp"
 #include "core/writes/entry_owners.hpp"
@@ -13,20 +15,43 @@
 
 namespace norikv::core {
 
+/// A server's successful reply to a write.
+struct Acknowledgement {
+  Version version{};
+  std::size_t node = 0;
+  TimePoint at{};                   ///< The earliest time at which it can have arrived.
+  std::optional<WatchId> stream{};  ///< The topology stream to the node at that time.
+  Duration round_trip{};            ///< The shortest one measured to the node.
+  bool interrupted = false;         ///< A read-back has failed since.
+  bool leader_changed = false;      ///< Another node may have led the shard since.
+};
+
+/// What the requests of one write have shown.
+struct WriteHistory {
+  std::optional<Before> before;                 ///< What the first read found.
+  TimePoint sent{};                             ///< Of the last write request.
+  std::optional<Verdict> unknown_outcome;       ///< The last failure of an attempt that may have been applied.
+  std::optional<Acknowledgement> acknowledged;  ///< Until a read-back disproves it.
+};
+
+/// Describes a write that was lost again and again, for errors and warnings.
+[[nodiscard]] std::string never_stored(std::uint32_t losses);
+
 /// Finds out whether writes have taken effect, because NoriKV 0.1.0 acknowledges some that it loses. It keeps what is
-/// known about nodes and shards; what is known about one write is in its `WriteState`.
+/// known about nodes and shards; what is known about one write is in its `WriteHistory`.
 class Confirmer {
  public:
   Confirmer(Environment& environment, std::size_t nodes) : env_(environment), nodes_(nodes) {}
 
   void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
+  void on_leader_change(std::uint32_t shard) { owners_.forget(shard); }
 
   /// Whether writes to this leader, which may be unknown, need no confirmation.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
   /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
   /// window from its past conflicts.
-  [[nodiscard]] std::uint32_t commits_to_spread(const Operation& op, std::optional<std::size_t> leader,
+  [[nodiscard]] std::uint32_t commits_to_spread(const Request& request, std::optional<std::size_t> leader,
                                                 std::uint32_t contention, TimePoint now) const;
 
   // The requests of a write.
@@ -51,13 +76,17 @@ class Confirmer {
     Version version{};  ///< For the user, if the write has succeeded.
     bool late = false;  ///< The read came so late that a lost write would hardly have been recognised.
   };
-  [[nodiscard]] Finding judge(const Operation& op, const std::optional<Entry>& found, TimePoint now);
+  [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
+                              TimePoint now);
+  /// Warns that a shard drops writes: once, until it has stored one again.
+  void warn_dropped(std::uint32_t shard, const std::string& node, std::uint32_t losses);
+  [[nodiscard]] bool drops_writes(std::uint32_t shard) const { return dropping_.contains(shard); }
 
   // Writes that are not read back.
   /// Warns once that a node forbids reading.
   void warn_unconfirmed(std::uint32_t shard, const std::string& node);
   /// Warns if another write of this client got the same version. `writes_in_shard`: in flight, including this one.
-  void detect_collision(const Operation& op, const CallRecord& call, const std::string& node, Version version,
+  void detect_collision(const Request& request, const CallRecord& call, const std::string& node, Version version,
                         std::size_t writes_in_shard, TimePoint now);
   [[nodiscard]] std::size_t remembered_writes() const { return collisions_.size(); }
 
@@ -78,6 +107,7 @@ class Confirmer {
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimerId loop_check_;
+  std::unordered_set<std::uint32_t> dropping_;  // shards that were warned about
   bool warned_ = false;
 };
 

@@ -19,6 +19,7 @@ class Contention {
 
   /// 0 if the place has had no recent conflict.
   [[nodiscard]] std::uint32_t commits(const Place& place, TimePoint now) const {
+    if (places_.empty()) return 0;
     const auto found = places_.find(place);
     return found != places_.end() && found->second.until > now ? found->second.commits : 0;
   }

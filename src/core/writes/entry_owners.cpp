@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::core {
 
 EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optional<Version>& before,
@@ -9,7 +11,7 @@ EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optiona
                                          TimePoint sent, TimePoint at) {
   Shard& state = shards_[shard];
   // A stream that was opened since may lead to a new process, and versions go back only in a restart.
-  const bool same_process = stream == state.stream && (stream || sent - state.seen <= restart);
+  const bool same_process = stream == state.stream && (stream || sent - state.seen <= server::shortest_restart);
   const bool went_back = before && found.index <= before->index;
   if (!same_process || went_back) state = {};
   state.stream = stream;

@@ -37,6 +37,8 @@ class EntryOwners {
   /// Whether the shard was just written while its difference is still unknown. Clients that write in lockstep would
   /// then keep mistaking each other's entries for their own.
   [[nodiscard]] bool may_be_in_lockstep(std::uint32_t shard, TimePoint now) const;
+  /// Each node has its own difference, so it does not outlast a leader.
+  void forget(std::uint32_t shard) { shards_.erase(shard); }
 
  private:
   struct Shard {
@@ -46,7 +48,6 @@ class EntryOwners {
     TimePoint seen{};
     bool is_known = false;
   };
-  static constexpr Duration restart = std::chrono::milliseconds{500};
   static constexpr Duration lockstep_window = std::chrono::milliseconds{100};  // maximum gap between writes
   static constexpr std::size_t most_differences = 16;                          // per shard
   static constexpr std::uint32_t enough = 3;  // samples of a difference that rule out a larger one

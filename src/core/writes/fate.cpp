@@ -13,9 +13,6 @@ Before before_of(const std::optional<Entry>& entry) {
 
 namespace {
 
-// NoriKV 0.1.0 answers a write that it commits, or loses, after 50 ms at the earliest.
-constexpr Duration fast = std::chrono::milliseconds{40};
-
 /// Compares the value too, because after a restart another entry can have the same version.
 bool is_unchanged(const Before& before, const std::optional<Entry>& found) {
   if (!found) return !before.version;
@@ -33,22 +30,23 @@ Fate fate_of_unanswered(const WriteFacts& write, const std::optional<Entry>& fou
 
 /// Whether the read came so soon that nobody can have overwritten the write.
 bool is_conclusive(const WriteFacts& write, TimePoint now) {
-  const Duration took = write.at - write.sent - std::min(write.round_trip, read_back_window);
-  return now - write.at <= std::min(read_back_window, write.typical_latency) && took <= slowest_prompt_answer &&
-         !write.may_be_built_on;
+  const Duration took = write.at - write.sent - std::min(write.round_trip, server::read_back_window);
+  return now - write.at <= std::min(server::read_back_window, write.typical_latency) &&
+         took <= server::slowest_prompt_answer && !write.may_be_built_on;
 }
 
 /// Whether the entry may derive from the write however soon it was read, because a fast server has no commit interval.
 /// Only an index that is not larger rules that out.
 bool may_follow_at_once(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now) {
-  return std::min(write.typical_latency, now - write.sent) < fast &&
+  return std::min(write.typical_latency, now - write.sent) < server::fastest_commit &&
          (!found || found->version.index > write.version.index);
 }
 
 /// Whether the server has answered from its memory of idempotency keys: with the version of the entry, or at once with
 /// a smaller one, because after a restart its log counts from 1 and its store does not.
 bool was_recognised(const WriteFacts& write, const Entry& found, TimePoint now) {
-  return write.version == found.version || (write.version.index < found.version.index && now - write.sent < fast);
+  return write.version == found.version ||
+         (write.version.index < found.version.index && now - write.sent < server::fastest_commit);
 }
 
 }  // namespace
@@ -66,6 +64,7 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
   if (own && !unchanged) return Fate::kept;
   // The user may have submitted it before. Equal bytes do not show that a time to live was renewed.
   if (own && write.has_user_key && (!write.ttl || was_recognised(write, *found, now))) return Fate::kept;
+  if (write.leader_changed) return Fate::unknown;
   // A key that is still missing may have been written and removed; one with the same version has not been written.
   if (unchanged && (found || conclusive)) return lost;
   if (write.conditional) return conclusive && !may_follow_at_once(write, found, now) ? Fate::conflict : Fate::unknown;

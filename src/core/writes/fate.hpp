@@ -6,10 +6,9 @@
 
 #include <norikv/types.hpp>
 
-namespace norikv::core {
+#include "core/server_assumptions.hpp"
 
-/// Of NoriKV 0.1.0.
-inline constexpr Duration commit_interval = std::chrono::milliseconds{150};
+namespace norikv::core {
 
 /// The state of a key before a write.
 struct Before {
@@ -22,17 +21,18 @@ struct Before {
 struct WriteFacts {
   bool answered = true;
   bool removes = false;
-  bool conditional = false;   ///< It must take effect only if the key has not changed.
-  bool has_user_key = false;  ///< The user chose its idempotency key, so it is never resent under a new one.
-  bool interrupted = false;   ///< A read-back has failed: the node may have been restarted.
-  Version version{};          ///< From the acknowledgement.
+  bool conditional = false;     ///< It must take effect only if the key has not changed.
+  bool has_user_key = false;    ///< The user chose its idempotency key, so it is never resent under a new one.
+  bool interrupted = false;     ///< A read-back has failed: the node may have been restarted.
+  bool leader_changed = false;  ///< Since the acknowledgement.
+  Version version{};            ///< From the acknowledgement.
   std::optional<Duration> ttl{};
   std::optional<Before> before{};  ///< None: the key was not read.
   Duration round_trip{};           ///< The shortest one measured to the node.
   TimePoint sent{};
-  TimePoint at{};                              ///< When the acknowledgement came, at the earliest.
-  bool may_be_built_on = false;                ///< Other clients may have seen its value before the acknowledgement.
-  Duration typical_latency = commit_interval;  ///< The average of confirmed writes.
+  TimePoint at{};                ///< When the acknowledgement came, at the earliest.
+  bool may_be_built_on = false;  ///< Other clients may have seen its value before the acknowledgement.
+  Duration typical_latency = server::commit_interval;  ///< The average of confirmed writes.
 };
 
 /// The outcome of a write according to its read-back.
@@ -54,7 +54,8 @@ enum class Fate : std::uint8_t {
 /// | nothing                              | lost                           | unknown                    |
 /// | the old bytes under another version  | replaced                       | unknown (the node is back) |
 ///
-/// Before any other rule, a version below that of the first read means unknown, whatever the bytes.
+/// Before any other rule, a version below that of the first read means unknown, whatever the bytes. After a
+/// change of leader every result but kept is unknown, because a new leader serves old values until its first commit.
 ///
 /// A write that took effect must never be reported as lost or as a conflict, because other clients may have used its
 /// value. Their writes take the typical latency, on NoriKV 0.1.0 up to one commit interval. So a changed key is
@@ -67,9 +68,5 @@ enum class Fate : std::uint8_t {
 /// rare case that a missing key was written and removed meanwhile), kept if its own bytes are stored, and otherwise
 /// unknown, because another entry may have overwritten it.
 [[nodiscard]] Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now);
-/// Half a commit interval: for so long after an acknowledgement nobody else can have overwritten the write.
-inline constexpr Duration read_back_window = std::chrono::milliseconds{75};
-/// A commit interval and a margin: a server that takes longer may have been frozen.
-inline constexpr Duration slowest_prompt_answer = std::chrono::milliseconds{200};
 
 }  // namespace norikv::core

@@ -4,6 +4,8 @@
 
 #include <norikv/types.hpp>
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::core {
 
 /// The rate limit for pipelined writes of a shard: additive increase, multiplicative decrease on loss. One rate serves
@@ -17,7 +19,7 @@ class WritePace {
   }
 
   /// A write took effect.
-  void on_kept() { per_second_ = std::min(per_second_ + increase, most); }
+  void on_kept() { per_second_ = std::min(per_second_ + increase, server::highest_write_rate); }
   /// A write took effect, but its read-back was almost too late to detect a loss.
   void on_late() { per_second_ = std::max(per_second_ * decrease, least); }
   /// A write was acknowledged and lost.
@@ -30,10 +32,10 @@ class WritePace {
 
  private:
   // Writes per second and shard. At 500 per second, `increase` and `decrease` balance when one write in 30 is lost.
-  static constexpr double first = 100, least = 20, most = 1000, increase = 0.6, decrease = 0.965;
+  static constexpr double least = 20, increase = 0.6, decrease = 0.965;
 
   bool limited_ = true;
-  double per_second_ = first;
+  double per_second_ = server::safe_write_rate;
 };
 
 }  // namespace norikv::core

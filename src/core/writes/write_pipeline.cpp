@@ -36,18 +36,11 @@ void WritePipeline::abandon(const Place& written, OpId write, TimePoint now) {
   const auto taken = places_.find(place);
   if (lane == lanes_.end() || taken == places_.end()) return;
   changed_.push_back(place.lane);  // its timer may no longer be needed
-  const auto erase_waiter = [&](std::list<Waiting>& waiting) {
-    // Check the last one first, because bulk cancellation starts from the back.
-    const bool last = !waiting.empty() && waiting.back().id == write;
-    const auto found = last ? std::prev(waiting.end()) : std::ranges::find(waiting, write, &Waiting::id);
-    if (found == waiting.end()) return false;
-    waiting.erase(found);
-    --lane->second.queued;
-    return true;
-  };
-  if (erase_waiter(taken->second.waiting)) return;
-  if (!erase_waiter(lane->second.ready)) return;
-  free(lane->second, place);
+  if (!erase_waiter(taken->second.waiting, write, &Waiting::id)) {
+    if (!erase_waiter(lane->second.ready, write, &Waiting::id)) return;
+    free(lane->second, place);
+  }
+  --lane->second.queued;
   drop_if_idle(place.lane, now);
 }
 

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include <norikv/types.hpp>
+
+/// What the core assumes about NoriKV 0.1.0, each with its measurement (one node on loopback unless stated). Two more
+/// assumptions are defaults of options: `WriteOptions::lane_settle` and `LimitOptions::entry_bytes`.
+namespace norikv::core::server {
+
+// --- commits ---
+
+/// The server commits at this interval, and polls for the commit every 50 ms. Measured: consecutive puts take 104 to
+/// 157 ms, 154 ms in the median.
+inline constexpr Duration commit_interval = std::chrono::milliseconds{150};
+
+/// A faster answer has not waited for a commit: the first poll is after 50 ms, and a get takes 0.3 ms.
+inline constexpr Duration fastest_commit = std::chrono::milliseconds{40};
+
+/// A server that takes longer may have been frozen: the slowest put above, and a margin.
+inline constexpr Duration slowest_prompt_answer = std::chrono::milliseconds{200};
+
+/// For so long after an acknowledgement nobody can have overwritten the write, because the next commit is at least
+/// 100 ms away (the interval less one poll).
+inline constexpr Duration read_back_window = commit_interval / 2;
+
+/// The longest random delay of a contended write. Within 100 ms of a reply it avoids the next commit, during which the
+/// server would compare against an outdated version; that leaves 40 ms for its first read and a busy machine.
+inline constexpr Duration contention_jitter = std::chrono::milliseconds{60};
+
+/// For so long a read stands for the key's current state: keys change only at commits, and 14 of 15 such spans contain
+/// none.
+inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};
+
+// --- lost writes ---
+
+/// Whether an acknowledgement is from a server that loses writes. Observed: NoriKV 0.1.0 always answers with term 0,
+/// also after elections. The term identifies that server; it is not the cause of the losses.
+[[nodiscard]] constexpr bool may_lose_writes(Version acknowledged) { return acknowledged.term == 0; }
+
+/// Writes per second and shard that do not collide. Measured: of 40 pairs of puts 0, 2, 5 and 10 ms apart, 34, 6, 1 and
+/// 0 lost a write.
+inline constexpr double safe_write_rate = 100;
+/// Measured: with writes 1 ms apart 9 % are lost, at 0.5 ms 47 %, and fewer are stored per second.
+inline constexpr double highest_write_rate = 1000;
+
+/// So many losses of one write are unlikely to be collisions, which need two repetitions within about 5 ms of the
+/// `contention_jitter`. Observed: a shard that is restarted after about 74 MB of writes drops every write.
+inline constexpr std::uint32_t losses_of_a_dropping_shard = 3;
+
+// --- restarts and elections ---
+
+/// A node that answered less than this ago is still the same process: it listens about 0.6 s after its start.
+inline constexpr Duration shortest_restart = std::chrono::milliseconds{500};
+
+/// The server opens shard 0 before it listens. It opens every other shard inside the first request for it, and starts
+/// over if that is cancelled.
+[[nodiscard]] constexpr bool opens_on_request(std::uint32_t shard) { return shard != 0; }
+
+/// How long that request is left running. Measured: 3 s after 50,000 small writes, and after SIGKILL about 0.7 s of CPU
+/// time for any shard.
+inline constexpr Duration longest_opening = std::chrono::seconds{60};
+
+/// Rounds of a leader search that cover an election; they take 1.7 s. Measured: a new shard elects in 0.36 s, and three
+/// nodes replace a killed leader in 0.35 to 0.8 s.
+inline constexpr std::uint32_t rounds_of_an_election = 16;
+
+}  // namespace norikv::core::server

@@ -1,0 +1,314 @@
+#include "core/writes/write_fsm.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "core/server_assumptions.hpp"
+
+// A write from top to bottom. It reads its key before and after, because NoriKV 0.1.0 acknowledges writes that it
+// loses.
+namespace norikv::core {
+namespace {
+
+step::Fail fail_with(ErrorCode code, std::string message) {
+  Verdict why;
+  why.code = code;
+  why.detail = std::move(message);
+  return {std::move(why)};
+}
+
+}  // namespace
+
+// --- 1. start ---
+
+WriteStep WriteFsm::start(const WriteContext& context) {
+  has_place_ = true;
+  // The server acknowledges a write before it applies it, and a snapshot discards unapplied writes.
+  const Duration settle = context.env.options.writes.lane_settle;
+  if (request_.method == wire::Method::snapshot_shard && settle > Duration{0}) return step::Send{context.now + settle};
+
+  // A put with an expected version needs no first read: the server compares it.
+  const bool needs_before = is_of_key(request_.method) && !request_.expected && !unreadable_ && !trusts_leader(context);
+  enter(request_.conditional || needs_before ? Stage::first_read : Stage::request);
+
+  // If other clients compete with the write, it picks one of the next commits at random.
+  const std::uint32_t commits =
+      context.confirmer.commits_to_spread(request_, context.cluster.known_leader(request_.shard),
+                                          context.pipeline.contention(request_.place(), context.now), context.now);
+  if (commits == 0) return step::Send{};
+  const auto skipped = static_cast<int>(context.env.random.below(commits));
+  return step::Send{context.now + skipped * server::commit_interval +
+                    context.env.random.jitter(server::contention_jitter)};
+}
+
+// --- 2. the first read, and the function of an update ---
+
+WriteStep WriteFsm::on_first_read(const WriteContext& context, std::optional<Entry> found) {
+  history_.before = before_of(found);
+  read_at_ = context.now;
+  if (!request_.conditional) return enter(Stage::request);
+  Conditional& conditional = *request_.conditional;
+  const bool has_value = !request_.is_update() || conditional.decided;
+  if (has_value && version_of(found) == request_.expected) return enter(Stage::request);
+  if (!may_decide_again()) return fail_condition(found);
+  ++conditional.rounds;
+  return Decide{request_.id, std::move(found), std::move(conditional.update), request_.has_idempotency_key,
+                conditional.key.size()};
+}
+
+WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string_view idempotency_key) {
+  Conditional& conditional = *request_.conditional;
+  const std::optional<Version> found = version_of(decided.found);
+  if (!change.value()) return Success{Updated{found, false, conditional.rounds}};
+  conditional.update = std::move(decided.update);
+  conditional.decided = true;
+  request_.expected = found;
+  request_.payload = std::make_shared<const std::string>(wire::encode(wire::PutRequest{
+      conditional.key, *change.value(), wire::ttl_in_milliseconds(change.ttl()), idempotency_key, found}));
+  idempotency_key_.clear();
+  return enter(Stage::request);
+}
+
+// --- 3. the write request ---
+
+step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
+  // The writes of a shard keep an interval. One that has used its interval to read again is next, even if another has
+  // been sent since, because the read-back detects a loss.
+  const std::uint32_t lane = request_.place().lane;
+  const TimePoint earliest = context.pipeline.next_send(lane);
+  const bool is_next =
+      reserved_until_ && (context.env.options.writes.confirm != Confirm::never || earliest == reserved_until_);
+  if (context.now < earliest && !is_next) return {earliest};
+
+  // A key that only this client compares may have changed while the write waited. It is not read again after a wait
+  // that would only follow again: for a slot at a busy node, or for a second interval.
+  const bool is_stale = request_.only_client_checks() && context.now - read_at_ > server::read_stays_fresh;
+  const bool would_wait_again = waited == Waited::for_slot || (reserved_until_ && !is_next);
+  if (!is_stale || would_wait_again) return {};
+  if (history_.unknown_outcome && trusts_leader(context)) return {};  // the server knows the idempotency key
+  context.pipeline.sent(lane, context.now);
+  if (const TimePoint ends = context.pipeline.next_send(lane); ends != TimePoint{}) reserved_until_ = ends;
+  return enter(history_.unknown_outcome ? Stage::read_back : Stage::first_read);
+}
+
+void WriteFsm::on_sent(const WriteContext& context) {
+  history_.sent = context.now;
+  reserved_until_.reset();
+  context.pipeline.sent(request_.place().lane, context.now);
+  if (!trusts_leader(context)) context.confirmer.on_sent(context.now);
+}
+
+WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& call, Success answer,
+                              std::optional<WatchId> stream) {
+  applies_until_ = {};
+  if (!is_of_key(request_.method)) return answer;  // vectors and administration are not confirmed
+  const Version version = std::get<Version>(answer);
+  context.pipeline.observe(request_.place().lane, context.now - call.started);
+  if (context.confirmer.proves_reliable(call.node, version)) context.pipeline.on_reliable_server();
+  if (unreadable_ || context.confirmer.trusts(call.node)) {
+    context.confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,
+                                       context.pipeline.taken(request_.shard), context.now);
+    return succeed(version);
+  }
+  history_.acknowledged = context.confirmer.acknowledgement(call, version, stream, context.now);
+  return enter(Stage::read_back);
+}
+
+// --- 4. the read-back ---
+
+void WriteFsm::on_leader_change(const WriteContext& context) {
+  std::optional<Acknowledgement>& acknowledged = history_.acknowledged;
+  if (!acknowledged || context.cluster.node_count() == 1) return;  // a single node has no successor
+  if (context.cluster.known_leader(request_.shard) != acknowledged->node) acknowledged->leader_changed = true;
+}
+
+WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& call,
+                                 const std::optional<Entry>& found) {
+  if (history_.acknowledged) {
+    if (call.node != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
+  } else if (context.confirmer.detect_stall(call, context.now) || may_still_apply(context.now)) {
+    // The server may apply the unanswered write after this read, which then proves nothing.
+    applies_until_ = context.now + context.env.options.writes.lane_settle;
+    return step::Send{applies_until_};
+  }
+  const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now);
+  switch (finding.fate) {
+    case Fate::kept:
+    case Fate::replaced:
+      context.pipeline.on_kept(request_.place(), finding.late);
+      return succeed(finding.version);
+    case Fate::lost:
+      if (history_.acknowledged) return on_lost(context, call.node);
+      read_at_ = context.now;
+      return enter(Stage::request);  // the retry of an unanswered write, under its idempotency key
+    case Fate::conflict:
+      history_.acknowledged.reset();
+      context.pipeline.on_conflict(request_.place(), context.now);
+      if (!may_decide_again()) return fail_condition(found);
+      request_.conditional->decided = false;
+      return start(context);
+    case Fate::unknown:
+      break;
+  }
+  return on_unconfirmed(context, found);
+}
+
+/// The write was acknowledged and had no effect, so it starts over.
+WriteStep WriteFsm::on_lost(const WriteContext& context, std::size_t node) {
+  history_.acknowledged.reset();
+  context.pipeline.on_lost(request_.place(), context.now);
+  // The server would skip it under its old key.
+  if (request_.has_idempotency_key) idempotency_key_ = context.env.random.token();
+  WriteStep again = start(context);
+
+  // On a shard that drops writes, one that the deadline interrupts would turn "not applied" into "unknown".
+  const TimePoint starts = std::get<step::Send>(again).not_before.value_or(context.now);
+  const bool has_time = starts + 2 * server::slowest_prompt_answer < request_.deadline;
+  ++losses_;
+  is_dropped_ = losses_ >= server::losses_of_a_dropping_shard || context.confirmer.drops_writes(request_.shard);
+  const bool gives_up = is_dropped_ && !has_time;
+  if (gives_up || losses_ == 2 * server::losses_of_a_dropping_shard)
+    context.confirmer.warn_dropped(request_.shard, context.cluster.address(node), losses_);
+  if (gives_up) return fail_with(ErrorCode::aborted, "the shard does not store this write");
+  context.env.counters.writes.lost_writes_repeated.add();
+  return again;
+}
+
+/// The write is not visible, but may have taken effect.
+WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found) {
+  if (!history_.acknowledged) return step::Fail{*history_.unknown_outcome};
+  if (history_.acknowledged->leader_changed)
+    return fail_with(ErrorCode::aborted, "the leader has changed, and the key does not show this write yet");
+  // Either the write is lost or the server is overloaded: both call for a lower rate.
+  if (server::may_lose_writes(history_.acknowledged->version)) context.pipeline.on_lost(request_.place(), context.now);
+  step::Fail failure = request_.has_condition() ? fail_condition(found) : fail_with(ErrorCode::aborted, {});
+  failure.why.detail = "the key does not show this write";
+  if (request_.user_idempotency_key) {
+    failure.why.detail += ", and the server skips further writes with its idempotency key";
+    failure.why.do_not_retry = true;
+  }
+  return failure;
+}
+
+// --- 5. failed requests ---
+
+Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
+                              Decision retry) {
+  constexpr std::uint32_t max_read_failures = 3;
+  switch (stage_) {
+    case Stage::first_read:
+      // A server that fails to read repeatedly may still accept writes.
+      if (confirms() && verdict.failure == Failure::ambiguous && verdict.node_answered && failures >= max_read_failures)
+        return {Decision::Kind::finish};
+      break;
+    case Stage::request:
+      return verdict.applied_unknown ? on_unknown_outcome(context, verdict, retry)
+                                     : on_refusal(context, verdict, retry);
+    case Stage::read_back:
+      if (history_.acknowledged)
+        history_.acknowledged->interrupted = true;
+      else if (verdict.code == ErrorCode::deadline_exceeded)
+        applies_until_ = TimePoint::max();  // a frozen server applies the write whenever it continues
+      break;
+  }
+  return retry;
+}
+
+/// The attempt certainly had no effect, so any retry is safe.
+Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry) {
+  applies_until_ = {};
+  if (request_.only_client_checks()) {
+    // The key may change before the retry. After an unknown outcome the change may be this write.
+    if (retry.kind != Decision::Kind::finish && !history_.unknown_outcome) enter(Stage::first_read);
+    return retry;
+  }
+  if (verdict.code != ErrorCode::precondition_failed || !may_decide_again()) return retry;
+  request_.conditional->decided = false;
+  if (!trusts_leader(context)) context.pipeline.on_conflict(request_.place(), context.now);
+  return {Decision::Kind::start_over};
+}
+
+/// The attempt may have taken effect, or may still do so. Only an idempotency key permits a retry.
+Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry) {
+  history_.unknown_outcome = verdict;
+  applies_until_ = context.now + context.env.options.writes.lane_settle;
+  if (!request_.repeatable() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
+
+  // NoriKV 0.1.0 records an idempotency key only when it answers, so it would apply the retry too, over what others
+  // have written since. Unless the server compares versions, the key is read first.
+  const bool server_checks = request_.conditional && !request_.only_client_checks();
+  const bool reads = history_.before && !server_checks && !unreadable_ && !trusts_leader(context);
+  if (!reads && context.pipeline.unlimited()) return retry;
+  const TimePoint until = std::max(retry.until, applies_until_);
+  if (until >= request_.deadline) return {Decision::Kind::finish};
+  if (reads) enter(Stage::read_back);
+  return {Decision::Kind::wait, until, reads ? AttemptReason::confirm : retry.reason};
+}
+
+/// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
+WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node) {
+  if (!confirms()) return step::Fail{verdict};
+  if (verdict.code == ErrorCode::permission_denied) {  // a token that only permits writing
+    unreadable_ = true;
+    context.confirmer.warn_unconfirmed(request_.shard, context.cluster.address(node));
+    if (history_.acknowledged) return succeed(history_.acknowledged->version);
+    return enter(Stage::request);
+  }
+  if (stage_ == Stage::read_back) return step::Fail{history_.acknowledged ? verdict : *history_.unknown_outcome};
+  // If the node itself has failed the first read, the write proceeds without it.
+  const bool server_fails = verdict.failure == Failure::permanent || verdict.failure == Failure::ambiguous;
+  if (verdict.node_answered && server_fails) return enter(Stage::request);
+  return step::Fail{verdict};
+}
+
+// --- 6. the result ---
+
+WriteStep WriteFsm::succeed(Version version) const {
+  if (request_.is_update()) return Success{Updated{version, true, request_.conditional->rounds}};
+  return Success{version};
+}
+
+step::Fail WriteFsm::fail_condition(const std::optional<Entry>& found) const {
+  const char* const message = !found              ? "the key does not exist"
+                              : request_.expected ? "the key has another version"
+                                                  : "the key already exists";
+  step::Fail failure = fail_with(ErrorCode::precondition_failed, message);
+  failure.why.mismatch = VersionMismatch{request_.expected, version_of(found)};
+  // Other conditions can be renewed by reading the key.
+  failure.why.do_not_retry = found && request_.conditional && request_.conditional->kind == Conditional::Kind::absent;
+  return failure;
+}
+
+void WriteFsm::explain(Error& error) const {
+  // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
+  const bool may_be_repetition = error.code == ErrorCode::precondition_failed && request_.user_idempotency_key;
+  if (history_.unknown_outcome || history_.acknowledged || may_be_repetition) error.maybe_applied = true;
+  if (is_dropped_)
+    error.message += "; the write was " + never_stored(losses_);
+  else if (history_.acknowledged)
+    error.message += "; the write was acknowledged, but could not be confirmed";
+}
+
+// --- used by all stages ---
+
+step::Send WriteFsm::enter(Stage stage) {
+  stage_ = stage;
+  if (stage == Stage::request || get_) return {};
+  // An update has no payload before its first round.
+  get_ = std::make_shared<const std::string>(request_.conditional ? wire::encode_get(request_.conditional->key)
+                                                                  : wire::encode_get_of(*request_.payload));
+  return {};
+}
+
+bool WriteFsm::trusts_leader(const WriteContext& context) const {
+  return context.confirmer.trusts(context.cluster.known_leader(request_.shard));
+}
+
+/// Never after an unknown outcome: the new value may be this update's own, which would then be applied twice.
+bool WriteFsm::may_decide_again() const {
+  return request_.is_update() && request_.conditional->rounds < request_.conditional->max_rounds &&
+         !history_.unknown_outcome;
+}
+
+}  // namespace norikv::core

@@ -1,0 +1,125 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "core/cluster/cluster_state.hpp"
+#include "core/environment.hpp"
+#include "core/operations/request.hpp"
+#include "core/operations/retry_policy.hpp"
+#include "core/writes/confirmer.hpp"
+#include "core/writes/write_pipeline.hpp"
+
+namespace norikv::core {
+
+/// The request that a write sends next. A read has only `request`.
+enum class Stage : std::uint8_t {
+  first_read,  ///< Reads the key, to check a condition or to compare with the read-back.
+  request,     ///< Sends the request itself.
+  read_back,   ///< Reads the key again, to see whether the write took effect.
+};
+
+namespace step {
+/// Send the request of the current stage, at once or at `not_before`.
+struct Send {
+  std::optional<TimePoint> not_before{};
+};
+/// End with an error, to which the session adds the attempts.
+struct Fail {
+  Verdict why;
+};
+}  // namespace step
+
+/// What the session does next for a write. `Decide`: run the user's update function. `Success`: end with this result.
+using WriteStep = std::variant<step::Send, Decide, Success, step::Fail>;
+
+/// What all writes of a client share, and the time of an event.
+struct WriteContext {
+  Environment& env;
+  const ClusterState& cluster;
+  WritePipeline& pipeline;
+  Confirmer& confirmer;
+  TimePoint now;
+};
+
+/// The state machine of one write, from its turn to its result: an event goes in, the next step comes out. It does no
+/// I/O and sets no timers of the write. The session chooses nodes and sends, as it does for a read.
+///
+///     start ──► first read ──► (update function) ──► request ──► read-back ──► result
+///       ▲                                               │            │
+///       └────────────── version mismatch ───────────────┴── lost, or conflict
+class WriteFsm {
+ public:
+  /// An update stores the put of each round in `request`.
+  explicit WriteFsm(Request& request) : request_(request) {}
+  WriteFsm(const WriteFsm&) = delete;
+  WriteFsm& operator=(const WriteFsm&) = delete;
+
+  // Events, in the order of a write's life.
+  /// The write has its place in the `WritePipeline`, or starts over after `Decision::Kind::start_over`.
+  [[nodiscard]] WriteStep start(const WriteContext& context);
+  [[nodiscard]] WriteStep on_first_read(const WriteContext& context, std::optional<Entry> found);
+  [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
+  enum class Waited : std::uint8_t { for_slot, otherwise };
+  /// The write request is about to be sent. The step may delay it, or go back to a read.
+  [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, Waited waited);
+  /// No node can take the current request now.
+  void on_no_node() { reserved_until_.reset(); }
+  void on_sent(const WriteContext& context);
+  /// `stream`: the topology stream to the node.
+  [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
+                                    std::optional<WatchId> stream);
+  void on_leader_change(const WriteContext& context);
+  [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
+                                       const std::optional<Entry>& found);
+  /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.
+  [[nodiscard]] Decision on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
+                                    Decision retry);
+  /// The failed request, which went to `node`, is not retried.
+  [[nodiscard]] WriteStep on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node);
+
+  [[nodiscard]] bool has_place() const { return has_place_; }
+  [[nodiscard]] Stage stage() const { return stage_; }
+  /// Whether the stage is a read that serves only to confirm the write.
+  [[nodiscard]] bool confirms() const {
+    return stage_ == Stage::read_back || (stage_ == Stage::first_read && !request_.conditional);
+  }
+  [[nodiscard]] const wire::Payload& payload() const { return stage_ == Stage::request ? request_.payload : get_; }
+  /// Overrides the payload's idempotency key, unless empty.
+  [[nodiscard]] const std::string& idempotency_key() const { return idempotency_key_; }
+  /// Whether the server may yet apply an attempt that has failed.
+  [[nodiscard]] bool may_still_apply(TimePoint now) const { return now < applies_until_; }
+  /// Adds what is known about the write to its error, however it ends.
+  void explain(Error& error) const;
+
+ private:
+  [[nodiscard]] WriteStep on_lost(const WriteContext& context, std::size_t node);
+  [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
+  [[nodiscard]] Decision on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry);
+  [[nodiscard]] Decision on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry);
+
+  step::Send enter(Stage stage);
+  [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
+  [[nodiscard]] bool may_decide_again() const;
+  [[nodiscard]] WriteStep succeed(Version version) const;
+  [[nodiscard]] step::Fail fail_condition(const std::optional<Entry>& found) const;
+
+  Request& request_;
+  Stage stage_ = Stage::request;
+  bool has_place_ = false;
+  bool unreadable_ = false;   // the server forbids reading the key, so an acknowledgement must be trusted
+  bool is_dropped_ = false;   // its losses are unlikely to be collisions
+  std::uint32_t losses_ = 0;  // acknowledgements that the read-back has disproved
+  wire::Payload get_;         // of the key
+  std::string idempotency_key_;
+  WriteHistory history_;
+  TimePoint read_at_{};                      // when the key was last seen as in `history_.before`
+  TimePoint applies_until_{};                // see `may_still_apply`
+  std::optional<TimePoint> reserved_until_;  // the end of the send interval in which it has read the key again
+};
+
+}  // namespace norikv::core

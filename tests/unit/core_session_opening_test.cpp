@@ -1,0 +1,123 @@
+#include "support/session_script.hpp"
+
+namespace norikv::core_session_opening_test {
+
+using namespace norikv::test;
+using namespace std::chrono_literals;
+
+bool blames_opening(const Submitted& operation) {
+  return operation.error().message.find("probably being opened") != std::string::npos;
+}
+
+TEST_CASE("The request that opens a shard outlives the operations behind it, and is the only one") {
+  Led script;
+  const auto first = script.get(5);
+  const auto opening = script.expect(a_get);
+  CHECK(opening.opens());
+  const auto write = script.put(5);
+  const auto stale = script.get(5, {.consistency = Consistency::stale});
+  const auto patient = script.get(5, {.timeout = 30s});
+  for (int second = 0; second < 20; ++second) {
+    script.wait(1s);
+    script.claims(0, {0, 1});
+  }
+  for (const Submitted& operation : {first, write, stale}) {
+    CHECK(operation.failed_with(ErrorCode::deadline_exceeded));
+    CHECK(blames_opening(operation));
+    CHECK_FALSE(operation.error().maybe_applied);
+  }
+  CHECK(script.quiet());
+  CHECK_FALSE(script.cancelled(opening));
+
+  script.answer(opening, not_leader());
+  const auto next = script.expect(a_get);
+  CHECK_FALSE(next.opens());
+  script.answer(next, missing());
+  CHECK(patient.succeeded());
+}
+
+TEST_CASE("An opening request keeps no loop alive, and close cancels it") {
+  Led script;
+  script.cancel(script.get(5));
+  const auto opening = script.expect(a_get);
+  CHECK_FALSE(script.cancelled(opening));
+  CHECK_FALSE(script.session().busy());
+  script.close(10s);
+  CHECK(script.session().closed());
+  CHECK(script.cancelled(opening));
+}
+
+TEST_CASE("After a restart with a warm leader cache one read opens the shard, and writes wait for it") {
+  const bool streams = GENERATE(true, false);
+  Script script{streams ? watched_nodes(1) : nodes(1)};
+  if (streams) script.claims(0, {5, 6});
+  lead(script, 5, 0);
+  script.wait(1ms);
+  if (streams) {
+    script.end_stream(0);
+  } else {
+    script.get(6);
+    script.answer(script.expect(a_get), not_sent());
+  }
+  script.put(5, {.expected = Version{0, 1}});
+  script.get(5);
+  script.get(5);
+  CHECK(script.expect(a_get).opens());
+  CHECK(script.quiet());
+}
+
+TEST_CASE("After a restart that shows only as a timeout, the retry may open the shard") {
+  Script script{nodes(1)};
+  lead(script, 5, 0);
+  script.get(5);
+  const auto first = script.expect(a_get);
+  CHECK_FALSE(first.opens());
+  script.answer(first, timed_out());
+  script.wait(25ms);
+  CHECK(script.expect(a_get).opens());
+}
+
+TEST_CASE("A request without an answer is retried once a view shows that its shard is open") {
+  Led script;
+  const auto read = script.get(5);
+  const auto opening = script.expect(a_get);
+  script.claims(0, {5});
+  script.wait(1100ms);
+  CHECK(script.cancelled(opening));
+  script.answer(script.expect(a_get), missing());
+  CHECK(read.succeeded());
+}
+
+TEST_CASE("Opening requests at two silent nodes do not keep a search from the third") {
+  Script script{nodes(3)};
+  const auto read = script.get(3);
+  script.wait(1s);
+  const auto first = script.expect(a_get, 0);
+  const auto second = script.expect(a_get, 1);
+  script.answer(script.expect(a_get, 2), missing());
+  CHECK(read.succeeded());
+  CHECK_FALSE(script.cancelled(first));
+  CHECK_FALSE(script.cancelled(second));
+}
+
+TEST_CASE("Opening requests do not use up the trials of an open breaker") {
+  Led script;
+  for (int i = 0; i < 5; ++i) script.get(0, {.timeout = 1ms});
+  script.wait(1ms);
+  for (int i = 0; i < 5; ++i) script.answer(script.expect(a_get), called_off());
+  REQUIRE(script.counters().requests.breaker_opens.value() == 1);
+  for (std::uint32_t shard = 2; shard < 7; ++shard) script.get(shard);
+  for (int i = 0; i < 5; ++i) CHECK(script.expect(a_get).opens());
+  const auto read = script.get(0);
+  script.wait(1s);
+  CHECK(script.expect(a_get).is_about(read));
+}
+
+TEST_CASE("A node that has never answered is not said to open a shard") {
+  Script script{watched_nodes(1)};
+  const auto read = script.get(5);
+  script.wait(5s);
+  CHECK_FALSE(blames_opening(read));
+}
+
+}  // namespace norikv::core_session_opening_test
