@@ -96,6 +96,7 @@ class Session {
   [[nodiscard]] std::size_t nodes_kept() const { return calls_.nodes(); }
 
   [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
+  [[nodiscard]] const ClusterState& cluster_state() const { return topology_.cluster(); }
   [[nodiscard]] const LeaderTable& leader_table() const { return topology_.cluster().leader_table(); }
   [[nodiscard]] const Counters& counters() const { return env_.counters; }
   [[nodiscard]] NodeCounterList node_counters() const;

@@ -15,6 +15,11 @@ Success nothing(wire::Method method) {
   return std::optional<Entry>{};
 }
 
+// A follower refuses at once. A node that took the time of a commit may have led without this client's knowledge.
+Role role_of(const CallRecord& call, const ClusterState& cluster, TimePoint now) {
+  return cluster.node_count() > 1 && now - call.started >= server::fastest_commit ? Role::leader : call.role;
+}
+
 // Whether the node has looked at the shard before it failed the request.
 bool comes_from_shard(const Verdict& verdict) {
   return verdict.code == ErrorCode::not_leader || verdict.code == ErrorCode::precondition_failed ||
@@ -25,7 +30,8 @@ bool comes_from_shard(const Verdict& verdict) {
 
 /// The operation has ended, but the reply still shows whether the node is reachable and a write's outcome is known.
 void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now) {
-  const Verdict verdict = reply.status == 0 ? Verdict{} : classify(reply, call.method, call.role);
+  const Verdict verdict =
+      reply.status == 0 ? Verdict{} : classify(reply, call.method, role_of(call, topology_.cluster(), now));
   if (reply.status == 0 || verdict.node_answered) {
     on_node_answer(call.node, now);
   } else {
@@ -47,7 +53,7 @@ void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, 
   op.wait_for(Waits::answer);
   const Effect effect = effect_of(call.method);
   if (reply.status != 0) {
-    Verdict verdict = classify(reply, call.method, call.role);
+    Verdict verdict = classify(reply, call.method, role_of(call, topology_.cluster(), now));
     if (tokens_.enabled() && !reply.message.empty()) {
       // Servers may echo a token. Redact the full message, because a truncated token might not be recognised.
       tokens_.redact(reply.message);

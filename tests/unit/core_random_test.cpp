@@ -30,7 +30,7 @@ class Monkey {
     }
     REQUIRE(script_.pending() == 0);
     for (const OnWire& request : script_.unanswered()) {
-      REQUIRE(request.cancelled);
+      REQUIRE((request.cancelled || (!close && request.opens())));
       script_.answer(request, called_off());
     }
     for (const Called& drained : drained_) REQUIRE(drained.times() == 1);

@@ -61,7 +61,7 @@ TEST_CASE("A write that its user may have submitted before may have met its own 
   script.answer(script.expect(a_get), removes ? missing() : found("mine", 9));
   REQUIRE(again.failed_with(ErrorCode::precondition_failed));
   CHECK(again.error().maybe_applied);
-  CHECK(again.error().advice() == Advice::retry_later);
+  CHECK(again.error().advice() == (removes ? Advice::retry_later : Advice::do_not_retry));
   // The server that knew the user's text may have been restarted.
   const auto compared = script.put(4, {.users_idempotency = true, .expected = Version{0, 1}});
   script.answer(script.expect(a_put), mismatch());
@@ -87,7 +87,7 @@ TEST_CASE("A write that was refused as not leader reads again before it writes")
   Script& script = world.script;
   const auto put = script.put(4, {.look_first = Kind::absent});
   script.answer(script.expect(a_get), missing());
-  script.answer(script.expect(a_put), not_leader());
+  script.answer(script.expect(a_put), not_leader("elsewhere"));
   // Meanwhile somebody wrote the key at the new leader.
   while (put.pending()) {
     const auto look = script.expect(a_get);
@@ -202,7 +202,7 @@ TEST_CASE("A missing key whose write was refused is looked at again, and the fun
   const auto update =
       script.update(4, [&](const auto& entry) { return ++calls, append_x(entry); }, {.max_rounds = max_rounds});
   script.answer(script.expect(a_get, 0), missing());
-  script.answer(script.expect(a_put, 0), not_leader());
+  script.answer(script.expect(a_put, 0), not_leader("elsewhere"));
   script.wait(2s);  // an election, which node 1 wins
   while (script.unanswered().front().node == 0) {
     script.answer(script.unanswered().front(), not_leader());

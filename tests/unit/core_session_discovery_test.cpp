@@ -120,8 +120,8 @@ TEST_CASE("A get that waits probes itself: its answer is no extra request") {
 
 TEST_CASE("A get that any replica may answer does not wait for a leader") {
   Script script{nodes(2)};
-  static_cast<void>(script.get(2, {.consistency = Consistency::stale}));
-  static_cast<void>(script.get(2, {.consistency = Consistency::bounded}));
+  static_cast<void>(script.get(0, {.consistency = Consistency::stale}));
+  static_cast<void>(script.get(0, {.consistency = Consistency::bounded}));
   static_cast<void>(script.expect(a_get, 0));
   static_cast<void>(script.expect(a_get, 0));
 }
@@ -135,8 +135,8 @@ TEST_CASE("A get with a level of its own text proves no leader, so it does not p
 
 TEST_CASE("When a prober is cancelled the next one who waits probes") {
   Script script{nodes(1)};
-  const auto first = script.get(2);
-  const auto second = script.get(2);
+  const auto first = script.get(0);
+  const auto second = script.get(0);
   const auto probe = script.expect(a_get);
   CHECK(probe.is_about(first));
   script.cancel(first);
@@ -146,8 +146,8 @@ TEST_CASE("When a prober is cancelled the next one who waits probes") {
 
 TEST_CASE("When a prober runs out of time the next one who waits probes") {
   Script script{nodes(1)};
-  const auto first = script.get(2, {.timeout = 300ms});
-  const auto second = script.get(2);
+  const auto first = script.get(0, {.timeout = 300ms});
+  const auto second = script.get(0);
   CHECK(script.expect(a_get).is_about(first));
   script.wait(300ms);
   CHECK(first.failed_with(ErrorCode::deadline_exceeded));
@@ -156,7 +156,7 @@ TEST_CASE("When a prober runs out of time the next one who waits probes") {
 
 TEST_CASE("A probe is cancelled when its last waiter leaves") {
   Script script{nodes(1)};
-  const auto write = script.put(2);
+  const auto write = script.put(0);
   const auto probe = script.expect(a_get);
   script.cancel(write);
   CHECK(script.cancelled(probe));
@@ -165,6 +165,7 @@ TEST_CASE("A probe is cancelled when its last waiter leaves") {
 
 TEST_CASE("A leader that a view names releases those who wait, and calls the probe off") {
   Script script{watched_nodes(2)};
+  script.claims(0, {}, {6});
   const auto write = script.put(6);
   const auto probe = script.expect(a_get, 0);
   script.claims(1, {6});

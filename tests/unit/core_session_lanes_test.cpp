@@ -115,7 +115,7 @@ TEST_CASE("A write that ran out of time keeps its lane until it completed and se
 }
 
 TEST_CASE("A write that was cancelled but completed with a definite answer frees its lane at once") {
-  for (const Answer& answer : {written(3), not_leader(), not_sent()}) {
+  for (const Answer& answer : {written(3), not_leader("elsewhere"), not_sent()}) {
     INFO(answer.message);
     Led script;
     const auto first = script.put(0);

@@ -141,7 +141,7 @@ TEST_CASE("An unresponsive node gets only a few trial requests until it answers"
   REQUIRE(requests.size() == 20);
   script.wait(1s);
   for (const OnWire& request : requests) script.answer(request, timed_out());
-  script.wait(1s);
+  script.wait(500ms);
   requests = script.unanswered();
   CHECK(requests.size() == 3);
   CHECK(script.session().held().queued == 17);

@@ -104,7 +104,7 @@ TEST_CASE("Opening requests do not use up the trials of an open breaker") {
   Led script;
   for (int i = 0; i < 5; ++i) script.get(0, {.timeout = 1ms});
   script.wait(1ms);
-  for (int i = 0; i < 5; ++i) script.answer(script.expect(a_get), called_off());
+  for (const OnWire& request : script.unanswered()) script.answer(request, called_off());
   REQUIRE(script.counters().requests.breaker_opens.value() == 1);
   for (std::uint32_t shard = 2; shard < 7; ++shard) script.get(shard);
   for (int i = 0; i < 5; ++i) CHECK(script.expect(a_get).opens());

@@ -40,6 +40,16 @@ TEST_CASE("A refusal with a hint, or before the comparison of versions, is follo
   CHECK(put.succeeded());
 }
 
+TEST_CASE("A node that was only hinted at may have appended a write that it refuses slowly") {
+  const Duration took = GENERATE(1ms, 50ms);
+  Led script{2};
+  const auto put = script.put(0);
+  script.answer(script.expect(a_put, 0), not_leader(address_of(1)));
+  script.wait(took);
+  script.answer(script.expect(a_put, 1), not_leader());
+  CHECK((took == 1ms ? put.pending() : put.error().maybe_applied));
+}
+
 TEST_CASE("A cold shard refuses the write of a client that may not read without an error") {
   Script script{nodes(1)};
   const auto put = script.put(5);

@@ -34,7 +34,7 @@ TEST_CASE("A write that surely was not sent is repeated") {
     answer.sent = sent;
     script.answer(script.expect(a_put), answer);
     script.wait(20ms);
-    script.answer(script.expect(a_get), missing());  // the leader is in doubt
+    if (sent == Sent::not_sent) script.answer(script.expect(a_get), missing());  // the leader is in doubt
     script.answer(script.expect(a_put), written(1));
     CHECK(write.succeeded());
   }

@@ -31,7 +31,7 @@ TEST_CASE("A leader that refuses is no leader any more, and the shard is searche
   Script script{nodes(2)};
   lead(script, 4, 0);
   const auto write = script.put(4);
-  script.answer(script.expect(a_put, 0), not_leader());
+  script.answer(script.expect(a_put, 0), not_leader("elsewhere"));
   CHECK(script.leader(4) == -1);
   script.answer(script.expect(a_get), not_leader());
   script.answer(script.expect(a_get, 1), missing());
@@ -152,11 +152,11 @@ TEST_CASE("A leader that is only hinted at is tried by one operation, not by all
   auto options = nodes(2);
   options.writes.in_flight_per_shard = 0;
   Script script{options};
-  lead(script, 4, 0);
-  static_cast<void>(script.put(4));
+  lead(script, 0, 0);
+  static_cast<void>(script.put(0));
   script.answer(script.expect(a_put, 0), not_leader(address_of(1)));
   const auto follower = script.expect(a_put, 1);
-  for (int i = 0; i < 10; ++i) static_cast<void>(script.put(4));
+  for (int i = 0; i < 10; ++i) static_cast<void>(script.put(0));
   static_cast<void>(script.expect(a_get, 1));  // one search for all ten
   CHECK(script.quiet());
   script.answer(follower, written(1));
@@ -188,7 +188,7 @@ TEST_CASE("A refusal of a request sent before the leader was known is ignored") 
   const auto fast = script.put(4);
   script.answer(script.expect(a_put, 0), written(1));
   CHECK(fast.succeeded());
-  script.answer(slow_request, not_leader());
+  script.answer(slow_request, not_leader("elsewhere"));
   CHECK(script.leader(4) == 0);
   static_cast<void>(script.expect(a_put, 0));
 }

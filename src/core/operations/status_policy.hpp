@@ -25,7 +25,7 @@ enum class Effect : std::uint8_t { read, write };
   return method == wire::Method::get || method == wire::Method::put || method == wire::Method::remove;
 }
 
-/// What the client knew about a node when it sent it a request.
+/// Whether a node may have received a request as the leader of its shard.
 enum class Role : std::uint8_t { unknown, leader };
 
 /// What a failed attempt means for the operation.
