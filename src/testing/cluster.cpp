@@ -52,6 +52,7 @@ Result<void> check(const ClusterConfig& config) {
   return check_number("nodes", config.nodes, most_nodes)
       .and_then([&] { return check_number("total_shards", config.total_shards, most_shards); })
       .and_then([&] { return check_duration("election", config.election, Duration{0}); })
+      .and_then([&] { return check_duration("opening", config.opening, Duration{0}); })
       .and_then([&] { return check_duration("overlap_window", config.overlap_window, Duration{0}); })
       .and_then([&] { return check_duration("view_interval", config.view_interval, Duration{1}); })
       .and_then([&] { return config.tls ? check(*config.tls) : Result<void>{}; })
@@ -208,6 +209,11 @@ Fault Cluster::compress_replies(Requests requests) { return Impl::inject(impl_, 
 
 Fault Cluster::reply_with(ScriptedReply reply, Requests requests) {
   return Impl::inject(impl_, std::move(requests), std::move(reply));
+}
+
+Fault Cluster::drop_writes(std::uint32_t shard) {
+  impl_->engine.drop_writes(shard);
+  return Impl::fault(impl_, [shard](Impl& impl) { impl.engine.keep_writes(shard); });
 }
 
 Fault Cluster::Impl::falsify_views(const std::shared_ptr<Impl>& self, NodeIndex node, ViewFault fault) {

@@ -8,7 +8,7 @@
 namespace norikv::testing {
 
 std::unique_ptr<ClusterModel> make_model(ModelConfig config, TimePoint now) {
-  if (config.cluster.profile == Profile::replicated) return std::make_unique<ReplicatedModel>(std::move(config), now);
+  if (config.cluster.profile != Profile::norikv) return std::make_unique<ReplicatedModel>(std::move(config), now);
   return std::make_unique<NorikvModel>(std::move(config), now);
 }
 

@@ -43,6 +43,7 @@ struct Write {
   std::string idempotency_key{};
   std::optional<Version> if_match{};
   std::shared_ptr<WriteFate> fate{};  ///< Null = not recorded.
+  bool dropped = false;               ///< Its shard acknowledges it without storing it.
 };
 
 enum class WriteId : std::uint64_t {};
@@ -66,12 +67,16 @@ struct WriteStart {
   WriteTicket ticket{};
 };
 
-/// Models what each node of a cluster answers and when, without a network, thread or clock. One implementation per
-/// profile. Owned by the engine, which serialises all calls; a simulation can drive it too. `now` must never decrease,
+/// Models what each node of a cluster answers and when, without a network, thread or clock.
+/// Owned by the engine, which serialises all calls; a simulation can drive it too. `now` must never decrease,
 /// and the caller must not send requests to stopped or frozen nodes.
 class ClusterModel {
  public:
   virtual ~ClusterModel() = default;
+
+  /// A read or write opens its shard at once. `Openings` makes that take time.
+  virtual bool is_open(NodeIndex node, std::uint32_t shard) const = 0;
+  virtual void open(NodeIndex node, std::uint32_t shard, TimePoint now) = 0;
 
   virtual Answer<WriteStart> begin_write(NodeIndex node, Write write, TimePoint now) = 0;
   /// The ticket becomes invalid once the answer has been returned.

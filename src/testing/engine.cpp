@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include <norikv/routing.hpp>
+
 namespace norikv::testing {
 namespace {
 
@@ -56,14 +58,57 @@ class Engine::ImmediateRequest final : public Request {
   Done<T> done_;
 };
 
-class Engine::WriteRequest final : public Request {
+/// A request that opens the shard of its key first.
+class Engine::KeyRequest : public Request {
+ public:
+  using Request::Request;
+
+  void abandon(Engine& engine) override {
+    if (opening_) engine.openings_.abort(*opening_);
+  }
+
+ protected:
+  /// Returns when to call it again, or nullopt once the shard is open.
+  std::optional<TimePoint> open(Engine& engine, std::string_view key, TimePoint time) {
+    if (!opening_) opening_ = engine.openings_.try_begin(node, key, time);
+    if (!opening_) return std::nullopt;
+    if (time < opening_->ends) return opening_->ends;
+    engine.openings_.finish(*opening_, time);
+    opening_.reset();
+    return std::nullopt;
+  }
+
+ private:
+  std::optional<Opening> opening_;
+};
+
+class Engine::ReadRequest final : public KeyRequest {
+ public:
+  ReadRequest(NodeIndex asked, std::string key, std::string consistency, Done<std::optional<Entry>> done)
+      : KeyRequest(asked), key_(std::move(key)), consistency_(std::move(consistency)), done_(std::move(done)) {}
+
+  std::optional<TimePoint> step(Engine& engine, RequestId, TimePoint time, Outbox& outbox) override {
+    if (engine.nodes_[node].frozen) return TimePoint::max();
+    if (const std::optional<TimePoint> opened = open(engine, key_, time)) return opened;
+    return answer<std::optional<Entry>>(engine, outbox, done_, engine.model_->read(node, key_, consistency_, time));
+  }
+
+ private:
+  std::string key_;
+  std::string consistency_;
+  Done<std::optional<Entry>> done_;
+};
+
+class Engine::WriteRequest final : public KeyRequest {
  public:
   WriteRequest(NodeIndex asked, TimePoint deadline, Write write, Done<Version> done)
-      : Request(asked), deadline_(deadline), write_(std::move(write)), done_(std::move(done)) {}
+      : KeyRequest(asked), deadline_(deadline), write_(std::move(write)), done_(std::move(done)) {}
 
   std::optional<TimePoint> step(Engine& engine, RequestId, TimePoint time, Outbox& outbox) override {
     if (engine.nodes_[node].frozen) return TimePoint::max();
     if (!ticket_) {
+      if (const std::optional<TimePoint> opened = open(engine, write_.key, time)) return opened;
+      write_.dropped = engine.dropping_.contains(shard_of(write_.key, engine.total_shards_));
       Answer<WriteStart> started = engine.model_->begin_write(node, std::move(write_), time);
       if (!started) return answer<Version>(engine, outbox, done_, tl::unexpected(std::move(started.error())));
       if (started->repeated) return answer<Version>(engine, outbox, done_, *started->repeated);
@@ -79,6 +124,7 @@ class Engine::WriteRequest final : public Request {
   }
 
   void abandon(Engine& engine) override {
+    KeyRequest::abandon(engine);
     if (ticket_) engine.model_->abandon_write(*ticket_, now());
   }
 
@@ -155,9 +201,13 @@ class Engine::Stream final : public Request {
   bool ending_ = false;
 };
 
-Engine::Engine(ModelConfig config, TimePoint start, TimerThread& timer) : timer_(timer), nodes_(config.cluster.nodes) {
+Engine::Engine(const ModelConfig& config, TimePoint start, TimerThread& timer)
+    : timer_(timer),
+      nodes_(config.cluster.nodes),
+      model_(make_model(config, start)),
+      openings_(config.cluster, *model_),
+      total_shards_(config.cluster.total_shards) {
   if (config.cluster.vectors != VectorService::none) vectors_.emplace(config.cluster, start);
-  model_ = make_model(std::move(config), start);
 }
 
 Engine::~Engine() = default;
@@ -226,12 +276,7 @@ RequestId Engine::ask(NodeIndex node, Ask question, Done<T> done) {
 }
 
 RequestId Engine::read(NodeIndex node, std::string key, std::string consistency, Done<std::optional<Entry>> done) {
-  return ask(
-      node,
-      [node, key = std::move(key), consistency = std::move(consistency)](ClusterModel& model, TimePoint time) {
-        return model.read(node, key, consistency, time);
-      },
-      std::move(done));
+  return start(node, std::make_unique<ReadRequest>(node, std::move(key), std::move(consistency), std::move(done)));
 }
 
 RequestId Engine::snapshot_shard(NodeIndex node, std::uint32_t shard, Done<wire::Shard> done) {
@@ -329,6 +374,16 @@ bool Engine::move_leader(std::uint32_t shard, NodeIndex node) {
   return moved;
 }
 
+void Engine::drop_writes(std::uint32_t shard) {
+  const std::lock_guard lock(mutex_);
+  dropping_.insert(shard);
+}
+
+void Engine::keep_writes(std::uint32_t shard) {
+  const std::lock_guard lock(mutex_);
+  dropping_.erase(dropping_.find(shard));
+}
+
 void Engine::end_streams(NodeIndex index) {
   apply_event([&] {
     for (auto& [id, request] : nodes_[index].requests) {
@@ -379,6 +434,8 @@ Cluster::Counters Engine::counters() {
   Cluster::Counters counters = counters_;
   counters.applied_writes = model_->applied_writes(now());
   counters.lost_writes = model_->lost_writes();
+  counters.openings = openings_.begun();
+  counters.overlapping_openings = openings_.overlapping();
   for (const Node& node : nodes_) counters.connections += node.peers.size();
   return counters;
 }

@@ -17,6 +17,7 @@
 #include <norikv/unique_function.hpp>
 
 #include "testing/cluster_model.hpp"
+#include "testing/openings.hpp"
 #include "testing/shard_store.hpp"
 #include "testing/timer_thread.hpp"
 #include "testing/vector_model.hpp"
@@ -38,7 +39,7 @@ class Engine {
   using Done = UniqueFunction<void(Answer<T>)>;
 
   /// `timer` must be stopped before the engine is destroyed.
-  Engine(ModelConfig config, TimePoint now, TimerThread& timer);
+  Engine(const ModelConfig& config, TimePoint now, TimerThread& timer);
   ~Engine();
 
   // Requests. They may be answered before the call returns.
@@ -64,6 +65,9 @@ class Engine {
   void freeze(NodeIndex node);
   void thaw(NodeIndex node);
   bool move_leader(std::uint32_t shard, NodeIndex node);
+  /// The shard drops writes until `keep_writes` has been called as often.
+  void drop_writes(std::uint32_t shard);
+  void keep_writes(std::uint32_t shard);
   /// Ends the node's topology streams with OK.
   void end_streams(NodeIndex node);
   /// Changes the node's view faults and pushes a new view.
@@ -81,6 +85,8 @@ class Engine {
 
  private:
   class Request;
+  class KeyRequest;
+  class ReadRequest;
   class WriteRequest;
   template <class Message>
   class VectorRequest;
@@ -116,7 +122,10 @@ class Engine {
   std::mutex mutex_;
   std::deque<Node> nodes_;
   std::unique_ptr<ClusterModel> model_;
-  std::optional<VectorModel> vectors_;  ///< nullopt = the Vector service is disabled.
+  Openings openings_;
+  std::uint32_t total_shards_;
+  std::unordered_multiset<std::uint32_t> dropping_;  ///< Shards, once for each fault.
+  std::optional<VectorModel> vectors_;               ///< nullopt = the Vector service is disabled.
   Cluster::Counters counters_;
   std::uint64_t last_request_ = 0;
 };

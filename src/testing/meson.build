@@ -1,5 +1,6 @@
 norikv_testing = static_library('norikv_testing',
   files('access.cpp', 'append_race.cpp', 'cluster.cpp', 'cluster_model.cpp', 'commit_clock.cpp', 'engine.cpp', 'fault_book.cpp',
+        'openings.cpp', 'proxy_answers.cpp',
         'faults.cpp', 'listener.cpp', 'loop_runner.cpp', 'node_server.cpp', 'norikv_model.cpp',
         'norikv_shard.cpp', 'port.cpp', 'proxy.cpp', 'proxy_flow.cpp', 'proxy_http2.cpp', 'proxy_loop.cpp', 'refusal.cpp',
         'relay.cpp', 'replicated_model.cpp', 'replicated_shard.cpp', 'rpc_server.cpp', 'services.cpp',

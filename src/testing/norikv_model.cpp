@@ -30,6 +30,13 @@ NorikvShard& NorikvModel::touch(Node& node, std::uint32_t shard, TimePoint now) 
   return touched;
 }
 
+bool NorikvModel::is_open(NodeIndex node, std::uint32_t shard) const {
+  const auto found = nodes_[node].shards.find(shard);
+  return found != nodes_[node].shards.end() && found->second.created();
+}
+
+void NorikvModel::open(NodeIndex node, std::uint32_t shard, TimePoint now) { touch(nodes_[node], shard, now); }
+
 std::uint32_t NorikvModel::shard_of_key(std::string_view key) const {
   return shard_of(key, config_.cluster.total_shards);
 }
@@ -51,9 +58,8 @@ Answer<WriteStart> NorikvModel::begin_write(NodeIndex index, Write write, TimePo
   if (!shard.leads(now)) return tl::unexpected(conditional ? not_leader_for_condition() : not_leader());
   if (conditional) {
     // Not atomic with the write: another request that checks the version before this write commits also succeeds.
-    const Entry* entry = shard.find(write.key, now);
-    if (entry == nullptr) return tl::unexpected(condition_on_missing_key());
-    if (entry->version != *write.if_match) return tl::unexpected(version_mismatch(*write.if_match, entry->version));
+    if (auto checked = check_condition(*write.if_match, shard.find(write.key, now)); !checked)
+      return tl::unexpected(std::move(checked.error()));
   }
   const WriteTicket ticket{index, shard_id, WriteId{++last_write_}};
   shard.propose(ticket.id, std::move(write), config_.cluster, now);

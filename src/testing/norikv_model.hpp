@@ -18,6 +18,8 @@ class NorikvModel final : public ClusterModel {
  public:
   NorikvModel(ModelConfig config, TimePoint now);
 
+  bool is_open(NodeIndex node, std::uint32_t shard) const override;
+  void open(NodeIndex node, std::uint32_t shard, TimePoint now) override;
   Answer<WriteStart> begin_write(NodeIndex node, Write write, TimePoint now) override;
   WriteProgress poll_write(const WriteTicket& ticket, TimePoint now) override;
   void abandon_write(const WriteTicket& ticket, TimePoint now) override;

@@ -32,7 +32,7 @@ void NorikvShard::advance_to(TimePoint now) {
     if (proposal.times.appended <= now) last_index_ = std::max(last_index_, proposal.index);
     if (proposal.done || proposal.times.committed > now) continue;
     proposal.done = true;
-    if (!proposal.overwritten) apply(proposal.write, proposal.times.committed);
+    if (!proposal.overwritten && !proposal.write.dropped) apply(proposal.write, proposal.times.committed);
   }
   std::erase_if(proposals_, [now](const Proposal& each) { return each.abandoned && each.times.answered <= now; });
 }
@@ -57,7 +57,7 @@ WriteProgress NorikvShard::poll(WriteId id, TimePoint now, Write& write) {
   if (found == proposals_.end()) return {tl::unexpected(not_leader())};
   if (found->times.answered > now) return {std::nullopt, found->times.answered};
 
-  if (found->overwritten) ++lost_writes_;
+  if (found->overwritten || found->write.dropped) ++lost_writes_;
   const Version version{0, found->index};
   write = std::move(found->write);
   proposals_.erase(found);

@@ -43,6 +43,14 @@ struct Proxy::Impl {
                                                              }}));
   }
 
+  static Fault answer(const std::shared_ptr<Impl>& self, std::optional<std::uint16_t> http_status,
+                      Interception requests) {
+    auto hits = std::make_shared<std::atomic<std::uint64_t>>(0);
+    const AnswerPlan plan{http_status, requests, hits};
+    return fault(
+        self, hits, [&](Relay& relay) { relay.add_answer(plan); }, [hits](Relay& relay) { relay.remove_answer(hits); });
+  }
+
   ReservedPort port;
   std::string address;
   ProxyLoop loop;
@@ -85,6 +93,12 @@ Fault Proxy::cut_after_resets(std::uint64_t streams) {
       impl_, hits, [&](Relay& relay) { relay.add_reset_limit(limit); },
       [hits](Relay& relay) { relay.remove_reset_limit(hits); });
 }
+
+Fault Proxy::reply_with(std::uint16_t http_status, Interception requests) {
+  return Impl::answer(impl_, http_status, requests);
+}
+
+Fault Proxy::refuse_streams(Interception requests) { return Impl::answer(impl_, std::nullopt, requests); }
 
 Result<void> Proxy::redirect(std::string_view server, Ending ending) {
   return port_of(server).map([&](std::uint16_t port) {

@@ -8,10 +8,10 @@ namespace norikv::testing {
 namespace {
 
 /// A throttled flow sends in bursts, each with the byte allowance of this interval.
-constexpr std::chrono::duration<double> step = std::chrono::milliseconds{10};
+constexpr std::chrono::duration<double> throttle_step = std::chrono::milliseconds{10};
 
 double per_step(std::uint64_t bytes_per_second) {
-  return std::max(1.0, static_cast<double>(bytes_per_second) * step.count());
+  return std::max(1.0, static_cast<double>(bytes_per_second) * throttle_step.count());
 }
 
 }  // namespace

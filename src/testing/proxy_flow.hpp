@@ -24,7 +24,7 @@ class Flow {
   /// The most bytes that are buffered; further bytes stay in the socket.
   static constexpr std::size_t capacity = 256 * 1024;
 
-  [[nodiscard]] std::size_t room() const noexcept { return capacity - waiting(); }
+  [[nodiscard]] std::size_t room() const noexcept { return waiting() < capacity ? capacity - waiting() : 0; }
   [[nodiscard]] bool empty() const noexcept { return waiting() == 0; }
 
   void take_in(std::string_view bytes, const FlowConditions& conditions, TimePoint now);

@@ -5,7 +5,6 @@
 namespace norikv::testing {
 namespace {
 
-constexpr std::string_view preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr int rst_stream = 3;
 constexpr char goaway = 7;
 constexpr char enhance_your_calm = 11;
@@ -28,14 +27,14 @@ bool FrameHeaders::next(std::string_view& bytes, Header& header) {
   if (begun_.size() < size) return false;
   const std::string_view whole = begun_;
   payload_ = number(whole.substr(0, 3));
-  header = {whole[3], number(whole.substr(5)) & 0x7fffffff};
+  header = {whole[3], number(whole.substr(5)) & 0x7fffffff, whole[4]};
   begun_.clear();
   return true;
 }
 
 std::uint64_t Http2Watch::from_client(std::string_view bytes) {
-  const std::string_view start = bytes.substr(0, preface.size() - preface_read_);
-  is_http2_ = is_http2_ && preface.substr(preface_read_).starts_with(start);
+  const std::string_view start = bytes.substr(0, http2_preface.size() - preface_read_);
+  is_http2_ = is_http2_ && http2_preface.substr(preface_read_).starts_with(start);
   if (!is_http2_) return 0;
   preface_read_ += start.size();
   bytes.remove_prefix(start.size());

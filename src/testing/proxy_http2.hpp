@@ -7,6 +7,8 @@
 
 namespace norikv::testing {
 
+inline constexpr std::string_view http2_preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
 /// Parses the frame headers in one direction of an HTTP/2 connection, and skips the payloads.
 class FrameHeaders {
  public:
@@ -15,12 +17,15 @@ class FrameHeaders {
   struct Header {
     int type = 0;
     std::uint32_t stream = 0;
+    int flags = 0;
   };
 
   /// Consumes `bytes` up to the end of the next header. Returns false if more bytes are needed.
   [[nodiscard]] bool next(std::string_view& bytes, Header& header);
   /// Bytes remaining in the current header or payload; 0 between frames.
   [[nodiscard]] std::size_t rest() const noexcept { return begun_.empty() ? payload_ : size - begun_.size(); }
+  /// Bytes of an incomplete header that were consumed.
+  [[nodiscard]] std::size_t begun() const noexcept { return begun_.size(); }
 
  private:
   std::string begun_;        ///< A partially received header.

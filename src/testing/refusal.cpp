@@ -44,6 +44,12 @@ Answer<void> check_message_size(std::size_t size) {
                                               " bytes, the limit is: " + std::to_string(max_message_size) + " bytes");
 }
 
+Answer<void> check_condition(Version expected, const Entry* entry) {
+  if (entry == nullptr) return tl::unexpected(condition_on_missing_key());
+  if (entry->version != expected) return tl::unexpected(version_mismatch(expected, entry->version));
+  return {};
+}
+
 bool allows_followers(std::string_view text) noexcept {
   return text == "eventual" || text == "bounded_staleness" || text == "stale_ok";
 }

@@ -51,6 +51,8 @@ inline constexpr std::size_t max_message_size = 4 * 1024 * 1024;
 [[nodiscard]] Answer<void> check_value(std::string_view value);
 [[nodiscard]] Answer<void> check_consistency(std::string_view text, ConsistencyNames names);
 [[nodiscard]] Answer<void> check_message_size(std::size_t size);
+/// `entry` is null if the key is missing.
+[[nodiscard]] Answer<void> check_condition(Version expected, const Entry* entry);
 
 /// Whether a follower may serve this consistency level; `text` has passed `check_consistency`.
 [[nodiscard]] bool allows_followers(std::string_view text) noexcept;

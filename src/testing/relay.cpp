@@ -54,6 +54,7 @@ struct Relay::Connection {
   std::optional<TimePoint> lingers_until;
   std::optional<TimePoint> cut_by;  ///< A cut waits for sent bytes to arrive, at most until this time.
   Http2Watch http2;
+  Interceptor interceptor;
   bool too_many_resets = false;  ///< End the connection after the server's current frame.
 
   Connection(int accepted, int connected, const std::vector<CutPlan>& plans) {
@@ -115,6 +116,10 @@ void Relay::remove_cut(const FaultBook::Hits& hits) {
 
 void Relay::remove_reset_limit(const FaultBook::Hits& hits) {
   std::erase_if(reset_limits_, [&](const ResetLimit& limit) { return limit.hits == hits; });
+}
+
+void Relay::remove_answer(const FaultBook::Hits& hits) {
+  std::erase_if(answers_, [&](const AnswerPlan& plan) { return plan.hits == hits; });
 }
 
 void Relay::add_limit(std::uint64_t bytes_per_second) {
@@ -237,7 +242,9 @@ bool Relay::read(Connection& connection, Direction direction, TimePoint now) {
     if (got < 0) return would_block();
     if (got == 0) from.at_end = true;
     const std::string_view taken(bytes, static_cast<std::size_t>(got));
-    into.take_in(taken, conditions_, now);
+    Interceptor& interceptor = connection.interceptor;
+    into.take_in(client ? interceptor.from_client(taken, answers_) : interceptor.from_server(taken), conditions_, now);
+    connection.to_client.take_in(interceptor.take_answers(), conditions_, now);
     if (!client) {
       connection.http2.from_server(taken);
     } else if (const std::uint64_t resets = connection.http2.from_client(taken); resets > 0) {

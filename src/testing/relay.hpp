@@ -12,6 +12,7 @@
 #include <norikv/testing/proxy.hpp>
 
 #include "testing/fault_book.hpp"
+#include "testing/proxy_answers.hpp"
 #include "testing/proxy_flow.hpp"
 
 namespace norikv::testing {
@@ -50,6 +51,8 @@ class Relay {
   void remove_cut(const FaultBook::Hits& hits);
   void add_reset_limit(const ResetLimit& limit) { reset_limits_.push_back(limit); }
   void remove_reset_limit(const FaultBook::Hits& hits);
+  void add_answer(const AnswerPlan& plan) { answers_.push_back(plan); }
+  void remove_answer(const FaultBook::Hits& hits);
 
   void add_delay(Duration time) noexcept { conditions_.delay += time; }
   void remove_delay(Duration time) noexcept { conditions_.delay -= time; }
@@ -87,6 +90,7 @@ class Relay {
   std::multiset<std::uint64_t> limits_;
   std::vector<CutPlan> cuts_;
   std::vector<ResetLimit> reset_limits_;
+  std::vector<AnswerPlan> answers_;
   std::list<Connection> connections_;
   std::vector<int> forgotten_;  ///< Sockets kept open so that their peers get neither FIN nor RST.
   std::size_t prepared_ = 0;    ///< How many of the first `connections_` the last `prepare` covered.

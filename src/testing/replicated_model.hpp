@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,10 +16,14 @@ namespace norikv::testing {
 /// Profile replicated: a cluster that works as specified. Every node has a replica of every shard, and one of them
 /// leads. Followers serve reads whose consistency level allows it, and otherwise return a leader hint. Quorums are not
 /// modelled: one running node is enough to elect a leader. Owner: the engine.
+///
+/// Also profile electing, which has the same elections, and nodes that answer like those of profile norikv.
 class ReplicatedModel final : public ClusterModel {
  public:
   ReplicatedModel(ModelConfig config, TimePoint now);
 
+  bool is_open(NodeIndex node, std::uint32_t shard) const override;
+  void open(NodeIndex node, std::uint32_t shard, TimePoint now) override;
   Answer<WriteStart> begin_write(NodeIndex node, Write write, TimePoint now) override;
   WriteProgress poll_write(const WriteTicket& ticket, TimePoint now) override;
   void abandon_write(const WriteTicket& ticket, TimePoint now) override;
@@ -40,7 +46,7 @@ class ReplicatedModel final : public ClusterModel {
   void thaw(NodeIndex node, TimePoint now) override;
 
   std::uint64_t applied_writes(TimePoint now) override;
-  std::uint64_t lost_writes() const override { return 0; }
+  std::uint64_t lost_writes() const override;
   std::uint32_t max_overlapping_writes(std::uint32_t shard) const override;
 
  private:
@@ -49,6 +55,10 @@ class ReplicatedModel final : public ClusterModel {
     bool frozen = false;
     TimePoint started{};
     std::uint64_t changes_before = 0;  ///< `changes_` when it started.
+    // Profile electing.
+    std::set<std::uint32_t> open{0};
+    StringMap<Version> idempotency_keys{};
+    std::map<WriteId, std::string> unanswered{};  ///< Idempotency keys that are recorded with the answer.
   };
 
   /// Runs the elections that are due. Call it before reading or changing leaders.
@@ -59,6 +69,9 @@ class ReplicatedModel final : public ClusterModel {
   /// Reschedules elections that had no candidate. Called when a node restarts or thaws.
   void retry_elections(TimePoint now);
 
+  [[nodiscard]] bool electing() const noexcept { return config_.cluster.profile == Profile::electing; }
+  /// Takes the condition and the idempotency key out of a write, so that the node handles them and not the log.
+  [[nodiscard]] Answer<void> check_on_arrival(const WriteTicket& ticket, Write& write, TimePoint now);
   [[nodiscard]] std::uint32_t shard_of_key(std::string_view key) const;
   /// The leader hint for a shard; empty if it has no leader.
   [[nodiscard]] std::string hint(std::uint32_t shard) const;

@@ -17,8 +17,9 @@ void ReplicatedShard::elect(NodeIndex leader, const std::string& hint, TimePoint
   ++term_;
 }
 
-void ReplicatedShard::lose_leader(TimePoint successor_at) {
-  refuse_undecided({}, TimePoint::min());
+void ReplicatedShard::lose_leader(TimePoint successor_at, TimePoint now) {
+  advance_to(now);
+  refuse_undecided({}, now);
   leader_.reset();
   successor_at_ = successor_at;
   suspended_ = false;
@@ -46,6 +47,10 @@ void ReplicatedShard::refuse_undecided(const std::string& hint, TimePoint now) {
     if (proposal.result) continue;
     proposal.result = tl::unexpected(not_leader(hint));
     proposal.times.answered = now;
+    if (!electing_) continue;
+    note_recent(proposal.write, std::nullopt);
+    static_cast<void>(commit(proposal.write, now));
+    proposal.times.answered += commit_poll - (now - proposal.times.appended) % commit_poll;  // at its next poll
   }
   std::erase_if(proposals_, [](const Proposal& each) { return each.abandoned; });
 }
@@ -54,9 +59,17 @@ void ReplicatedShard::advance_to(TimePoint now) {
   if (suspended_) return;
   for (Proposal& proposal : proposals_) {
     if (proposal.result || proposal.times.committed > now) continue;
+    recent_.clear();
+    if (electing_) note_recent(proposal.write, leader_);
     proposal.result = commit(proposal.write, proposal.times.committed);
   }
   std::erase_if(proposals_, [now](const Proposal& each) { return each.abandoned && each.times.answered <= now; });
+}
+
+void ReplicatedShard::note_recent(const Write& write, std::optional<NodeIndex> applied_by) {
+  if (write.dropped) return;
+  recent_.push_back({write.key, {}, applied_by});
+  if (auto replaced = store_.take(write.key)) recent_.back().before.put(write.key, std::move(*replaced));
 }
 
 Answer<Version> ReplicatedShard::commit(Write& write, TimePoint at) {
@@ -65,11 +78,14 @@ Answer<Version> ReplicatedShard::commit(Write& write, TimePoint at) {
     if (known != idempotency_keys_.end()) return known->second;
   }
   if (write.if_match) {
-    const Entry* entry = store_.find(write.key, at);
-    if (entry == nullptr) return tl::unexpected(condition_on_missing_key());
-    if (entry->version != *write.if_match) return tl::unexpected(version_mismatch(*write.if_match, entry->version));
+    if (auto checked = check_condition(*write.if_match, store_.find(write.key, at)); !checked)
+      return tl::unexpected(std::move(checked.error()));
   }
-  const Version version{term_, ++index_};
+  const Version version = next_version();
+  if (write.dropped) {
+    ++lost_writes_;
+    return version;
+  }
   ++applied_writes_;
   if (write.fate) write.fate->took_effect(at);
   if (write.kind == WriteKind::remove) {
@@ -118,9 +134,18 @@ const Entry* ReplicatedShard::find(std::string_view key, TimePoint now) {
   return store_.find(key, now);
 }
 
+const Entry* ReplicatedShard::find_at_leader(std::string_view key, TimePoint now) {
+  advance_to(now);
+  for (const Recent& write : recent_) {
+    if (write.key == key && write.applied_by != leader_) return write.before.find(key, now);
+  }
+  return store_.find(key, now);
+}
+
 void ReplicatedShard::seed(std::string_view key, std::string_view value, TimePoint now) {
   advance_to(now);
-  store_.put(std::string(key), {{std::string(value), Version{term_, ++index_}}, std::nullopt});
+  recent_.clear();
+  store_.put(std::string(key), {{std::string(value), next_version()}, std::nullopt});
 }
 
 }  // namespace norikv::testing

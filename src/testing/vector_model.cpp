@@ -33,7 +33,7 @@ VectorModel::VectorModel(const ClusterConfig& config, TimePoint now)
     : config_(config),
       heartbeats_(now),
       race_(config, config.random_seed),
-      servers_(config.profile == Profile::replicated ? 1 : config.nodes) {}
+      servers_(config.profile != Profile::norikv ? 1 : config.nodes) {}
 
 VectorModel::Server& VectorModel::server(NodeIndex node) { return servers_[servers_.size() == 1 ? 0 : node]; }
 
@@ -192,7 +192,7 @@ Answer<v1::VectorGetResponse> VectorModel::handle(const Arrival& arrival, const 
 }
 
 void VectorModel::restart(NodeIndex node) {
-  if (config_.profile == Profile::replicated) return;
+  if (config_.profile != Profile::norikv) return;
   server(node).idempotency_keys.clear();
   server(node).log_index = 0;
 }

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "support/catch.hpp"
+#include "testing/proxy_answers.hpp"
 #include "testing/proxy_http2.hpp"
 
 namespace norikv::proxy_http2_test {
@@ -56,6 +57,28 @@ TEST_CASE("The GOAWAY frame names the client's last stream") {
   Http2Watch watch;
   watch.from_client(std::string(preface) + frame(1, 9, "headers") + reset);
   CHECK(watch.goaway_frame() == frame(7, 0, {"\0\0\0\x09\0\0\0\x0b", 8}));
+}
+
+TEST_CASE("A proxy's answer goes between frames however the bytes are divided") {
+  const std::size_t part = GENERATE(1, 2, 8, 9, 10, 1000);
+  const Moment moment = GENERATE(Moment::before_applied, Moment::after_applied);
+  std::vector<AnswerPlan> plans{{std::nullopt, {moment, 1, 1}, std::make_shared<std::atomic<std::uint64_t>>(0)}};
+  const std::string head = std::string(preface) + frame(1, 1, "a") + frame(0, 1, "b") + frame(1, 3, "c");
+  const std::string tail = frame(0, 3, "d") + frame(1, 5, "e") + frame(0, 5, "f");
+  const std::string settings = frame(4, 0, "values");
+  const std::string reply = moment == Moment::after_applied ? frame(1, 3, "g") : "";
+  Interceptor interceptor;
+  std::string to_server, to_client;
+  for (std::size_t at = 0; at < head.size() + tail.size(); at += part)
+    to_server += interceptor.from_client((head + tail).substr(at, part), plans);
+  CHECK(interceptor.take_answers().empty());
+  for (std::size_t at = 0; at < settings.size() + reply.size(); at += part) {
+    to_client += interceptor.from_server((settings + reply).substr(at, part));
+    to_client += interceptor.take_answers();
+  }
+  const std::string cancel = moment == Moment::before_applied ? frame(3, 3, std::string{0, 0, 0, 8}) : "";
+  CHECK(to_server == head + cancel + tail);
+  CHECK(to_client == settings + frame(3, 3, std::string{0, 0, 0, 7}) + reply);
 }
 
 }  // namespace norikv::proxy_http2_test

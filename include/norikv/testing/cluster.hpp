@@ -22,9 +22,15 @@ enum class Profile : std::uint8_t {
   /// An ideal cluster: one leader per shard, atomic compare-and-swap, replicated idempotency keys, hints. One running
   /// node is enough for a leader: quorums are not imitated.
   replicated,
+  /// The server 0.1.0 as it behaves if its nodes elect leaders: as `replicated`, but versions have term 0, there are no
+  /// hints, and each node checks conditions and idempotency keys for itself, on arrival. A deposed leader answers
+  /// NOT_LEADER to its uncommitted writes, which are stored nevertheless. Until its successor commits a write, reads
+  /// miss these and the last committed one.
+  electing,
 };
 
 [[nodiscard]] constexpr std::string_view to_string(Profile profile) noexcept {
+  if (profile == Profile::electing) return "electing";
   return profile == Profile::norikv ? "norikv" : "replicated";
 }
 
@@ -111,6 +117,9 @@ struct ClusterConfig {
   WriteLoss write_loss = WriteLoss::within_window;
   /// Seed for `WriteLoss::measured`.
   std::uint64_t random_seed = 1;
+  /// How long a node takes to open a shard other than 0 after each start (profiles norikv and electing). Each get, put
+  /// or remove that finds the shard closed opens it for itself; the work is lost if the request ends earlier.
+  Duration opening{0};
 };
 
 /// A running cluster. [any thread] Stops when it is destroyed.
@@ -131,14 +140,14 @@ class Cluster {
   /// Stores a value directly on every node, bypassing the network and all faults, as if it predated the start. A shard
   /// that has had no request yet still holds its election on the first one.
   NORIKV_EXPORT void seed(std::string_view key, std::string_view value);
-  /// The stored value (on the shard's leader in profile replicated, else on node 0); unset if the key is missing or
+  /// The stored value (in profile norikv on node 0); unset if the key is missing or
   /// expired.
   [[nodiscard]] NORIKV_EXPORT std::optional<std::string> stored(std::string_view key) const;
 
   /// The node that leads a shard; none while there is no leader (or, in profile norikv, before its first request).
   [[nodiscard]] NORIKV_EXPORT std::optional<std::uint32_t> leader(std::uint32_t shard) const;
-  /// Profile replicated: makes a node the leader of a shard at once and pushes views. False if that node is not
-  /// running.
+  /// Makes a node the leader of a shard at once; profile replicated pushes views. False if that node is not running,
+  /// and in profile norikv.
   NORIKV_EXPORT bool move_leader(std::uint32_t shard, std::uint32_t node);
 
   /// Stops a node as if its process were killed: connections break and the port is closed. Profile norikv: its data is
@@ -172,6 +181,9 @@ class Cluster {
   /// that makes it smaller.
   [[nodiscard]] NORIKV_EXPORT Fault compress_replies(Requests requests = {});
 
+  /// The shard acknowledges puts and removes and stores none, like one of the real server whose log is too large.
+  [[nodiscard]] NORIKV_EXPORT Fault drop_writes(std::uint32_t shard);
+
   /// Lowers the epoch in the node's views by `by` (not below 0). A view is pushed now, and another on healing.
   [[nodiscard]] NORIKV_EXPORT Fault set_epoch_back(std::uint32_t node, std::uint64_t by);
   /// The node reports the id of node `other` as its own in its views.
@@ -200,10 +212,12 @@ class Cluster {
     std::uint64_t watches = 0;
     std::uint64_t not_leader = 0;  ///< NOT_LEADER answers.
     std::uint64_t applied_writes = 0;
-    std::uint64_t lost_writes = 0;      ///< Acknowledged and never applied (profile norikv).
+    std::uint64_t lost_writes = 0;      ///< Acknowledged and never applied.
     std::uint64_t connections = 0;      ///< TCP connections that carried at least one request (distinct peers).
     std::uint64_t vectors = 0;          ///< Requests to the Vector service, even if it is disabled.
     std::uint64_t unauthenticated = 0;  ///< Refused because of their token.
+    std::uint64_t openings = 0;         ///< Openings of shards that were begun; 0 without `ClusterConfig::opening`.
+    std::uint64_t overlapping_openings = 0;  ///< Begun while the node was already opening that shard.
   };
   [[nodiscard]] NORIKV_EXPORT Counters counters() const;
   /// Peak number of concurrent writes to one shard. A write counts from admission until its reply is due, even if the

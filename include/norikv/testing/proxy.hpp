@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,14 @@ enum class Ending : std::uint8_t {
 
 /// Which way bytes go.
 enum class Direction : std::uint8_t { to_client, to_server };
+
+/// Which requests a proxy answers itself. It does not read their headers, so new topology streams count too.
+struct Interception {
+  /// `after_applied`: the request is forwarded, and the proxy answers when the server does.
+  Moment moment = Moment::before_applied;
+  std::uint64_t skip = 0;                ///< Number of requests to let through first.
+  std::optional<std::uint64_t> times{};  ///< Number of requests to hit; none = all until healed.
+};
 
 /// A TCP proxy for tests: on 127.0.0.1, in front of any server on 127.0.0.1. It forwards bytes, and parses only
 /// plaintext HTTP/2 frame headers.
@@ -54,6 +63,11 @@ class Proxy {
   /// as some servers do (Rust's HTTP/2 library at the 21st reset). The client first gets GOAWAY with ENHANCE_YOUR_CALM.
   /// Plaintext only. `hits()` counts connections.
   [[nodiscard]] NORIKV_EXPORT Fault cut_after_resets(std::uint64_t streams);
+  /// Answers requests with an HTTP status and no `grpc-status`, like the error page of a reverse proxy. Plaintext only.
+  /// Among such faults the oldest matching one wins.
+  [[nodiscard]] NORIKV_EXPORT Fault reply_with(std::uint16_t http_status, Interception requests = {});
+  /// The same with REFUSED_STREAM, which HAProxy sends even for a request that it has forwarded.
+  [[nodiscard]] NORIKV_EXPORT Fault refuse_streams(Interception requests = {});
   /// Forwards new connections to another server and ends the open ones, like a host name that has moved to a new
   /// address. Error: `invalid_argument`, as in `start`.
   [[nodiscard]] NORIKV_EXPORT Result<void> redirect(std::string_view server, Ending ending = Ending::rst);
