@@ -57,6 +57,15 @@ struct Reply {
   int http_status = 0;
 };
 
+/// The status of a call or stream that a proxy has answered without `grpc-status`. Unless the proxy refuses this
+/// client, the node counts as not reached.
+[[nodiscard]] constexpr int status_of_proxy_answer(int http_status) noexcept {
+  if (http_status == 401) return grpc_status::unauthenticated;
+  if (http_status == 403) return grpc_status::permission_denied;
+  if (http_status == 429) return grpc_status::resource_exhausted;
+  return grpc_status::unavailable;
+}
+
 /// The reply metadata a transport passes on; all other is dropped unread.
 [[nodiscard]] inline bool wanted_metadata(std::string_view key) noexcept {
   return key == "leader-hint" || key == "x-norikv-leader" || key == "grpc-retry-pushback-ms";

@@ -28,7 +28,6 @@ using namespace std::chrono_literals;
 using core::Sent;
 
 constexpr int cancelled = 1;
-constexpr int unknown = 2;
 constexpr int internal = 13;
 constexpr int unavailable = 14;
 
@@ -342,7 +341,7 @@ TEST_CASE("h2: an answer that is not gRPC's is no success") {
     connection.read_to_end();
   });
   TestClient client(h2, {peer.address()});
-  CHECK(client.call(peer.address()).status == unknown);
+  CHECK(client.call(peer.address()).status == unavailable);
 }
 
 unsigned number_at(const std::string& bytes, std::size_t at) {

@@ -1,3 +1,4 @@
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <string>
@@ -128,14 +129,57 @@ TEST_CASE("sent: GOAWAY and the end of the connection after the request say the 
       unavailable, Sent::unknown, Sent::refused_unprocessed);
 }
 
-TEST_CASE("sent: REFUSED_STREAM says that nothing was processed, which gRPC does not pass on") {
+/// Fails the first request with `fail`, and answers all later ones on any connection.
+struct FailsOnce {
+  explicit FailsOnce(const RawPeer::Script& fail)
+      : peer(Form::ipv4, [this, fail](RawConnection& connection) {
+          connection.write_frame(4, 0, 0);
+          while (connection.read_until_frame(1) && connection.read_until_frame(0)) {
+            if (++requests == 1) {
+              fail(connection);
+            } else {
+              answer_ok(connection, connection.stream());
+            }
+          }
+        }) {}
+
+  std::atomic<int> requests{0};
+  RawPeer peer;
+};
+
+void check_not_repeated(const RawPeer::Script& fail) {
+  FailsOnce proxy(fail);
+  TestClient client(each_kind(), {proxy.peer.address()});
+  const core::Reply reply = client.call(proxy.peer.address());
+  CHECK(reply.status == unavailable);
+  CHECK(reply.sent == Sent::unknown);
+  CHECK(proxy.requests == 1);
+}
+
+// HAProxy sends it when it loses the node, also after it has forwarded the request.
+TEST_CASE("sent: REFUSED_STREAM is unknown, and the call is not repeated") {
+  check_not_repeated([](RawConnection& connection) { connection.write_frame(rst_stream, 0, 1, refused_stream); });
+}
+
+TEST_CASE("sent: a call that a GOAWAY names as taken is unknown, and is not repeated") {
+  // gRPC reports the stray CONTINUATION frame exactly like a call that was not taken.
+  constexpr int none = -1, continuation = 9;
+  const int frame = GENERATE_COPY(none, rst_stream, continuation);
+  check_not_repeated([frame](RawConnection& connection) {
+    connection.write_frame(goaway, 0, 0, {"\0\0\0\1\0\0\0\0", 8});
+    if (frame != none) connection.write_frame(frame, 0, 1, refused_stream);
+    connection.end_writing();
+  });
+}
+
+TEST_CASE("sent: a read that a GOAWAY names as not taken is unprocessed with gRPC too") {
   check_peer(
       [](RawConnection& connection) {
         take_request(connection);
-        connection.write_frame(rst_stream, 0, 1, refused_stream);
+        connection.write_frame(goaway, 0, 0, goaway_of_all);
         connection.read_to_end();
       },
-      unavailable, Sent::unknown, Sent::refused_unprocessed);
+      unavailable, Sent::refused_unprocessed, Sent::refused_unprocessed, {.method = wire::Method::get});
 }
 
 TEST_CASE("sent: a deadline on a connection that never came to be is unknown to gRPC") {

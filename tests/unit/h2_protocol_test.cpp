@@ -158,15 +158,8 @@ TEST_CASE("A status that is no number is UNKNOWN") {
   for (const char* bad : {"", "x", "1x", "-1", " 0", "0 ", "99999999999"}) CHECK(parse_status(bad) == Status::unknown);
 }
 
-TEST_CASE("HTTP statuses and HTTP/2 error codes become the statuses that gRPC gives them") {
-  CHECK(status_of_http(400) == Status::internal);
-  CHECK(status_of_http(401) == Status::unauthenticated);
-  CHECK(status_of_http(403) == Status::permission_denied);
-  CHECK(status_of_http(404) == Status::unimplemented);
-  for (const int busy : {429, 502, 503, 504}) CHECK(status_of_http(busy) == Status::unavailable);
-  for (const int other : {0, 200, 302, 500}) CHECK(status_of_http(other) == Status::unknown);
-  for (const std::uint32_t code : {0U, 1U, 2U, 3U, 4U, 5U, 6U, 9U, 10U, 99U})
-    CHECK(status_of_reset(code) == Status::internal);
+TEST_CASE("HTTP/2 error codes become the statuses that gRPC gives them") {
+  CHECK(status_of_reset(code) == Status::internal);
   CHECK(status_of_reset(7) == Status::unavailable);
   CHECK(status_of_reset(8) == Status::cancelled);
   CHECK(status_of_reset(11) == Status::resource_exhausted);

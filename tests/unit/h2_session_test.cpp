@@ -267,7 +267,7 @@ TEST_CASE("Headers that go on in CONTINUATION frames are read") {
   CHECK(exchange.reply_metadata == core::Metadata{{"leader-hint", std::string(1024, '~')}});
 }
 
-TEST_CASE("A stream that the peer refuses was surely not processed") {
+TEST_CASE("A stream that the peer refuses may have been forwarded") {
   Wire wire;
   wire.settle();
   const Exchange& exchange = wire.open();
@@ -275,7 +275,7 @@ TEST_CASE("A stream that the peer refuses was surely not processed") {
   wire.peer.reset(1, NGHTTP2_REFUSED_STREAM);
   wire.settle();
   CHECK(wire.end_of(exchange).status == Status::unavailable);
-  CHECK(wire.end_of(exchange).sent == core::Sent::refused_unprocessed);
+  CHECK(wire.end_of(exchange).sent == core::Sent::unknown);
 }
 
 TEST_CASE("A stream that is reset otherwise may have been processed") {

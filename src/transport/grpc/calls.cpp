@@ -75,6 +75,12 @@ void send_deadline(grpc::ClientContext& context, TimePoint deadline) {
 
 std::string cut(std::string_view text) { return std::string(text.substr(0, longest_text)); }
 
+// Nearly always the GOAWAY has named the call as not taken. But gRPC has the same status for a call that was taken, if
+// the connection then breaks with a protocol error. That is certain enough only for reads.
+bool met_goaway(const grpc::Status& status) {
+  return status.error_code() == grpc::StatusCode::UNAVAILABLE && status.error_message().starts_with("GOAWAY received");
+}
+
 void collect(const std::multimap<grpc::string_ref, grpc::string_ref>& from, core::Metadata& to) {
   for (const auto& [key, value] : from) {
     const std::string_view name(key.data(), key.size());
@@ -133,6 +139,14 @@ core::Reply UnaryCall::take_reply() {
     reply.body = bytes_of(response_);
   } else {
     reply.sent = sent();
+    if (met_goaway(status_) && reply.sent == core::Sent::unknown)
+      reply.message =
+          cut(reply.message + ": gRPC does not report whether the request was taken; the transport h2 does");
+    reply.http_status = http_status_in(reply.status, reply.message);
+    if (reply.http_status != 0) {
+      reply.status = core::status_of_proxy_answer(reply.http_status);
+      reply.message = proxy_answer(reply.http_status);
+    }
     if (reply.sent == core::Sent::not_sent)
       reply.message = cut(explain_connect_failure(reply.message, link_->security()->facts()));
     collect(context_.GetServerInitialMetadata(), reply.metadata);
@@ -147,6 +161,7 @@ core::Reply UnaryCall::take_reply() {
 // gRPC changes its texts, more calls become `unknown`, but a sent call never becomes `not_sent`.
 // tests/transport/sent_test.cpp records the combinations.
 core::Sent UnaryCall::sent() const {
+  if (met_goaway(status_) && path_ == wire::path(wire::Method::get)) return core::Sent::refused_unprocessed;
   const bool no_connection = status_.error_code() == grpc::StatusCode::UNAVAILABLE &&
                              found_no_connection(status_.error_message()) &&
                              context_.peer() == grpc_target(link_->address());
@@ -195,6 +210,8 @@ void ViewStream::read_next() {
 core::StreamEnd ViewStream::take_end() {
   if (!broken_.empty()) return {id_, grpc::StatusCode::INTERNAL, std::move(broken_)};
   std::string text = status_.error_message();
+  if (const int http_status = http_status_in(status_.error_code(), text); http_status != 0)
+    return {id_, core::status_of_proxy_answer(http_status), proxy_answer(http_status)};
   if (status_.error_code() == grpc::StatusCode::UNAVAILABLE && found_no_connection(text))
     text = explain_connect_failure(text, link_->security()->facts());
   return {id_, status_.error_code(), cut(text)};

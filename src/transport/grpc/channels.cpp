@@ -80,7 +80,8 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
   arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, milliseconds(lookup_time));
   // Channels with equal targets share a connection otherwise, also across clients.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  // Only the core retries: hidden retries in gRPC would repeat writes.
+  // Only the core retries. With retries, even transparent ones, gRPC 1.51 aborts the process on an answer with HTTP
+  // status 200 and no grpc-status (tests/transport/proxy_answer_test.cpp).
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
   if (options.use_http_proxy) {

@@ -1,6 +1,9 @@
 #include "transport/grpc/connect_failure.hpp"
 
+#include <charconv>
 #include <initializer_list>
+
+#include "core/grpc_status.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -41,6 +44,7 @@ std::string cause(std::string_view text, const SecurityFacts& facts) {
   }
   if (says(text, {"Socket closed", "Connection reset by peer", "Broken pipe", "Endpoint read failed"}))
     return silent_end(facts);
+  if (!facts.tls && says(text, {"http1.x server", "Failed parsing HTTP/2"})) return silent_end(facts);
   return {};
 }
 
@@ -67,6 +71,18 @@ bool found_no_connection(std::string_view text) noexcept {
 
 bool found_no_address(std::string_view text) noexcept {
   return text.starts_with("DNS resolution failed") || text.starts_with("errors resolving ");
+}
+
+// tests/transport/proxy_answer_test.cpp provokes these texts.
+int http_status_in(int status, std::string_view text) noexcept {
+  if (status == core::grpc_status::ok) return 0;
+  if (constexpr std::string_view intro = "Received http2 header with status: "; text.starts_with(intro)) {
+    int http_status = 0;
+    std::from_chars(text.data() + intro.size(), text.data() + text.size(), http_status);
+    return http_status;
+  }
+  const bool ended_early = text.starts_with("Stream removed") || text.starts_with("No status received");
+  return status == core::grpc_status::unknown && ended_early ? 200 : 0;
 }
 
 std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts) {

@@ -13,6 +13,9 @@ namespace norikv::transport {
 /// Whether there was no address to connect to.
 [[nodiscard]] bool found_no_address(std::string_view text) noexcept;
 
+/// The HTTP status of an answer without `grpc-status`, from the status and text that gRPC makes of it; otherwise 0.
+[[nodiscard]] int http_status_in(int status, std::string_view text) noexcept;
+
 /// Returns gRPC's text for a connection failure, preceded by an explanation if TLS is the likely cause. Where gRPC has
 /// one text for several causes, lists those that are possible with the configuration.
 [[nodiscard]] std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "transport/tls/causes.hpp"
+
 namespace norikv::transport::h2 {
 namespace {
 
@@ -95,10 +97,8 @@ std::optional<std::string> Exchange::next_buffered_message() {
 }
 
 Outcome Exchange::conclude() {
-  if (!grpc_status && http_status != 200)
-    return {status_of_http(http_status), "The server answered with HTTP status " + std::to_string(http_status)};
-  if (!grpc_status && !grpc_content) return {Status::unknown, "The server's answer is not a gRPC response"};
-  if (!grpc_status) return {Status::unknown, "The server's answer ended without a status"};
+  if (!grpc_status)
+    return {core::status_of_proxy_answer(http_status), proxy_answer(http_status), core::Sent::unknown, http_status};
   // A topology stream may still have buffered bytes, so it is checked later.
   if (*grpc_status == Status::ok && kind == Kind::call && reader.amid_message())
     return {Status::internal, cut_short_text};

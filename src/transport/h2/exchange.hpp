@@ -25,6 +25,7 @@ struct Outcome {
   int status = Status::ok;
   std::string message{};
   core::Sent sent = core::Sent::unknown;
+  int http_status = 0;  ///< As in `core::Reply`.
 };
 
 /// A request and the response so far: a unary call or a topology stream. Owned by the transport. It belongs to one

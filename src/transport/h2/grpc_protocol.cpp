@@ -105,26 +105,6 @@ int parse_status(std::string_view text) noexcept {
   return error == std::errc{} && end == text.data() + text.size() && status >= 0 ? status : Status::unknown;
 }
 
-int status_of_http(int http_status) noexcept {
-  switch (http_status) {
-    case 400:
-      return Status::internal;
-    case 401:
-      return Status::unauthenticated;
-    case 403:
-      return Status::permission_denied;
-    case 404:
-      return Status::unimplemented;
-    case 429:
-    case 502:
-    case 503:
-    case 504:
-      return Status::unavailable;
-    default:
-      return Status::unknown;
-  }
-}
-
 int status_of_reset(std::uint32_t error_code) noexcept {
   switch (error_code) {
     case Reset::refused_stream:

@@ -58,9 +58,6 @@ class MessageReader {
 /// Parses a `grpc-status` header. Returns UNKNOWN if it is not a number.
 [[nodiscard]] int parse_status(std::string_view text) noexcept;
 
-/// Maps the HTTP status of a response without `grpc-status` to a gRPC status.
-[[nodiscard]] int status_of_http(int http_status) noexcept;
-
 /// The status of a stream that was reset with this HTTP/2 error code.
 [[nodiscard]] int status_of_reset(std::uint32_t error_code) noexcept;
 

@@ -168,6 +168,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     reply.status = outcome.status;
     reply.message = std::move(outcome.message);
     reply.sent = outcome.sent;
+    reply.http_status = outcome.http_status;
     if (outcome.status == Status::ok) {
       reply.body = std::move(exchange.body);
     } else {

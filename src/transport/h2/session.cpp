@@ -110,6 +110,7 @@ struct Session::Callbacks {
           self.listener_.on_greeting();
         break;
       case NGHTTP2_GOAWAY:
+        self.last_taken_ = frame->goaway.last_stream_id;
         if (frame->goaway.error_code != NGHTTP2_NO_ERROR) {
           self.goaway_reason_ = nghttp2_http2_strerror(frame->goaway.error_code);
           const std::string_view more = text_of(frame->goaway.opaque_data, frame->goaway.opaque_data_len);
@@ -147,11 +148,11 @@ struct Session::Callbacks {
     if (exchange == nullptr) return 0;
     if (exchange->failure) {
       self.end(*exchange, *std::exchange(exchange->failure, std::nullopt));
-    } else if (error_code == NGHTTP2_REFUSED_STREAM) {
-      // nghttp2 also uses this code for streams above the last stream id of a GOAWAY.
-      self.end(*exchange,
-               {Status::unavailable, "The server did not process the request: it is going away or refuses streams",
-                core::Sent::refused_unprocessed});
+    } else if (error_code == NGHTTP2_REFUSED_STREAM && (stream > self.last_taken_ || !exchange->on_wire)) {
+      // nghttp2 closes with this code the streams that a GOAWAY excludes. From the peer the code proves nothing:
+      // HAProxy also sends it for a request that it has forwarded.
+      self.end(*exchange, {Status::unavailable, "The server did not take the request: it is replacing the connection",
+                           core::Sent::refused_unprocessed});
     } else {
       self.end(*exchange, {status_of_reset(error_code),
                            std::string("The stream was reset: ") + nghttp2_http2_strerror(error_code)});

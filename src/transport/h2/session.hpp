@@ -86,8 +86,9 @@ class Session {
   std::string goaway_reason_;
   std::uint64_t received_ = 0;  // bytes
   tcp::ResetAllowance resets_;
-  std::size_t header_bytes_ = 0;  // of the block that is being read
-  std::size_t streams_ = 0;       // open streams
+  std::size_t header_bytes_ = 0;         // of the block that is being read
+  std::size_t streams_ = 0;              // open streams
+  std::int32_t last_taken_ = INT32_MAX;  // the last stream that the peer's GOAWAY accepts
   bool greeted_ = false;
   bool going_away_ = false;
 };

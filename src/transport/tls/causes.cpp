@@ -1,6 +1,41 @@
 #include "transport/tls/causes.hpp"
 
 namespace norikv::transport {
+namespace {
+
+std::string_view likely_cause(int http_status) {
+  switch (http_status) {
+    case 400:  // nginx completes the handshake with any certificate, and then refuses each request
+      return "it may want a client certificate (TlsOptions::certificate), or not accept this one";
+    case 401:
+      return "it wants a valid token";
+    case 403:
+      return "it does not allow this client or this request";
+    case 404:
+      return "it has no route to the node, or no page for another error; or this is not the gRPC port (rpc_addr)";
+    case 408:
+    case 504:
+      return "its timeout passed before the node answered";
+    case 413:
+      return "the request exceeds its size limit";
+    case 429:
+      return "its rate limit is reached";
+    case 500:
+    case 502:
+      return "the node behind it is probably down";
+    case 503:
+      return "the node behind it is down, or a limit of the proxy is reached";
+    default:
+      return "it may have lost the node, or not forward gRPC";
+  }
+}
+
+}  // namespace
+
+std::string proxy_answer(int http_status) {
+  return "A proxy answered with HTTP status " + std::to_string(http_status) +
+         (http_status == 200 ? " and no gRPC status: " : ": ") + std::string(likely_cause(http_status));
+}
 
 std::string name_mismatch(const SecurityFacts& facts) {
   if (facts.server_name.empty())
@@ -36,7 +71,9 @@ std::string refused_certificate(const SecurityFacts& facts) {
 }
 
 std::string silent_end(const SecurityFacts& facts) {
-  if (!facts.tls) return "the server closed the new connection: it may want TLS, and ClientOptions::tls is not set";
+  if (!facts.tls)
+    return "the server closed the new connection: it may want TLS, and ClientOptions::tls is not set; or this is not "
+           "its gRPC port";
   switch (facts.certificate) {
     case SecurityFacts::Certificate::none:
       return "the server closed the new connection: it may ask for a client certificate, and TlsOptions::certificate "

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-// Error texts for connections that probably failed because of TLS. They name the options to check. Pure.
+// Error texts for failures that probably come from TLS or a proxy. They name the options to check. Pure.
 namespace norikv::transport {
 
 /// The parts of the configuration that narrow down the causes of a connection failure.
@@ -33,6 +33,9 @@ struct SecurityFacts {
 /// The connection closed without an alert. With TLS 1.3 the client completes its handshake before the server verifies
 /// the client's certificate. A server without TLS also often just closes the connection.
 [[nodiscard]] std::string silent_end(const SecurityFacts& facts);
+
+/// An answer had this HTTP status and no `grpc-status`. Short enough to be quoted whole in an error.
+[[nodiscard]] std::string proxy_answer(int http_status);
 
 /// The received data is not TLS.
 inline constexpr std::string_view speaks_no_tls =

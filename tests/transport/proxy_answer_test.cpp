@@ -1,0 +1,86 @@
+#include <string>
+
+#include "support/catch.hpp"
+#include "transport/raw_peer.hpp"
+#include "transport/test_client.hpp"
+
+// Answers without grpc-status. With gRPC, `http_status_in` relies on the texts that they provoke.
+namespace norikv::test::proxy_answer_test {
+namespace {
+
+namespace status = core::grpc_status;
+
+RawPeer::Script answering(const core::Metadata& headers, const std::string& page = {}) {
+  return [headers, page](RawConnection& connection) {
+    constexpr int end_stream = 1, end_headers = 4;
+    connection.write_frame(4, 0, 0);
+    while (connection.read_until_frame(1)) {
+      connection.write_frame(1, end_headers | (page.empty() ? end_stream : 0), connection.stream(),
+                             header_block(headers));
+      if (!page.empty()) connection.write_frame(0, end_stream, connection.stream(), page);
+    }
+  };
+}
+
+bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
+
+struct Row {
+  int http_status;
+  int status;
+  const char* cause;
+};
+
+TEST_CASE("an answer without grpc-status is a proxy's, and its message names status and cause") {
+  const TransportKind kind = each_kind();
+  const std::string page = GENERATE("", "<html>An error page</html>");
+  for (const Row& row : {Row{200, status::unavailable, "no gRPC status"},
+                         {302, status::unavailable, "not forward gRPC"},
+                         {400, status::unavailable, "client certificate"},
+                         {401, status::unauthenticated, "token"},
+                         {403, status::permission_denied, "not allow"},
+                         {404, status::unavailable, "no route"},
+                         {413, status::unavailable, "size limit"},
+                         {429, status::resource_exhausted, "rate limit"},
+                         {500, status::unavailable, "down"},
+                         {503, status::unavailable, "down"},
+                         {504, status::unavailable, "timeout"}}) {
+    const std::string number = std::to_string(row.http_status);
+    RawPeer proxy(Form::ipv4, answering({{":status", number}, {"content-type", "text/html"}}, page));
+    TestClient client(kind, {proxy.address()});
+    const core::Reply reply = client.call(proxy.address());
+    CAPTURE(kind.name, number, page, reply.message);
+    CHECK(reply.http_status == row.http_status);
+    CHECK(reply.status == row.status);
+    CHECK(reply.sent == core::Sent::unknown);
+    CHECK(holds(reply.message, "proxy answered with HTTP status " + number));
+    CHECK(holds(reply.message, row.cause));
+    CHECK(reply.message.size() <= 200);  // what an error quotes
+    const core::StreamEnd end = client.end_of(client.watch(proxy.address()));
+    CHECK(end.status == row.status);
+    CHECK(end.message == reply.message);
+  }
+}
+
+TEST_CASE("an answer with grpc-status keeps it, whatever its HTTP status") {
+  RawPeer peer(Form::ipv4,
+               answering({{":status", "404"}, {"content-type", "application/grpc"}, {"grpc-status", "12"}}));
+  TestClient client(each_kind(), {peer.address()});
+  const core::Reply reply = client.call(peer.address());
+  CHECK(reply.status == status::unimplemented);
+  CHECK(reply.http_status == 0);
+}
+
+TEST_CASE("an answer in HTTP/1 is explained by missing TLS or a wrong port") {
+  RawPeer peer(Form::ipv4, [](RawConnection& connection) {
+    connection.write("HTTP/1.1 400 Bad Request\r\n\r\n");
+    connection.read_to_end();
+  });
+  TestClient client(each_kind(), {peer.address()});
+  const std::string quoted = client.call(peer.address()).message.substr(0, 200);
+  CAPTURE(quoted);
+  CHECK(holds(quoted, "ClientOptions::tls"));
+  CHECK(holds(quoted, "gRPC port"));
+}
+
+}  // namespace
+}  // namespace norikv::test::proxy_answer_test
