@@ -47,7 +47,7 @@ Entry put_entry(CLI::App& program) {
   const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
   const CLI::Option* value = add_text(app, "VALUE", "", "Up to 1 MiB; - reads stdin")->required();
   const CLI::Option* large = add_allow_large(app);
-  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live");
+  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live; NoriKV 0.1.0 does not keep it, see below");
   const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
   const CLI::Option* token =
       add_text(app, "--idempotency-key", "K", "Lets the server drop duplicates; never reuse K for another write");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -49,12 +50,26 @@ bool never_connected(const Error& error) {
 
 bool was_refused(const Attempt& attempt) { return attempt.detail.find("refused") != std::string::npos; }
 
+// The library reports these three causes only in its texts.
+bool is_from_proxy(const Attempt& attempt) { return attempt.detail.find("A proxy answered") != std::string::npos; }
+bool waited_for_opening(const Error& error) { return error.message.find("being opened") != std::string::npos; }
+bool was_never_stored(const Error& error) { return error.message.find("never stored") != std::string::npos; }
+
+std::string opening_message(const Error& error, const Target& target) {
+  if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
+  return fmt::format(
+      "{}; the opening is cancelled when this command exits: repeat it with a longer --timeout, up to 60s",
+      error.message);
+}
+
 std::string unreachable_message(Error error, const Target& target) {
   std::erase_if(error.attempts, [](const Attempt& attempt) { return !failed_to_connect(attempt); });
   if (std::all_of(error.attempts.begin(), error.attempts.end(), was_refused)) {
     return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with --nodes",
                        fmt::join(target.nodes, ", "));
   }
+  if (const Attempt& last = error.attempts.back(); is_from_proxy(last))
+    return fmt::format("{}: {}", last.node, last.detail);
   return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", fmt::join(target.nodes, ", "),
                      error.attempts.back().detail, target.nodes_source);
 }
@@ -67,6 +82,7 @@ std::string timeout_message(const Error& error, const Target& target) {
 
 std::string no_leader_message(const Error& error, const Target& target) {
   const std::string shard = error.shard ? fmt::format("shard {}", *error.shard) : std::string{"the key's shard"};
+  if (error.maybe_applied) return fmt::format("{} lost its leader during the write", shard);
   return fmt::format(
       "no node leads {}, after {} attempts in {}: check that --nodes names all nodes and that the server has {} "
       "shards, else pass --shards",
@@ -92,13 +108,16 @@ std::string mismatch_message(const Error& error) {
 }
 
 std::string message_of(const Error& error, const Target& target) {
+  if (was_never_stored(error)) return error.message;
   switch (error.code) {
     case ErrorCode::precondition_failed:
       return mismatch_message(error);
     case ErrorCode::unavailable:
     case ErrorCode::deadline_exceeded:
       if (never_connected(error)) return unreachable_message(error, target);
+      if (waited_for_opening(error)) return opening_message(error, target);
       if (all_attempts(error, ErrorCode::not_leader)) return no_leader_message(error, target);
+      if (std::ranges::any_of(error.attempts, is_from_proxy)) break;
       if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
       break;
     case ErrorCode::not_leader:

@@ -31,7 +31,10 @@ inline constexpr const char* put_more = R"(Prints the new version as TERM:INDEX.
 --json: {"key":"k","version":"0:7"}
 
 --if-version takes the version from `get --json`. NoriKV 0.1.0 compares and writes in two steps:
-two such writes at the same time can both succeed.)";
+two such writes at the same time can both succeed.
+
+--ttl: NoriKV 0.1.0 forgets times to live at every flush, about every 30 s on an active shard; the
+value then stays. A value that does expire can uncover an older value of its key.)";
 
 inline constexpr const char* get_more = R"(Writes the value as it is, with a newline only if stdout is a terminal.
 A missing key: exit code 1 and nothing on stdout.
@@ -72,7 +75,8 @@ it does not fit into the numbers of many JSON readers.)";
 
 inline constexpr const char* bench_more =
     R"(Stores its keys, with a TTL of --time plus one hour, then repeats one operation and prints the
-throughput, latency quantiles and a histogram. SIGINT ends it early.
+throughput, latency quantiles and a histogram. SIGINT ends it early. NoriKV 0.1.0 forgets the TTL
+at its next flush, so the keys stay.
 
 Without --rate, each completed operation starts the next. With --rate, operations start on schedule,
 at most --in-flight at a time; latency counts from the scheduled time, so it includes queueing.

@@ -160,4 +160,38 @@ TEST_CASE("a failed system call says what and why") {
   CHECK(system_failure("can't write to stdout", ENOSPC).message == "can't write to stdout: No space left on device");
 }
 
+TEST_CASE("a shard that is being opened needs a longer timeout, up to a minute") {
+  Error error = error_of(ErrorCode::deadline_exceeded);
+  error.message = "shard 3 is probably being opened";
+  const std::string text = client_failure(error, target).message;
+  CHECK(contains(text, error.message));
+  CHECK(contains(text, "longer --timeout, up to 60s"));
+  Target patient = target;
+  patient.timeout = 60s;
+  CHECK(client_failure(error, patient).message == error.message);
+}
+
+TEST_CASE("a write that the server drops is not blamed on the timeout") {
+  Error error = error_of(GENERATE(ErrorCode::aborted, ErrorCode::deadline_exceeded));
+  error.message = "acknowledged 5 times, never stored";
+  CHECK(client_failure(error, target).message == error.message);
+}
+
+TEST_CASE("a write that a deposed leader refused is not blamed on the configuration") {
+  Error error = error_of(GENERATE(ErrorCode::not_leader, ErrorCode::deadline_exceeded), {not_leader});
+  error.maybe_applied = true;
+  const std::string text = client_failure(error, target).message;
+  CHECK(contains(text, "lost its leader during the write; the write may have been applied"));
+  CHECK_FALSE(contains(text, "no node leads"));
+}
+
+TEST_CASE("a proxy's answer is passed on, with the names of flags") {
+  const Attempt answer{"a:1", ErrorCode::unavailable, "A proxy answered: TlsOptions::certificate", 1ms};
+  Error error = error_of(ErrorCode::deadline_exceeded, {answer});
+  error.maybe_applied = GENERATE(false, true);
+  const std::string text = client_failure(error, target).message;
+  CHECK(contains(text, "A proxy answered: --tls-cert"));
+  CHECK_FALSE(contains(text, "check th"));
+}
+
 }  // namespace norikv::failure_test
