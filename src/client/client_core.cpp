@@ -61,6 +61,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   connection.max_reply_size = std::max(connection.max_reply_size, largest_view(core->options_.total_shards));
   const client::TransportMaker make_transport = client::transport_maker(connection.transport);
   core->transport_ = make_transport(*core->loop_, *core, connection, core->options_.nodes, tls);
+  core->streams_.emplace(*core->transport_);
   core->shutdown_.client = core;
   return core;
 }
@@ -109,9 +110,12 @@ void ClientCore::advance_to(TimePoint time) {
 
 void ClientCore::on_reply(core::Reply reply) noexcept { session_.on_reply(std::move(reply), now()); }
 void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
-  session_.on_view(id, std::move(view), now());
+  const TimePoint time = now();
+  if (const auto known_as = streams_->on_view(id, view.epoch, time)) session_.on_view(*known_as, std::move(view), time);
 }
-void ClientCore::on_stream_end(core::StreamEnd end) noexcept { session_.on_stream_end(std::move(end), now()); }
+void ClientCore::on_stream_end(core::StreamEnd end) noexcept {
+  if (auto known = streams_->on_end(std::move(end))) session_.on_stream_end(std::move(*known), now());
+}
 
 void ClientCore::execute_actions() {
   if (forked()) return;  // a callback of this turn forked: the pending actions belong to the parent
@@ -119,12 +123,13 @@ void ClientCore::execute_actions() {
     if (auto* call = std::get_if<core::Call>(&action)) {
       // Extend the deadline by the time that the call spent waiting for this turn's callbacks.
       call->deadline = std::min(call->deadline + (now() - call->decided), call->latest);
+      streams_->on_call(call->metadata);
       transport_->start(std::move(*call));
     }
     if (auto* watch = std::get_if<core::StartWatch>(&action))
-      transport_->watch(watch->id, watch->address, watch->metadata);
+      streams_->watch(watch->id, watch->address, watch->metadata);
     if (auto* cancelled = std::get_if<core::CancelCall>(&action)) transport_->cancel(cancelled->id);
-    if (auto* cancelled = std::get_if<core::CancelWatch>(&action)) transport_->cancel(cancelled->id);
+    if (auto* cancelled = std::get_if<core::CancelWatch>(&action)) streams_->cancel(cancelled->id);
     if (auto* kept = std::get_if<core::Retain>(&action)) {
       transport_->retain(kept->addresses);
       events_.forget_logged_errors();
@@ -269,6 +274,7 @@ void ClientCore::finish_close() {
     while (!session_.deliveries().empty()) deliver_first();
   });
   shutdown_.stage = Shutdown::Stage::closed;
+  streams_.reset();
   transport_.reset();
   std::vector<Task> callbacks = shutdown_.take_tasks();
   const std::function<void(const std::function<void()>&)> around = options_.around_callbacks;

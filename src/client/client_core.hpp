@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "client/scope_state.hpp"
 #include "client/shared_view.hpp"
 #include "client/shutdown.hpp"
+#include "client/stream_mover.hpp"
 #include "core/admission.hpp"
 #include "core/session.hpp"
 #include "core/transport.hpp"
@@ -156,6 +158,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   // the loop's thread
   std::unique_ptr<loop::EventLoop> loop_;  // kept until the last owner is gone
   std::unique_ptr<core::Transport> transport_;
+  std::optional<client::StreamMover> streams_;  // as long as `transport_`
   Events events_;
   ObserverLink observer_;
   Shutdown shutdown_;

@@ -142,6 +142,8 @@ class Transport {
   /// Cancels a call or a stream. Its reply or end is still delivered, and may be a success. Unknown ids are ignored.
   virtual void cancel(CallId id) = 0;
   virtual void cancel(WatchId id) = 0;
+  /// Whether a stream that has delivered a view is on a connection that gets no new requests, as after a GOAWAY.
+  [[nodiscard]] virtual bool is_draining(WatchId id) const = 0;
   /// Keeps connections to these nodes and drops those to all others once their calls have ended.
   virtual void retain(const std::vector<std::string>& addresses) = 0;
   /// Sets the TLS material for new connections. Calls and streams in flight finish on their old connections.

@@ -237,5 +237,35 @@ TEST_CASE("streams and calls to several nodes keep apart") {
   CHECK(client.views.at(second).front().epoch == 2);
 }
 
+TEST_CASE("a stream is draining after a GOAWAY, also when there is a new connection") {
+  const TransportKind kind = each_kind();
+  for (const Form form : usable_forms()) {
+    INFO(kind.name << " " << to_string(form));
+    // On each connection: a view for the first request, and a GOAWAY with the answer to the second.
+    RawPeer proxy(form, [](RawConnection& connection) {
+      if (!take_request(connection)) return;
+      connection.write_frame(1, 4, 1, header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
+      connection.write_frame(0, 0, 1, std::string(5, '\0'));
+      if (!connection.read_until_frame(1)) return;
+      connection.write_frame(7, 0, 0, {"\0\0\0\3\0\0\0\0", 8});
+      answer_ok(connection, 3);
+      connection.read_to_end();
+    });
+    TestClient client(kind, {proxy.address()});
+    const core::WatchId old = client.watch(proxy.address());
+    REQUIRE(client.run_until([&] { return !client.views.at(old).empty(); }));
+    CHECK_FALSE(client.transport().is_draining(old));
+    REQUIRE(client.call(proxy.address()).status == 0);
+    REQUIRE(client.run_until([&] { return client.transport().is_draining(old); }));
+
+    const core::WatchId successor = client.watch(proxy.address());
+    REQUIRE(client.run_until([&] { return !client.views.at(successor).empty(); }));
+    CHECK(client.transport().is_draining(old));
+    CHECK_FALSE(client.transport().is_draining(successor));
+    client.transport().cancel(old);
+    CHECK(client.run_until([&] { return proxy.finished() == 1; }));
+  }
+}
+
 }  // namespace
 }  // namespace norikv::test::stream_test

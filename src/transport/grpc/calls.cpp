@@ -6,6 +6,7 @@
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/support/slice.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <string_view>
@@ -114,7 +115,7 @@ void UnaryCall::start() {
 void UnaryCall::time_out() {
   if (link_->connected()) {
     timed_out_ = "No answer in time";
-  } else if (!link_->sockets().any() && link_->named()) {
+  } else if (link_->sockets().opened() == 0 && link_->named()) {
     timed_out_ = "The node's name was not looked up in time";
   } else {
     timed_out_ = "No connection in time";
@@ -179,6 +180,12 @@ ViewStream::ViewStream(core::WatchId id, const core::Metadata& metadata, std::sh
 }
 
 void ViewStream::start() {
+  const std::uint64_t opened = link_->sockets().opened();
+  if (link_->connected()) {
+    socket_ = opened;
+  } else if (!link_->named()) {  // a name may need a socket for each of its addresses
+    socket_ = opened + 1;
+  }
   grpc::GenericStub(link_->channel())
       .PrepareBidiStreamingCall(&context_, wire::path(wire::Method::watch_cluster), {}, this);
   into_grpc(this);
@@ -195,11 +202,14 @@ void ViewStream::cancel() {
 
 std::optional<wire::LeaderView> ViewStream::take_view() {
   if (cancelled_) return std::nullopt;
+  socket_ = std::min(socket_, link_->sockets().opened());
   if (decoded_) return std::move(*decoded_);
   broken_ = cut("The topology stream sent an invalid ClusterView: " + decoded_.error());
   cancel();
   return std::nullopt;
 }
+
+bool ViewStream::is_draining() const { return !link_->connected() || link_->sockets().opened() > socket_; }
 
 void ViewStream::read_next() {
   message_.Clear();

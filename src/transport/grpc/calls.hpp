@@ -5,6 +5,7 @@
 #include <grpcpp/support/client_callback.h>
 #include <grpcpp/support/status.h>
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -102,6 +103,9 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   /// After `on_message`: the view. Nullopt if the stream was cancelled or the message is invalid, which ends the
   /// stream.
   [[nodiscard]] std::optional<wire::LeaderView> take_view();
+  /// After `take_view`: whether the channel has left the stream's connection. gRPC reports no GOAWAY, but after one the
+  /// channel is not connected, or has opened another socket.
+  [[nodiscard]] bool is_draining() const;
   /// After `on_message`: starts the next read.
   void read_next();
   /// After `on_done`.
@@ -119,7 +123,8 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   loop::EventLoop& loop_;
   CallOwner& owner_;
   bool cancelled_ = false;
-  std::string broken_;  // why the last message was invalid
+  std::uint64_t socket_ = UINT64_MAX;  // upper bound for the number of its socket among those of the link
+  std::string broken_;                 // why the last message was invalid
   grpc::ClientContext context_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer message_;

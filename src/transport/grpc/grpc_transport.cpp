@@ -75,6 +75,11 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (const auto found = streams_.find(id); found != streams_.end()) found->second->cancel();
   }
 
+  [[nodiscard]] bool is_draining(core::WatchId id) const override {
+    const auto found = streams_.find(id);
+    return found != streams_.end() && (found->second->is_draining() || !is_retained(*found->second->link()));
+  }
+
   void retain(const std::vector<std::string>& addresses) override {
     if (closing_) return;
     std::erase_if(nodes_,
@@ -232,9 +237,10 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   // Whether the link is still in use for its node. Only such links are monitored for silence.
-  [[nodiscard]] bool is_retained(const Link& link) {
-    const NodeChannels* const node = find(link.address());
-    return node != nullptr && std::ranges::find(node->all(), &link, &std::shared_ptr<Link>::get) != node->all().end();
+  [[nodiscard]] bool is_retained(const Link& link) const {
+    const auto node = nodes_.find(link.address());
+    return node != nodes_.end() && !closing_ &&
+           std::ranges::count(node->second.all(), &link, &std::shared_ptr<Link>::get) > 0;
   }
 
   void cancel_unretained() {

@@ -70,6 +70,7 @@ bool ChannelSockets::add(int descriptor) {
   const std::lock_guard lock(mutex_);
   if (!first_) first_ = now;
   if (now - *first_ > limit_) return false;
+  ++opened_;
   if (identity == 0) return true;
   if (sockets_.size() == most_sockets) sockets_.erase(sockets_.begin());
   sockets_.push_back({descriptor, identity});
@@ -85,9 +86,9 @@ std::optional<tcp::Traffic> ChannelSockets::traffic() const {
   return std::nullopt;
 }
 
-bool ChannelSockets::any() const {
+std::uint64_t ChannelSockets::opened() const {
   const std::lock_guard lock(mutex_);
-  return first_.has_value();
+  return opened_;
 }
 
 void ChannelSockets::reset() {

@@ -26,8 +26,8 @@ class ChannelSockets {
   /// Resets the open connection. To gRPC this looks like a reset by the peer.
   void reset();
 
-  /// Whether gRPC has ever opened a socket.
-  [[nodiscard]] bool any() const;
+  /// How many sockets gRPC has opened so far.
+  [[nodiscard]] std::uint64_t opened() const;
 
   /// Rejects sockets that are opened more than `time` after the first one.
   void limit(Duration time);
@@ -43,6 +43,7 @@ class ChannelSockets {
   mutable std::mutex mutex_;
   std::vector<Socket> sockets_;  // the newest last
   std::optional<TimePoint> first_;
+  std::uint64_t opened_ = 0;
   Duration limit_ = Duration::max();
 };
 

@@ -97,6 +97,13 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     if (!found->second.ended) give_up(found->second, Status::cancelled, "Cancelled");
   }
 
+  [[nodiscard]] bool is_draining(core::WatchId id) const override {
+    const auto found = watches_.find(id);
+    if (found == watches_.end()) return false;
+    const Exchange& exchange = found->second;
+    return exchange.connection != nullptr && !exchange.line->uses(*exchange.connection);
+  }
+
   void retain(const std::vector<std::string>& addresses) override {
     if (closing_) return;
     std::erase_if(nodes_, [&](const auto& entry) {

@@ -43,6 +43,10 @@ class Line final : private ConnectionOwner, private LookupOwner {
 
   /// Marks the line for removal once its requests have finished. It gets no new ones.
   void retire() noexcept { retired_ = true; }
+  /// Whether new requests go to this connection.
+  [[nodiscard]] bool uses(const Connection& connection) const noexcept {
+    return !retired_ && current_.get() == &connection;
+  }
   /// Closes connections that are no longer needed. Returns true if the line itself can be destroyed.
   [[nodiscard]] bool tidy();
   /// Closes all connections and abandons the look-up. The line must have no exchanges.
