@@ -122,7 +122,10 @@ void ClientCore::execute_actions() {
   for (core::Action& action : session_.take_actions()) {
     if (auto* call = std::get_if<core::Call>(&action)) {
       // Extend the deadline by the time that the call spent waiting for this turn's callbacks.
-      call->deadline = std::min(call->deadline + (now() - call->decided), call->latest);
+      const TimePoint time = now();
+      call->deadline = std::min(call->deadline + (time - call->decided), call->latest);
+      // A read that opens a shard has its long deadline for the node's work, not for reaching the node.
+      if (call->method == wire::Method::get) call->connect_by = time + options_.retry.attempt_timeout;
       streams_->on_call(call->metadata);
       transport_->start(std::move(*call));
     }

@@ -40,6 +40,8 @@ struct Call {
   TimePoint decided{};    ///< When the session created the call.
   TimePoint latest{};     ///< The operation's deadline, an upper bound for `deadline`.
   Metadata metadata;      ///< Lower-case ASCII keys.
+  /// The call times out already then if it still waits for a connection. Set by the driver.
+  TimePoint connect_by = TimePoint::max();
 };
 
 /// How a call ended. Every call that was started ends with exactly one reply, cancelled ones included.

@@ -34,6 +34,7 @@ struct CallSpec {
   Duration timeout = std::chrono::seconds{10};
   core::Metadata metadata{};
   wire::Method method = wire::Method::put;
+  std::optional<Duration> connect_within{};
 };
 
 /// A transport on a uv loop of its own, and everything that it reports. Its destructor closes both and ends the process

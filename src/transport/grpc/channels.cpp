@@ -174,15 +174,32 @@ Link::~Link() { retire(std::move(channel_), longest_attempt_); }
 
 bool Link::connected() const { return channel_->GetState(false) == GRPC_CHANNEL_READY; }
 
-NodeChannels::NodeChannels(std::string_view address, const ConnectionOptions& options,
-                           std::shared_ptr<const Security> security) {
-  for (std::uint32_t i = 0; i < std::max(options.per_node, 1U); ++i)
-    links_.push_back(std::make_shared<Link>(address, options, security));
+bool Link::connecting() const {
+  const grpc_connectivity_state state = channel_->GetState(false);
+  return state != GRPC_CHANNEL_READY && state != GRPC_CHANNEL_IDLE;
 }
 
-void NodeChannels::renew(const Link& link, const ConnectionOptions& options) {
+bool Link::check_stuck(TimePoint now) {
+  if (!connecting()) {
+    stalled_since_.reset();
+    return false;
+  }
+  const std::uint64_t opened = sockets_->opened();
+  if (std::exchange(stalled_sockets_, opened) != opened || !stalled_since_) stalled_since_ = now;
+  constexpr Duration late_timer = std::chrono::milliseconds{500};
+  return now - *stalled_since_ > longest_attempt_ + (named() ? lookup_time : Duration{0}) + late_timer;
+}
+
+NodeChannels::NodeChannels(std::string_view address, const ConnectionOptions& options,
+                           std::shared_ptr<const Security> security)
+    : options_(options), security_(std::move(security)) {
+  for (std::uint32_t i = 0; i < std::max(options.per_node, 1U); ++i)
+    links_.push_back(std::make_shared<Link>(address, options, security_));
+}
+
+void NodeChannels::renew(const Link& link) {
   const Duration lookup_time = std::min(2 * link.lookup_time, longest_lookup);
-  replace(link, std::make_shared<Link>(link.address(), options, link.security(), lookup_time));
+  replace(link, std::make_shared<Link>(link.address(), options_, security_, lookup_time));
 }
 
 void NodeChannels::replace(const Link& link, std::shared_ptr<Link> other) {
@@ -190,9 +207,14 @@ void NodeChannels::replace(const Link& link, std::shared_ptr<Link> other) {
   if (place != links_.end()) *place = std::move(other);
 }
 
-const std::shared_ptr<Link>& NodeChannels::next() noexcept {
+const std::shared_ptr<Link>& NodeChannels::next(TimePoint now) {
   if (next_ == links_.size()) next_ = 0;
-  return links_[next_++];
+  return usable(links_[next_++], now);
+}
+
+const std::shared_ptr<Link>& NodeChannels::usable(std::shared_ptr<Link>& link, TimePoint now) {
+  if (link->check_stuck(now)) link = std::make_shared<Link>(link->address(), options_, security_, link->lookup_time);
+  return link;
 }
 
 }  // namespace norikv::transport

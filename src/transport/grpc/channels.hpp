@@ -67,6 +67,11 @@ class Link {
   [[nodiscard]] const std::string& address() const noexcept { return address_; }
   [[nodiscard]] ChannelSockets& sockets() const noexcept { return *sockets_; }
   [[nodiscard]] bool connected() const;
+  /// Whether it wants a connection and has none: it is looking up the name, dialling, or pausing after a failure.
+  [[nodiscard]] bool connecting() const;
+  /// Whether it is `connecting`, but has opened no socket for longer than any pause should take, counted from the first
+  /// call that saw this. gRPC's pauses follow the wall clock, so setting that back prolongs them.
+  [[nodiscard]] bool check_stuck(TimePoint now);
   /// Whether its address is a name that has to be looked up.
   [[nodiscard]] bool named() const { return grpc_target(address_).starts_with("dns:"); }
 
@@ -83,6 +88,8 @@ class Link {
   const std::shared_ptr<const Security> security_;
   const std::shared_ptr<ChannelSockets> sockets_ = std::make_shared<ChannelSockets>();
   const Duration longest_attempt_;
+  std::optional<TimePoint> stalled_since_;
+  std::uint64_t stalled_sockets_ = 0;  // how many had been opened then
   std::shared_ptr<grpc::Channel> channel_;
 };
 
@@ -92,17 +99,22 @@ class NodeChannels {
   NodeChannels(std::string_view address, const ConnectionOptions& options, std::shared_ptr<const Security> security);
 
   /// Replaces `link`, if it is still in use, with a new link that resolves the name again, with a longer timeout.
-  void renew(const Link& link, const ConnectionOptions& options);
+  void renew(const Link& link);
   /// Replaces `link` with `other`, if `link` is still in use.
   void replace(const Link& link, std::shared_ptr<Link> other);
 
   /// The link for the next call, round-robin.
-  [[nodiscard]] const std::shared_ptr<Link>& next() noexcept;
+  [[nodiscard]] const std::shared_ptr<Link>& next(TimePoint now);
   /// The link for the topology stream.
-  [[nodiscard]] const std::shared_ptr<Link>& first() const noexcept { return links_.front(); }
+  [[nodiscard]] const std::shared_ptr<Link>& first(TimePoint now) { return usable(links_.front(), now); }
   [[nodiscard]] const std::vector<std::shared_ptr<Link>>& all() const noexcept { return links_; }
 
  private:
+  /// Replaces the link first if it can't connect any more.
+  const std::shared_ptr<Link>& usable(std::shared_ptr<Link>& link, TimePoint now);
+
+  ConnectionOptions options_;
+  std::shared_ptr<const Security> security_;
   std::vector<std::shared_ptr<Link>> links_;
   std::size_t next_ = 0;
 };

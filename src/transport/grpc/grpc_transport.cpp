@@ -44,7 +44,8 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (node == nullptr) return refuse(call.id, core::not_connected);
     const core::CallId id = call.id;
     deadlines_.add(call.deadline, id, calls_);
-    const std::shared_ptr<Link>& link = node->next();
+    const std::shared_ptr<Link>& link = node->next(now);
+    if (call.connect_by < call.deadline && !link->connected()) connect_deadlines_.add(call.connect_by, id, calls_);
     link->silence.on_request(now);
     ++link->waiting;
     calls_.try_emplace(id, std::move(call), link, loop_, *this).first->second.start();
@@ -55,9 +56,10 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (const auto refusal = core::refusal_of(metadata, now)) return refuse(id, *refusal);
     NodeChannels* const node = find(address);
     if (node == nullptr) return refuse(id, core::not_connected);
-    node->first()->silence.on_request(now);
+    const std::shared_ptr<Link>& link = node->first(now);
+    link->silence.on_request(now);
     auto& slot = streams_[id];
-    slot = std::make_unique<ViewStream>(id, metadata, node->first(), loop_, *this);
+    slot = std::make_unique<ViewStream>(id, metadata, link, loop_, *this);
     slot->start();
   }
 
@@ -109,6 +111,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
 
   [[nodiscard]] std::optional<TimePoint> next_deadline() const override {
     std::optional<TimePoint> next = util::earlier(deadlines_.next(calls_), next_beat_);
+    next = util::earlier(next, connect_deadlines_.next(calls_));
     for (const auto& [address, node] : nodes_) {
       for (const auto& link : node.all()) next = util::earlier(next, link->silence.next_deadline());
     }
@@ -117,7 +120,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
 
   void advance_to(TimePoint now) override {
     for (int i = 0; i < timed_out_per_turn; ++i) {
-      const std::optional<core::CallId> due = deadlines_.take_due(now, calls_);
+      const std::optional<core::CallId> due = take_timed_out(now);
       if (!due) break;
       const auto call = calls_.find(*due);
       call->second.time_out();
@@ -133,6 +136,15 @@ class GrpcTransport final : public core::Transport, public CallOwner {
 
  private:
   using Calls = std::pmr::unordered_map<core::CallId, UnaryCall>;
+
+  [[nodiscard]] std::optional<core::CallId> take_timed_out(TimePoint now) {
+    while (const auto id = connect_deadlines_.take_due(now, calls_)) {
+      // After a GOAWAY the call may be running on the old connection of a channel that is connecting.
+      const Link& link = *calls_.at(*id).link();
+      if (link.connecting() && !link.sockets().traffic()) return id;
+    }
+    return deadlines_.take_due(now, calls_);
+  }
 
   void on_done(UnaryCall& call) override {
     const std::shared_ptr<Link> link = call.link();
@@ -202,7 +214,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void renew(const Link& link) {
     constexpr Duration pause = std::chrono::seconds{1};
     NodeChannels* const node = find(link.address());
-    if (node != nullptr && std::chrono::steady_clock::now() - link.made >= pause) node->renew(link, options_);
+    if (node != nullptr && std::chrono::steady_clock::now() - link.made >= pause) node->renew(link);
   }
 
   // A channel that has resolved its name once hides failed look-ups and keeps dialling the old addresses. Those may
@@ -349,6 +361,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   Calls calls_{&memory_};
   Calls abandoned_{&memory_};  // reported as timed out or cancelled, but still in flight
   mutable util::Deadlines<core::CallId> deadlines_;
+  mutable util::Deadlines<core::CallId> connect_deadlines_;
   std::unordered_map<core::WatchId, std::unique_ptr<ViewStream>> streams_;
   std::vector<std::unique_ptr<HealthCheck>> health_checks_;
   std::size_t taken_bytes_ = 0;  // reply bytes since a turn was last cut short

@@ -68,6 +68,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     exchange.metadata = on_the_wire(std::move(call.metadata));
     exchange.deadline = call.deadline;
     deadlines_.add(call.deadline, call.id, calls_);
+    if (call.connect_by < call.deadline) connect_deadlines_.add(call.connect_by, call.id, calls_);
     node->next().submit(exchange, now);
   }
 
@@ -145,6 +146,9 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   void advance_to(TimePoint now) override {
     while (const auto id = deadlines_.take_due(now, calls_)) time_out(calls_.at(*id));
+    while (const auto id = connect_deadlines_.take_due(now, calls_)) {
+      if (Exchange& exchange = calls_.at(*id); exchange.connection == nullptr) time_out(exchange);
+    }
     for (std::size_t i = 0; i < lines_.size(); ++i) lines_[i]->advance_to(now);
   }
 
@@ -344,7 +348,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   }
 
   [[nodiscard]] std::optional<TimePoint> earliest() const {
-    std::optional<TimePoint> next = deadlines_.next(calls_);
+    std::optional<TimePoint> next = util::earlier(deadlines_.next(calls_), connect_deadlines_.next(calls_));
     for (const auto& line : lines_) next = util::earlier(next, line->next_deadline());
     return next;
   }
@@ -391,6 +395,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   std::vector<Calls::node_type> spare_calls_;
   std::unordered_map<core::WatchId, Exchange> watches_;
   mutable util::Deadlines<core::CallId> deadlines_;
+  mutable util::Deadlines<core::CallId> connect_deadlines_;
   mutable std::optional<TimePoint> reported_deadline_;  // the last result of `next_deadline`
 
   std::unordered_map<std::string, Node> nodes_;
