@@ -17,7 +17,8 @@
 namespace norikv {
 
 /// PEM certificates or a PEM key, given inline (`text`) or as a path (`file`). Leaving both empty means unset; setting
-/// both is an error. The file is read once, during `Client::create` or `Client::set_tls`.
+/// both is an error. The file is read during `Client::create` or `Client::set_tls`. A regular file is then read twice a
+/// second on a separate thread, and new connections use its latest valid content.
 struct Pem {
   std::string text{};
   std::string file{};

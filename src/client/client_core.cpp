@@ -39,11 +39,14 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   if (std::optional<Error> error = client::check(options)) return tl::make_unexpected(std::move(*error));
   client::trim(options.nodes);
   std::optional<core::TlsMaterial> tls;
+  Result<std::unique_ptr<client::TlsWatcher>> watcher;
   if (options.tls) {
     Result<core::TlsMaterial> loaded = client::load(*options.tls);
     if (!loaded) return tl::make_unexpected(std::move(loaded.error()));
     tls = std::move(*loaded);
-    options.tls = TlsOptions{};  // keep only one copy of the private key
+    watcher = client::TlsWatcher::start({*options.tls, *tls});
+    if (!watcher) return tl::make_unexpected(std::move(watcher.error()));
+    options.tls = TlsOptions{};  // keep no needless copy of the private key
   }
   if (options.connection.transport == TransportKind::automatic) options.connection.transport = default_transport();
   if (std::optional<Error> error = client::prepare_transport(options.connection.transport))
@@ -62,6 +65,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   const client::TransportMaker make_transport = client::transport_maker(connection.transport);
   core->transport_ = make_transport(*core->loop_, *core, connection, core->options_.nodes, tls);
   core->streams_.emplace(*core->transport_);
+  core->watch_tls(std::move(*watcher));
   core->shutdown_.client = core;
   return core;
 }
@@ -108,7 +112,12 @@ void ClientCore::advance_to(TimePoint time) {
   if (carried && *carried <= time) transport_->advance_to(time);
 }
 
-void ClientCore::on_reply(core::Reply reply) noexcept { session_.on_reply(std::move(reply), now()); }
+void ClientCore::on_reply(core::Reply reply) noexcept {
+  // A proxy may refuse an old certificate in its answers, and keep the connection open.
+  if (renewed_tls_ && (reply.http_status == 400 || reply.http_status == 403))
+    transport_->secure(*std::exchange(renewed_tls_, std::nullopt));
+  session_.on_reply(std::move(reply), now());
+}
 void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
   const TimePoint time = now();
   if (const auto known_as = streams_->on_view(id, view.epoch, time)) session_.on_view(*known_as, std::move(view), time);
@@ -255,6 +264,7 @@ void ClientCore::begin_close(Duration grace) {
     session_.deliveries().emplace_back(core::ReadyResult{
         std::move(waiter), tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was closed"))});
   }
+  watch_tls(nullptr);
   session_.close(grace, now());
   // The close continues at the end of a turn, so request one even if there is nothing to deliver.
   loop_->wake();

@@ -19,6 +19,7 @@
 #include "client/shared_view.hpp"
 #include "client/shutdown.hpp"
 #include "client/stream_mover.hpp"
+#include "client/tls_files.hpp"
 #include "core/admission.hpp"
 #include "core/session.hpp"
 #include "core/transport.hpp"
@@ -133,6 +134,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void deliver(core::Observation& observation) { observer_.notify(observation); }
   void deliver(core::AskToken& request);
   void on_token(core::AskId id, tl::expected<Token, std::string> answer);
+  /// Replaces the watcher of the TLS files; null = none.
+  void watch_tls(std::unique_ptr<client::TlsWatcher> watcher);
   void run_user_code(const std::function<void()>& run);
   [[nodiscard]] LoadEvent load(EventKind kind) const;
   void report_load();
@@ -159,6 +162,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   std::unique_ptr<loop::EventLoop> loop_;  // kept until the last owner is gone
   std::unique_ptr<core::Transport> transport_;
   std::optional<client::StreamMover> streams_;  // as long as `transport_`
+  std::shared_ptr<client::TlsWatcher> tls_watcher_;
+  std::optional<core::TlsMaterial> renewed_tls_;  // while connections with older files may be open
   Events events_;
   ObserverLink observer_;
   Shutdown shutdown_;

@@ -100,16 +100,33 @@ Result<void> ClientCore::set_tls(const TlsOptions& options) {
   if (forked()) return tl::make_unexpected(closed_by_fork());
   Result<core::TlsMaterial> material = client::load(options);
   if (!material) return tl::make_unexpected(std::move(material.error()));
+  auto watcher = client::TlsWatcher::start({options, *material});
+  if (!watcher) return tl::make_unexpected(std::move(watcher.error()));
   Result<void> result;
-  enter([this, &result, material = std::move(*material)](Context context) {
+  enter([this, &result, material = std::move(*material), watcher = std::move(*watcher)](Context context) mutable {
     if (context == Context::after_close) {
       result = tl::make_unexpected(closed());  // safe: only this branch is sure to run before set_tls returns
     } else if (!shutdown_.begun()) {
+      watch_tls(std::move(watcher));
       transport_->secure(material);
       session_.reopen_streams(now());
     }
   });
   return result;
+}
+
+void ClientCore::watch_tls(std::unique_ptr<client::TlsWatcher> watcher) {
+  renewed_tls_.reset();
+  tls_watcher_ = std::move(watcher);
+  if (tls_watcher_ == nullptr) return;
+  tls_watcher_->report_to([this, source = std::weak_ptr{tls_watcher_}](core::TlsMaterial material) {
+    (void)loop_->post([this, source, material = std::move(material)]() mutable {
+      if (source.expired()) return;  // `set_tls` or `close` came between
+      // Open connections stay, because the server may not accept the new files yet.
+      transport_->secure_new(material);
+      renewed_tls_ = std::move(material);
+    });
+  });
 }
 
 // --- subscriptions ---

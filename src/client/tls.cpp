@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "client/validation.hpp"
-#include "transport/tls/certificates.hpp"
+#include "transport/tls/roots.hpp"
 #include "util/address.hpp"
 #include "util/text.hpp"
 
@@ -28,7 +28,17 @@ struct CloseFile {
   void operator()(std::FILE* file) const noexcept { std::fclose(file); }
 };
 
-transport::Checked<std::string> read_file(const std::string& path) {
+/// The text of one field; empty = it is not set.
+transport::Checked<std::string> text_of(const Pem& pem) {
+  if (!pem.text.empty() && !pem.file.empty()) return tl::unexpected<std::string>("has a text and a file; give one");
+  return pem.file.empty() ? pem.text : read_pem_file(pem.file);
+}
+
+bool is_set(const Pem& pem) { return !pem.text.empty() || !pem.file.empty(); }
+
+}  // namespace
+
+transport::Checked<std::string> read_pem_file(const std::string& path) {
   const auto named = [&] { return "\"" + util::one_line(path) + "\""; };
   const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rbe"));
   std::string bytes;
@@ -44,17 +54,13 @@ transport::Checked<std::string> read_file(const std::string& path) {
   return bytes;
 }
 
-/// The text of one field; empty = it is not set.
-transport::Checked<std::string> text_of(const Pem& pem) {
-  if (!pem.text.empty() && !pem.file.empty()) return tl::unexpected<std::string>("has a text and a file; give one");
-  return pem.file.empty() ? pem.text : read_file(pem.file);
+Result<core::TlsMaterial> load(const TlsOptions& options) {
+  Result<core::TlsMaterial> material = load_given(options);
+  if (material && material->ca.empty()) material->default_ca = transport::roots_of_environment();
+  return material;
 }
 
-bool is_set(const Pem& pem) { return !pem.text.empty() || !pem.file.empty(); }
-
-}  // namespace
-
-Result<core::TlsMaterial> load(const TlsOptions& options) {
+Result<core::TlsMaterial> load_given(const TlsOptions& options) {
   core::TlsMaterial material;
   if (!options.server_name.empty() && !util::is_host(options.server_name))
     return refused("server_name", "is not the name or address of a host, without a port");

@@ -4,11 +4,16 @@
 #include <norikv/security.hpp>
 
 #include "core/transport.hpp"
+#include "transport/tls/certificates.hpp"
 
 namespace norikv::client {
 
 /// Reads the files and validates the PEM data for a transport. Error: `invalid_argument`, which names the field but
 /// never quotes PEM data. [any thread]
 [[nodiscard]] Result<core::TlsMaterial> load(const TlsOptions& options);
+/// The same without `default_ca`, so it does not read the environment.
+[[nodiscard]] Result<core::TlsMaterial> load_given(const TlsOptions& options);
+
+[[nodiscard]] transport::Checked<std::string> read_pem_file(const std::string& path);
 
 }  // namespace norikv::client

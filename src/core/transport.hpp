@@ -118,6 +118,10 @@ struct TlsMaterial {
   std::string server_name{};
   /// When `certificate` expires, for error messages.
   std::optional<std::chrono::system_clock::time_point> certificate_ends{};
+  std::string default_ca{};  ///< The authorities that the environment selects.
+
+  /// The authorities to trust. Empty = the system's.
+  [[nodiscard]] const std::string& roots() const noexcept { return ca.empty() ? default_ca : ca; }
 };
 
 /// Receives replies and stream events. [loop thread] Never called from inside a method of the transport.
@@ -148,8 +152,10 @@ class Transport {
   [[nodiscard]] virtual bool is_draining(WatchId id) const = 0;
   /// Keeps connections to these nodes and drops those to all others once their calls have ended.
   virtual void retain(const std::vector<std::string>& addresses) = 0;
-  /// Sets the TLS material for new connections. Calls and streams in flight finish on their old connections.
+  /// Replaces all connections by ones with this TLS material. Calls and streams in flight finish on the old ones.
   virtual void secure(const TlsMaterial& material) = 0;
+  /// Sets the TLS material for connections that are opened from now on. Open ones stay in use.
+  virtual void secure_new(const TlsMaterial& material) = 0;
   /// Cancels everything that is left; `done` runs in a later turn, after the last reply and stream end were delivered
   /// and every connection was dropped. Nothing may be started after this.
   virtual void close(UniqueFunction<void()> done) = 0;

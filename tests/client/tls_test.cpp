@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "client/guest.hpp"
+#include "client/tls.hpp"
+#include "client/tls_files.hpp"
 #include "support/certificates.hpp"
 #include "support/folder.hpp"
 
@@ -227,9 +229,67 @@ TEST_CASE("Files are read again when certificates are set again") {
   Guest guest{options_for(cluster, files)};
   CHECK_FALSE(guest.get("key", {.timeout = 300ms}).has_value());
   folder.write("ca.pem", certificates().ca);
-  CHECK_FALSE(guest.get("key", {.timeout = 300ms}).has_value());
   REQUIRE(guest->set_tls(files).has_value());
+  folder.write("ca.pem", "");  // so that only set_tls can have read it
   CHECK(ended(guest.get("key", {.timeout = 20s})) == "ok");
+}
+
+namespace {
+
+struct Secret {
+  explicit Secret(const Identity& identity) {
+    folder.write("ca", certificates().ca);
+    write(identity);
+  }
+  void write(const Identity& identity) const {
+    folder.write("certificate", identity.certificate);
+    folder.write("key", identity.key);
+  }
+
+  Folder folder;
+  TlsOptions options{{.file = folder.path("ca")}, {.file = folder.path("certificate")}, {.file = folder.path("key")}};
+};
+
+}  // namespace
+
+// Takes a second: the files are polled.
+TEST_CASE("New connections use renewed files") {
+  const Secret secret(certificates().foreign_client);
+  Cluster cluster = serving(shown(certificates().server, certificates().ca));
+  Guest guest{options_for(cluster, secret.options)};
+  secret.write(certificates().client);
+  CHECK(ended(guest.ready({.timeout = 20s, .need = Need::all_nodes})) == "ok");
+  CHECK(ended(guest.get("key", {.timeout = 20s})) == "ok");
+}
+
+TEST_CASE("Renewed files are taken once, when two reads agree") {
+  const Secret secret(certificates().client);
+  client::TlsFiles files(secret.options, client::load(secret.options).value());
+  CHECK_FALSE(files.take_renewed());
+  secret.write(certificates().renewed_client);
+  CHECK_FALSE(files.take_renewed());
+  CHECK(files.take_renewed().value().key == certificates().renewed_client.key);
+  CHECK_FALSE(files.take_renewed());
+}
+
+TEST_CASE("Files that are incomplete or do not belong together are not taken") {
+  const Secret secret(certificates().client);
+  client::TlsFiles files(secret.options, client::load(secret.options).value());
+  const Identity& renewed = certificates().renewed_client;
+  SECTION("half written") { secret.write({renewed.certificate.substr(0, 200), renewed.key}); }
+  SECTION("the old key") { secret.write({renewed.certificate, certificates().client.key}); }
+  SECTION("empty") { secret.folder.write("ca", ""); }
+  SECTION("missing") { std::filesystem::remove(secret.folder.path("ca")); }
+  for (int i = 0; i < 3; ++i) CHECK_FALSE(files.take_renewed());
+  secret.folder.write("ca", certificates().ca);
+  secret.write(renewed);
+  CHECK_FALSE(files.take_renewed());
+  CHECK(files.take_renewed());
+}
+
+TEST_CASE("Only regular files are read again") {
+  CHECK_FALSE(client::TlsFiles(known_as(certificates().client), {}).any());
+  CHECK_FALSE(client::TlsFiles({.ca = {.file = "/dev/null"}}, {}).any());
 }
 
 TEST_CASE("Certificates that are refused change nothing") {

@@ -261,5 +261,17 @@ TEST_CASE("a topology stream with metadata that HTTP/2 can't carry is refused") 
   CHECK(server.calls() == 0);
 }
 
+TEST_CASE("material for new connections leaves the open one in use, and secures the next") {
+  ScriptedServer server(always({}), "127.0.0.1:0", serving(certificates().server, certificates().ca));
+  const std::string address = server.address();
+  TestClient client(each_kind(), {address}, {}, known_as(certificates().client));
+  REQUIRE(client.call(address).status == 0);
+  client.transport().secure_new(known_as(certificates().foreign_client));
+  CHECK(client.call(address).status == 0);
+  server.stop();
+  const ScriptedServer next(always({}), address, serving(certificates().server, certificates().other_ca));
+  CHECK(client.run_until([&] { return client.call(address).status == 0; }));
+}
+
 }  // namespace
 }  // namespace norikv::test::security_test

@@ -38,6 +38,7 @@ struct Moving : core::Transport {
   void cancel(core::CallId) override {}
   void retain(const std::vector<std::string>&) override {}
   void secure(const core::TlsMaterial&) override {}
+  void secure_new(const core::TlsMaterial&) override {}
   void close(UniqueFunction<void()>) override {}
   std::optional<TimePoint> next_deadline() const override { return {}; }
   void advance_to(TimePoint) override {}

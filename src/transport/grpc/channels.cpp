@@ -121,7 +121,7 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
 
 std::shared_ptr<grpc::ChannelCredentials> credentials_of(const core::TlsMaterial& material) {
   grpc::SslCredentialsOptions options;
-  options.pem_root_certs = material.ca;
+  options.pem_root_certs = material.roots();
   options.pem_cert_chain = material.certificate;
   options.pem_private_key = material.key;
   return grpc::SslCredentials(options);
@@ -207,13 +207,21 @@ void NodeChannels::replace(const Link& link, std::shared_ptr<Link> other) {
   if (place != links_.end()) *place = std::move(other);
 }
 
+void NodeChannels::secure_new(std::shared_ptr<const Security> security) {
+  security_ = std::move(security);
+  // A call that starts just as the connection ends must not reconnect with the old credentials. It fails as not sent.
+  for (const auto& link : links_) link->sockets().limit(Duration::min());
+}
+
 const std::shared_ptr<Link>& NodeChannels::next(TimePoint now) {
   if (next_ == links_.size()) next_ = 0;
   return usable(links_[next_++], now);
 }
 
 const std::shared_ptr<Link>& NodeChannels::usable(std::shared_ptr<Link>& link, TimePoint now) {
-  if (link->check_stuck(now)) link = std::make_shared<Link>(link->address(), options_, security_, link->lookup_time);
+  const bool outdated = link->security() != security_ && !link->connected();
+  if (outdated || link->check_stuck(now))
+    link = std::make_shared<Link>(link->address(), options_, security_, link->lookup_time);
   return link;
 }
 

@@ -103,6 +103,9 @@ class NodeChannels {
   /// Replaces `link` with `other`, if `link` is still in use.
   void replace(const Link& link, std::shared_ptr<Link> other);
 
+  /// A channel's credentials are fixed, so each link is replaced when it needs a new connection.
+  void secure_new(std::shared_ptr<const Security> security);
+
   /// The link for the next call, round-robin.
   [[nodiscard]] const std::shared_ptr<Link>& next(TimePoint now);
   /// The link for the topology stream.

@@ -98,6 +98,11 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     cancel_unretained();
   }
 
+  void secure_new(const core::TlsMaterial& material) override {
+    security_ = std::make_shared<const Security>(material);
+    for (auto& [address, channels] : nodes_) channels.secure_new(security_);
+  }
+
   void close(UniqueFunction<void()> done) override {
     closing_ = true;
     next_beat_.reset();
@@ -226,7 +231,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (now - link->looked_up < pause || !link->named() || link->connected() || !is_retained(*link)) return;
     if (std::ranges::any_of(health_checks_, [&](const auto& check) { return check->about() == link; })) return;
     link->looked_up = now;
-    send_health_check(std::make_shared<Link>(link->address(), options_, link->security(), link->lookup_time), link);
+    send_health_check(std::make_shared<Link>(link->address(), options_, security_, link->lookup_time), link);
   }
 
   void replace(const Link& link, std::shared_ptr<Link> other) {
@@ -290,7 +295,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   void dial_replacement(const std::shared_ptr<Link>& link) {
-    auto other = std::make_shared<Link>(link->address(), options_, link->security());
+    auto other = std::make_shared<Link>(link->address(), options_, security_);
     // Limits gRPC's reconnects, so that connections do not pile up at a frozen peer. An unreachable peer needs no
     // limit: it accepts none, and its name may have other addresses, which gRPC tries in turn.
     const std::optional<tcp::Traffic> traffic = link->sockets().traffic();

@@ -126,6 +126,11 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     }
   }
 
+  void secure_new(const core::TlsMaterial& material) override {
+    security_ = std::make_shared<const Security>(material);
+    for (const auto& line : lines_) line->secure_new(security_);
+  }
+
   void close(UniqueFunction<void()> done) override {
     closing_ = true;
     done_ = std::move(done);

@@ -41,6 +41,8 @@ class Line final : private ConnectionOwner, private LookupOwner {
   /// Removes an exchange that has not ended.
   void take_back(Exchange& exchange);
 
+  /// For connections that are dialled from now on.
+  void secure_new(const std::shared_ptr<const Security>& security) noexcept { security_ = security; }
   /// Marks the line for removal once its requests have finished. It gets no new ones.
   void retire() noexcept { retired_ = true; }
   /// Whether new requests go to this connection.
@@ -95,7 +97,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   LineOwner& owner_;
   const std::string name_;
   const util::Address address_;
-  const std::shared_ptr<const Security> security_;
+  std::shared_ptr<const Security> security_;
   const ProxyChoice proxy_;
   bool retired_ = false;
 

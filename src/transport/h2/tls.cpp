@@ -64,16 +64,26 @@ bool use_key(SSL_CTX* context, const std::string& pem) {
   return good;
 }
 
+// gRPC's rules for names: a wildcard is a whole label, and the common name counts only without alternative names.
+int verify(X509_STORE_CTX* store, void*) {
+  unsigned flags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+  if (X509_get_ext_by_NID(X509_STORE_CTX_get0_cert(store), NID_subject_alt_name, -1) >= 0)
+    flags |= X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+  X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(store), flags);
+  return X509_verify_cert(store) == 1 ? 1 : 0;
+}
+
 bool set_up(SSL_CTX* context, const core::TlsMaterial& material) {
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_cert_verify_callback(context, verify, nullptr);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);  // which HTTP/2 forbids (RFC 9113, section 9.2.1)
   SSL_CTX_set_mode(context,
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   // Whatever `TlsOptions::ca` holds is trusted, be it an intermediate or the server's own certificate.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   if (SSL_CTX_set_alpn_protos(context, alpn.data(), alpn.size()) != 0) return false;
-  if (!add_authorities(context, material.ca)) return false;
+  if (!add_authorities(context, material.roots())) return false;
   if (material.certificate.empty()) return true;
   return use_certificate(context, material.certificate) && use_key(context, material.key);
 }

@@ -63,7 +63,10 @@ Key read_key(const std::string& pem) {
 Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return refused("has an invalid expiry date");
-  return std::chrono::system_clock::from_time_t(timegm(&parts));
+  // "Never" is written as the year 9999 (RFC 5280, section 4.1.2.5), and the clock ends in 2262.
+  using Clock = std::chrono::system_clock;
+  constexpr int last_year = sizeof(std::time_t) > 4 ? 2261 : 2037;
+  return 1900 + parts.tm_year > last_year ? Clock::time_point::max() : Clock::from_time_t(timegm(&parts));
 }
 
 }  // namespace

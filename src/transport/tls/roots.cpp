@@ -1,0 +1,90 @@
+#include "transport/tls/roots.hpp"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <set>
+#include <sstream>
+#include <string_view>
+
+namespace norikv::transport {
+namespace {
+
+std::string variable(const char* name) {
+#ifdef __linux__
+  const char* const value = secure_getenv(name);  // as OpenSSL and gRPC: a setuid program ignores it
+#else
+  const char* const value = std::getenv(name);
+#endif
+  return value == nullptr ? "" : value;
+}
+
+bool is_default(const std::string& path, const char* standard) {
+  std::error_code missing;
+  return path.empty() || std::filesystem::equivalent(path, standard, missing);
+}
+
+// Rewrites each certificate, so that the copies in a bundle and in a directory are equal.
+void add_file(const std::string& path, std::set<std::string>& roots) {
+  BIO* const file = BIO_new_file(path.c_str(), "r");
+  unsigned char* data = nullptr;
+  long size = 0;
+  char* kind = nullptr;
+  while (file != nullptr &&
+         PEM_bytes_read_bio(&data, &size, &kind, PEM_STRING_X509_TRUSTED, file, nullptr, nullptr) == 1) {
+    BIO* const out = BIO_new(BIO_s_mem());
+    if (out != nullptr && PEM_write_bio(out, kind, "", data, size) > 0) {
+      char* text = nullptr;
+      const long length = BIO_get_mem_data(out, &text);
+      roots.emplace(text, static_cast<std::size_t>(length));
+    }
+    BIO_free(out);
+    OPENSSL_free(kind);
+    OPENSSL_free(data);
+  }
+  BIO_free(file);
+  ERR_clear_error();  // OpenSSL reports the end of the file as an error
+}
+
+// OpenSSL trusts only the files that `openssl rehash` has named, such as 1a2b3c4d.0.
+bool is_hash_name(std::string_view name) {
+  return name.size() > 9 && name.find_first_not_of("0123456789abcdef") == 8 && name[8] == '.' &&
+         name.find_first_not_of("0123456789", 9) == std::string_view::npos;
+}
+
+void add_directories(const std::string& paths, std::set<std::string>& roots) {
+  std::istringstream list(paths);
+  for (std::string path; std::getline(list, path, ':');) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
+      if (is_hash_name(entry->path().filename().native())) add_file(entry->path(), roots);
+    }
+  }
+}
+
+}  // namespace
+
+std::string roots_of_environment() {
+  const std::string grpc_file = variable("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH");
+  const std::string file = variable("SSL_CERT_FILE");
+  const std::string directories = variable("SSL_CERT_DIR");
+  // gRPC parses the system's authorities once, but given ones for each channel.
+  if (is_default(grpc_file, X509_get_default_cert_file()) && is_default(file, X509_get_default_cert_file()) &&
+      is_default(directories, X509_get_default_cert_dir()))
+    return {};
+
+  std::set<std::string> roots;
+  if (!grpc_file.empty()) add_file(grpc_file, roots);
+  if (!file.empty() || !directories.empty()) {
+    add_file(file.empty() ? X509_get_default_cert_file() : file, roots);
+    add_directories(directories.empty() ? X509_get_default_cert_dir() : directories, roots);
+  }
+  std::string pem;
+  for (const std::string& root : roots) pem += root;
+  return pem;
+}
+
+}  // namespace norikv::transport
