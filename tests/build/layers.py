@@ -34,7 +34,8 @@ FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"]}
 # Only these may include the headers of norikv-testing.
 USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.
-POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "sys/", "termios.h", "unistd.h"}
+POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "spawn.h", "sys/",
+         "termios.h", "unistd.h"}
 PURE = {"src/wire", "src/core"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
