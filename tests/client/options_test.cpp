@@ -106,11 +106,22 @@ TEST_CASE("Automatic idempotency keys are different for every operation") {
 }
 
 TEST_CASE("A reused idempotency key is no write collision") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
+  // Only unconfirmed writes of one shard that overlap and get the same version can count as a collision.
+  Cluster cluster = start({.total_shards = 1});
+  ClientOptions options = cluster.client_options();
+  options.writes = {.in_flight_per_shard = 2, .confirm = Confirm::never};
+  Guest guest{options};
   int warnings = 0;
   const auto subscription = guest->warnings().subscribe([&](const WarningEvent&) { ++warnings; });
-  for (int i = 0; i < 3; ++i) REQUIRE(ended(guest.put("key", "one", {.idempotency_key = "order-17"})) == "ok");
+  REQUIRE(ended(guest.put("key", "one", {.idempotency_key = "order-17"})) == "ok");
+  cluster.freeze(0);
+  std::vector<PutOutcome> puts;
+  for (const char* key : {"a", "b"})
+    guest->put(key, "one", {.idempotency_key = "order-17"}, puts.emplace_back().callback());
+  REQUIRE(guest.loop().run_until([&] { return guest->stats().nodes.at(0).in_flight == 2; }));
+  cluster.thaw(0);
+  REQUIRE(guest.wait(puts));
+  REQUIRE(puts[0].result().value().version == puts[1].result().value().version);
   CHECK(warnings == 0);
   CHECK(guest->stats().write_collisions == 0);
 }

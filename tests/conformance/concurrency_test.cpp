@@ -53,7 +53,6 @@ TEST_CASE("(33) Many threads write and read many keys through one client, and ea
   }
   for (std::thread& thread : running) thread.join();
   CHECK(wrong == 0);
-  CHECK(client.stats().write_collisions == 0);
 }
 
 TEST_CASE("(33) Reads at the same time as writes and removes see values that were written, or nothing") {
@@ -138,7 +137,7 @@ TEST_CASE("(33) Writes of one client to one shard, submitted all at once, are al
   REQUIRE(guest.wait(puts, 90s));
   for (const PutOutcome& outcome : puts) CHECK(ended(outcome) == "ok");
   for (const std::string& key : keys) CHECK(value_of(guest.get(key)) == "two");
-  CHECK(guest->stats().write_collisions == 0);
+  CHECK(guest->stats().lost_writes_repeated == 0);  // the read-back would hide writes that overlap
 }
 
 TEST_CASE(
@@ -188,11 +187,10 @@ TEST_CASE(
   }
   for (std::thread& thread : running) thread.join();
   CHECK(wrong == 0);
-  for (const auto& [version, count] : successes) {
-    if (count > 1) return skip_without(Feature::atomic_conditions, "this server let two writes on one version succeed");
-  }
-  Guest guest{endpoint().options()};
   CHECK(raised == clients * rounds);
+  if (endpoint().may_lack(Feature::atomic_conditions)) return skip("needs NORIKV_TEST_PROFILE=replicated");
+  for (const auto& [version, count] : successes) CHECK(count == 1);
+  Guest guest{endpoint().options()};
   const int counted = std::stoi(value_of(guest.get(key)).value());
   CHECK(counted >= raised);
   CHECK(counted <= raised + unsure);

@@ -35,13 +35,13 @@ std::string random_hex() {
   return text.str();
 }
 
-/// The in-process cluster that NORIKV_TEST_PROFILE selects.
-struct Own {
+/// The kind of server that NORIKV_TEST_PROFILE names.
+struct ServerKind {
   Profile profile = Profile::norikv;
   bool restarted = false;  ///< Put and get return different versions, as after a restart of the real server.
 };
 
-Own own_cluster() {
+ServerKind named_kind() {
   const std::string name = variable("NORIKV_TEST_PROFILE");
   if (name.empty() || name == to_string(Profile::norikv)) return {};
   if (name == to_string(Profile::replicated)) return {.profile = Profile::replicated};
@@ -69,6 +69,9 @@ Endpoint& Endpoint::instance() {
 Endpoint::Endpoint() : run_(random_hex()) {
   nodes_ = split(variable("NORIKV_TEST_NODES"));
   const std::string shards = variable("NORIKV_TEST_SHARDS");
+  const ServerKind kind = named_kind();
+  if (nodes_.empty() || !variable("NORIKV_TEST_PROFILE").empty()) profile_ = kind.profile;
+  restarted_ = kind.restarted;
   if (!nodes_.empty()) {
     knows_shards_ = !shards.empty();
     total_shards_ = knows_shards_ ? shard_count(shards) : 1024;
@@ -76,16 +79,14 @@ Endpoint::Endpoint() : run_(random_hex()) {
     find_out();
     return;
   }
-  const Own own = own_cluster();
   own_ =
-      std::make_unique<Cluster>(start({.nodes = own.profile == Profile::replicated ? 3u : 1u,
+      std::make_unique<Cluster>(start({.nodes = kind.profile == Profile::replicated ? 3u : 1u,
                                        .total_shards = shards.empty() ? 4 : shard_count(shards),
-                                       .profile = own.profile,
-                                       .vectors = own.profile == Profile::replicated ? testing::VectorService::working
-                                                                                     : testing::VectorService::none}));
+                                       .profile = kind.profile,
+                                       .vectors = kind.profile == Profile::replicated ? testing::VectorService::working
+                                                                                      : testing::VectorService::none}));
   nodes_ = own_->addresses();
   total_shards_ = own_->config().total_shards;
-  restarted_ = own.restarted;
   if (restarted_) restart();
 }
 
@@ -153,14 +154,18 @@ std::string Endpoint::key(std::string_view prefix, std::uint32_t shard) {
 }
 
 bool Endpoint::may_lack(Feature feature) const {
-  if (!own_) return true;
-  const bool replicated = own_->config().profile == Profile::replicated;
+  if (!profile_) return true;
+  const bool replicated = profile_ == Profile::replicated;
   switch (feature) {
     case Feature::several_nodes:
     case Feature::leader_hints:
+      return !replicated || nodes_.size() < 2;
     case Feature::atomic_conditions:
-    case Feature::vectors:
       return !replicated;
+    case Feature::vectors:
+      return !replicated || !own_;
+    case Feature::common_idempotency_keys:
+      return false;
     case Feature::several_shards:
       return total_shards_ == 1;
     case Feature::common_versions:

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,17 +20,19 @@ namespace norikv::test {
 
 /// What a server may lack. A case that needs it is skipped there.
 enum class Feature : std::uint8_t {
-  several_nodes,      ///< More than one node, with leaders.
-  several_shards,     ///< More than one shard.
-  leader_hints,       ///< A node that refuses names the leader.
-  atomic_conditions,  ///< Of two conditional writes at the same time one fails.
-  common_versions,    ///< Put and get return the same version.
-  vectors,            ///< The Vector service, all of it.
+  several_nodes,            ///< More than one node, with leaders.
+  several_shards,           ///< More than one shard.
+  leader_hints,             ///< A node that refuses names the leader.
+  atomic_conditions,        ///< Of two conditional writes at the same time one fails.
+  common_versions,          ///< Put and get return the same version.
+  common_idempotency_keys,  ///< Put and remove share their idempotency keys.
+  vectors,                  ///< The Vector service, all of it.
 };
 
 /// The server under test: the external one in NORIKV_TEST_NODES, with NORIKV_TEST_SHARDS shards (default 1024, as on
 /// the server). Otherwise an in-process cluster of 4 shards with the profile NORIKV_TEST_PROFILE ("restarted" is
-/// profile norikv after a restart); its shards are cold when the first case begins.
+/// profile norikv after a restart); its shards are cold when the first case begins. For an external server
+/// NORIKV_TEST_PROFILE says which features it must have.
 class Endpoint {
  public:
   [[nodiscard]] static Endpoint& instance();
@@ -54,7 +57,8 @@ class Endpoint {
   /// A key for a value that NoriKV 0.1.0 cannot read after a restart. Avoids shard 0, which the server needs to start.
   [[nodiscard]] std::string key_of_large_value() { return key("large", shards().back()); }
 
-  /// Whether the server may lack the feature. The in-process cluster must have all features of its profile.
+  /// Whether the server may lack the feature. This follows from its profile and never from its answers, because a case
+  /// that is skipped after a wrong answer can't fail.
   [[nodiscard]] bool may_lack(Feature feature) const;
   /// Whether cases may damage the server: true for an in-process cluster, or with NORIKV_TEST_DISPOSABLE=1.
   [[nodiscard]] bool disposable() const noexcept { return disposable_; }
@@ -69,6 +73,7 @@ class Endpoint {
   std::vector<std::string> nodes_;
   std::uint32_t total_shards_ = 4;
   bool knows_shards_ = true;
+  std::optional<Profile> profile_;  // unset for an external server of unknown kind
   bool restarted_ = false;
   bool disposable_ = true;
   std::string run_;

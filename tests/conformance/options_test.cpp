@@ -227,12 +227,12 @@ TEST_CASE("(17) Different idempotency keys are different writes, and so are auto
 
 TEST_CASE("(17) A remove with the idempotency key of a put of the same key removes nothing") {
   // The server keeps one set of idempotency keys for all methods. This documents the hazard; it is not a requirement.
+  if (endpoint().may_lack(Feature::common_idempotency_keys)) return skip("needs NORIKV_TEST_PROFILE");
   Guest guest{unconfirmed()};
   const std::string key = fresh_key();
   const std::string token = unique_text();
   REQUIRE(ended(guest.put(key, "value", {.idempotency_key = token})) == "ok");
   REQUIRE(ended(guest.remove(key, {.idempotency_key = token})) == "ok");
-  if (!guest.get(key).value()) return skip("this server keeps idempotency keys per method");
   CHECK(value_of(guest.get(key)) == "value");
 }
 

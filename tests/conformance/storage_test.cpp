@@ -173,6 +173,7 @@ TEST_CASE("(13) Each put gives its key a new, greater version") {
 }
 
 TEST_CASE("(13) A get returns the version of the preceding put, unless the server has restarted") {
+  if (endpoint().may_lack(Feature::common_versions)) return skip("needs NORIKV_TEST_PROFILE=norikv or replicated");
   Guest guest{endpoint().options()};
   const std::string key = fresh_key();
   const auto put = guest.put(key, "value");
@@ -180,10 +181,7 @@ TEST_CASE("(13) A get returns the version of the preceding put, unless the serve
   const auto found = guest.get(key);
   REQUIRE(ended(found) == "ok");
   REQUIRE(found->has_value());
-  if ((*found)->version != put->version) {
-    return skip_without(Feature::common_versions, "this server was started again, its put and get count apart");
-  }
-  SUCCEED("they agree");
+  CHECK((*found)->version == put->version);
 }
 
 }  // namespace norikv::storage_test

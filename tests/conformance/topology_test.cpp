@@ -37,9 +37,7 @@ std::vector<std::string> addresses(const ClusterView& view) {
 }  // namespace
 
 TEST_CASE("(26) A node that does not lead names the leader, and the client goes there") {
-  if (endpoint().nodes().size() < 2) {
-    return skip_without(Feature::several_nodes, "one node never names another one");
-  }
+  if (endpoint().may_lack(Feature::leader_hints)) return skip("needs several nodes and NORIKV_TEST_PROFILE=replicated");
   std::set<LeaderSource> sources;
   std::uint64_t refusals = 0;
   // Each node is the first of the list once, so each shard asks a node that does not lead it.
@@ -53,11 +51,8 @@ TEST_CASE("(26) A node that does not lead names the leader, and the client goes 
     touch_all(guest);
     refusals += guest->stats().not_leader;
   }
-  if (refusals == 0) return skip("every node answered for every shard");
-  if (sources.count(LeaderSource::hint) == 0) {
-    return skip_without(Feature::leader_hints, "this server's refusals name no leader");
-  }
-  SUCCEED("a hint was followed");
+  CHECK(refusals > 0);
+  CHECK(sources.count(LeaderSource::hint) == 1);
 }
 
 TEST_CASE("(27) Once a shard's leader is known requests go only to it") {

@@ -123,10 +123,11 @@ struct Stage {
   const std::size_t many = 10 * LimitOptions{}.in_flight_per_node;
 };
 
-/// Adds `rounds` rounds, each with a phase without and a phase with the flood. A phase lasts three times
+/// Runs `rounds` rounds, each with a phase without and a phase with the flood. A phase lasts three times
 /// `attempt_timeout`, so that all hanging requests are abandoned. The node is isolated instead of frozen, because a
 /// frozen node would clean up each request in this process and take CPU time from the others.
-void measure(Measured& measured, Stage& stage, std::size_t rounds) {
+Measured measure(Stage& stage, std::size_t rounds) {
+  Measured measured;
   auto& [cluster, guest, keys, others, many] = stage;
   for (std::size_t round = 0; round < rounds; ++round) {
     for (const std::size_t with : {0u, 1u}) {
@@ -150,24 +151,20 @@ void measure(Measured& measured, Stage& stage, std::size_t rounds) {
       }
     }
   }
+  return measured;
 }
 
 }  // namespace
 
 TEST_CASE("A frozen node with ten times its limit submitted to it costs the shards of the others nothing") {
   Stage stage;
-  // Seven rounds suffice on an idle machine. Otherwise the number of rounds is doubled, and the ratio is computed over
-  // all of them, so that it is evaluated only a few times.
-  Measured measured;
-  do {
-    const std::size_t rounds = std::max<std::size_t>(measured.p99[0].size(), 7);
-    measure(measured, stage, rounds);
-    tell(
-        "frozen node, {} operations submitted to it, {} rounds: the others' p50 {:.3f} -> {:.3f} ms, p99 {:.3f} -> "
-        "{:.3f} ms, ratio {:.2f}",
-        stage.many, measured.p50[0].size(), median(measured.p50[0]), median(measured.p50[1]), median(measured.p99[0]),
-        median(measured.p99[1]), measured.ratio());
-  } while (times_count && measured.ratio() > 1.2 && measured.p99[0].size() < 56);
+  // The ratio of one round scatters widely, so the median of many decides.
+  const Measured measured = measure(stage, times_count ? 15 : 3);
+  tell(
+      "frozen node, {} operations submitted to it, {} rounds: the others' p50 {:.3f} -> {:.3f} ms, p99 {:.3f} -> "
+      "{:.3f} ms, ratio {:.2f}",
+      stage.many, measured.p50[0].size(), median(measured.p50[0]), median(measured.p50[1]), median(measured.p99[0]),
+      median(measured.p99[1]), measured.ratio());
   if (times_count) CHECK(measured.ratio() <= 1.2);
   for (const Error& error : stage.others.errors()) FAIL_CHECK(error.describe());
 }

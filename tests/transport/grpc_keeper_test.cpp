@@ -13,10 +13,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr auto no_heartbeat = "this version of gRPC needs no heartbeat";
+
 const TransportKind& grpc_kind() { return transport_kinds().front(); }
 
 TEST_CASE("heartbeats come at their interval while a transport exists, and stop with it") {
-  if (!transport::needs_heartbeat()) return;
+  if (!transport::needs_heartbeat()) return skip(no_heartbeat);
   {
     TestClient client(grpc_kind(), {}, {.heartbeat = 50ms});
     client.turn();
@@ -34,7 +36,7 @@ TEST_CASE("heartbeats come at their interval while a transport exists, and stop 
 }
 
 TEST_CASE("several transports share their heartbeats") {
-  if (!transport::needs_heartbeat()) return;
+  if (!transport::needs_heartbeat()) return skip(no_heartbeat);
   TestClient one(grpc_kind(), {}, {.heartbeat = 50ms});
   TestClient two(grpc_kind(), {}, {.heartbeat = 50ms});
   two.turn();
@@ -56,7 +58,7 @@ TEST_CASE("a transport without heartbeat does not ask to be woken") {
 }
 
 TEST_CASE("a transport closes with a heartbeat under way") {
-  if (!transport::needs_heartbeat()) return;
+  if (!transport::needs_heartbeat()) return skip(no_heartbeat);
   for (int i = 0; i < 100; ++i) {
     TestClient client(grpc_kind(), {}, {.heartbeat = 1ns});
     client.turn();

@@ -151,8 +151,8 @@ class Rates(unittest.TestCase):
         """a server that loses nothing is written to as fast as without confirmation"""
         ratios = []
         with serving("--profile", "replicated") as address:
-            # One ratio scatters by a tenth: the median of more of them decides if seven are not enough.
-            while len(ratios) < 7 or (len(ratios) < 21 and statistics.median(ratios) < 0.95):
+            # One ratio scatters by a tenth: the median of many decides.
+            for _ in range(21):
                 rates = [self.rate(address, 20000, "--pipelined", "--together", 1024, *more)["rate"]
                          for more in ([], ["--unconfirmed"])]
                 ratios.append(rates[0] / rates[1])
