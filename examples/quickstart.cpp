@@ -1,12 +1,9 @@
-#include <chrono>
 #include <cstdlib>
 #include <iostream>
 
 #include <norikv/norikv.hpp>
 
 #include <uv.h>
-
-using namespace std::chrono_literals;
 
 void complain(const norikv::Error& error) { std::cerr << error.describe() << '\n'; }
 
@@ -16,7 +13,7 @@ int main() {
   if (!client) return complain(client.error()), 1;
 
   int status = 1;
-  client->put("user:alice", "hello", {.ttl = 1h}, [&](norikv::Result<norikv::Written> written) {
+  client->put("user:alice", "hello", [&](norikv::Result<norikv::Written> written) {
     if (!written) return complain(written.error());
     client->get("user:alice", [&](norikv::Result<std::optional<norikv::Entry>> found) {
       if (!found) return complain(found.error());

@@ -69,7 +69,10 @@ export interface RemoveOptions extends CallOptions {
 }
 
 export interface PutOptions extends RemoveOptions {
-  /** Milliseconds after which the key disappears. */
+  /**
+   * Time to live in milliseconds. NoriKV 0.1.0 forgets it at a restart and at every flush, about every 30 s on an
+   * active shard, and expiry can uncover an older value.
+   */
   ttl?: number;
   /** Writes only if the key is missing. */
   ifAbsent?: boolean;
@@ -78,7 +81,10 @@ export interface PutOptions extends RemoveOptions {
 }
 
 export interface UpdateOptions extends CallOptions {
-  /** Milliseconds after which the key disappears. */
+  /**
+   * Time to live in milliseconds. NoriKV 0.1.0 forgets it at a restart and at every flush, about every 30 s on an
+   * active shard, and expiry can uncover an older value.
+   */
   ttl?: number;
   /** Lets the client retry a write after a lost connection. */
   idempotencyKey?: true;

@@ -130,6 +130,10 @@ class Examples(unittest.TestCase):
         """compare_and_swap counts to forty with two clients"""
         self.check("compare_and_swap", r"20 \+ 20 increments: 40", "overtaken [0-9]+ times, none was lost")
 
+    def test_expiry(self):
+        """expiry returns a value until its time is over"""
+        self.check("expiry", "now: alice", "in an hour: expired")
+
     def test_topology_watch(self):
         """topology_watch sees leaders move, each time from where they had moved to"""
         code, out, err = run("example_topology_watch")
