@@ -45,6 +45,7 @@ if cli_enabled
   subdir('node')
   subdir('writers')
   subdir('limits')
+  subdir('real')
 endif
 if examples_enabled
   subdir('examples')

@@ -1,0 +1,74 @@
+// One client for the scripts of this folder, with default options unless the arguments NAME VALUE ... change them.
+//
+// Each line of input starts an operation: `ID get KEY`, `ID put KEY VALUE`, `ID remove KEY`, `ID append KEY TEXT`,
+// `ID breaker_opens`, `ID warnings`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if a write may have been
+// applied, `ID unknown ERROR`.
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <sstream>
+#include <string>
+
+#include <norikv/norikv.hpp>
+
+namespace {
+
+norikv::ClientOptions options_from(std::map<std::string, std::string> given) {
+  norikv::ClientOptions options{.nodes = {given.at("node")},
+                                .total_shards = static_cast<std::uint32_t>(std::stoul(given.at("shards")))};
+  if (given["transport"] == "h2") options.connection.transport = norikv::TransportKind::h2;
+  if (given.contains("seconds")) options.timeout = std::chrono::seconds{std::stoi(given["seconds"])};
+  if (given["writes"] == "pipelined") options.writes = norikv::pipelined;
+  if (given["idempotency"] == "automatic") options.writes.automatic_idempotency_keys = true;
+  if (given["confirm"] == "never") options.writes.confirm = norikv::Confirm::never;
+  if (given.contains("ca")) {
+    options.tls = norikv::TlsOptions{
+        .ca = {.file = given["ca"]}, .certificate = {.file = given["certificate"]}, .key = {.file = given["key"]}};
+  }
+  if (given.contains("token")) {
+    options.tokens.source = [token = given["token"]](norikv::TokenReason, const norikv::TokenReply& reply) {
+      reply.succeed({.text = token});
+    };
+  }
+  return options;
+}
+
+void succeed(const std::string& id, const std::string& value) { std::cout << id << " ok " << value << std::endl; }
+
+void fail(const std::string& id, const norikv::Error& error) {
+  std::string text = error.describe();
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  std::cout << id << (error.maybe_applied ? " unknown " : " failed ") << text << std::endl;
+}
+
+std::string value_of(const std::optional<norikv::Entry>& entry) { return entry ? entry->value : ""; }
+
+void start(norikv::Client& client, const std::string& line, const std::string& warnings) {
+  std::string id, verb, key, value;
+  std::istringstream{line} >> id >> verb >> key >> value;
+  const auto on_write = [id](const auto& result) { result ? succeed(id, "") : fail(id, result.error()); };
+  const auto on_read = [id](const auto& found) { found ? succeed(id, value_of(*found)) : fail(id, found.error()); };
+  const auto append = [value](const auto& entry) { return norikv::Change::store(value_of(entry) + value); };
+  if (verb == "get") client.get(key, on_read);
+  if (verb == "put") client.put(key, value, on_write);
+  if (verb == "remove") client.remove(key, on_write);
+  if (verb == "append") client.update(key, append, on_write);
+  if (verb == "breaker_opens") succeed(id, std::to_string(client.stats().breaker_opens));
+  if (verb == "warnings") succeed(id, warnings);
+}
+
+}  // namespace
+
+int main(int count, char** arguments) {
+  std::map<std::string, std::string> given;
+  for (int i = 1; i + 1 < count; i += 2) given[arguments[i]] = arguments[i + 1];
+  std::string warnings;
+  auto client = norikv::Client::create(options_from(given));
+  if (!client) return std::cerr << client.error().describe() << '\n', 2;
+  const auto subscription = client->warnings().subscribe(
+      [&](const norikv::WarningEvent& event) { warnings.append(to_string(event.kind)).append(" "); });
+  std::cin.tie(nullptr);  // only the loop's thread uses std::cout
+  for (std::string line; std::getline(std::cin, line);) {
+    static_cast<void>(client->post([&, line] { start(*client, line, warnings); }));
+  }
+}

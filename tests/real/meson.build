@@ -1,0 +1,23 @@
+# The scripts drive two small users of the installed libraries. The suite `real` needs NORIKV_SERVER.
+real_host = executable('host', 'host.cpp', build_by_default: false, override_options: test_options,
+  dependencies: norikv_testing_package_dep)
+real_caller = executable('caller', 'caller.cpp', build_by_default: false, override_options: test_options,
+  dependencies: [norikv_dep, threads_dep])
+real_env = {'NORIKV_TEST_BUILD': meson.project_build_root()}
+real_programs = [real_host, real_caller, norikv_command]
+
+test('server', python, args: files('server_test.py'), env: real_env, depends: real_host, suite: 'testing', timeout: 60)
+test('ledger', python, args: files('ledger_test.py'), suite: 'testing')
+
+foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
+  over = real_env + {'NORIKV_TEST_TRANSPORT': transport}
+  test('proxies over ' + transport, python, args: files('proxies_test.py'), env: over + {'NORIKV_TEST_IMITATION': '1'},
+    depends: real_programs, suite: ['proxies', 'long'], timeout: 300)
+  foreach part : ['conformance', 'writers', 'restarts', 'proxies']
+    test('real @0@ over @1@'.format(part, transport), python, args: files(part + '_test.py'), env: over,
+      depends: real_programs + (part == 'conformance' ? [conformance_tests] : []), suite: ['real', 'long'], timeout: 300)
+  endforeach
+endforeach
+test('real command and Node', python, args: files('programs_test.py'),
+  env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},
+  depends: real_programs + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)

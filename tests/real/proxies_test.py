@@ -1,0 +1,160 @@
+"""The library behind nginx and HAProxy. The node is the real server, or `norikv serve` if NORIKV_TEST_IMITATION is set."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
+
+from ledger import Ledger, unique
+from programs import PATIENCE, TRANSPORT, Case, Imitation, client, main, real_server, wait_until
+from proxies import Haproxy, Nginx, Relay, certify, reserved_address
+
+# gRPC does not tell reliably whether a GOAWAY excludes a request, so only a write with an idempotency key is sent again.
+FOR_GOAWAY = {"idempotency": "automatic"} if TRANSPORT == "grpc" else {}
+
+
+class Behind(Case):
+    def setUp(self):
+        self.node = self.use(Imitation() if os.environ.get("NORIKV_TEST_IMITATION") else real_server(shards=2))
+        self.ledger = Ledger()
+
+    def client(self, proxy, **options):
+        return self.use(client(proxy, **proxy.credentials | options))
+
+    def check_faultless(self):
+        self.assertEqual(self.ledger.errors(), [])
+        self.assertEqual(self.ledger.audit(self.node), {})
+
+    def lose_answer(self, changes=None):
+        """The proxy loses its connection to the node after an update was stored. Returns the update's outcome."""
+        direct, word = self.use(client(self.node)), unique()
+        self.expect(self.ledger.write(direct, "put", "key", "first"), "ok")
+        relay = self.use(Relay(self.node, word))
+        caller = self.client(self.use(self.kind(relay, changes)))
+        with ThreadPoolExecutor() as pool:
+            update = pool.submit(self.ledger.write, caller, "append", "key", word)
+            wait_until(lambda: word in direct.call("get", "key").text, "the update is stored")
+            relay.cut.set()
+        self.assertEqual(self.ledger.audit(self.node), {})
+        return update.result()
+
+
+class AnyProxy:
+    def test_load(self):
+        """the documented configuration carries load and the largest entry without an error"""
+        caller = self.client(self.use(self.kind(self.node)))
+        with self.ledger.load(caller):
+            self.ledger.await_successes(20)
+        self.ledger.write(caller, "put", "k", "v" * 131_060)
+        self.assertEqual({each.result(PATIENCE) for each in [caller.start("get", "missing") for _ in range(500)]}, {("ok", "")})
+        self.check_faultless()
+
+    def test_credentials(self):
+        """a wrong token, a missing certificate and plain text store nothing, and the errors name the cause"""
+        proxy = self.use(self.kind(self.node))
+        for caller, cause in [(self.client(proxy, token="wrong"), "^unauthenticated"),
+                              (self.client(proxy, certificate="", key="", seconds=2), "certificate"),
+                              (self.use(client(proxy, seconds=2)), "TLS")]:
+            with self.subTest(cause):
+                self.expect(self.ledger.write(caller, "put", unique(), "word"), "failed", cause)
+        self.assertEqual(self.ledger.audit(self.node), {})
+
+    def test_lost_answer(self):
+        """an update whose answer the proxy loses is applied once, and its outcome is unknown"""
+        self.expect(self.lose_answer(), "unknown")
+
+    def test_node_down(self):
+        """if the node is down, the error says that a proxy has answered"""
+        proxy = self.use(self.kind(SimpleNamespace(address=self.use(reserved_address()), shards=1)))
+        self.expect(self.client(proxy, seconds=2).call("get", "key"), "failed", "(?=.*50[23]).*proxy")
+
+
+class BehindHaproxy(AnyProxy, Behind):
+    kind = Haproxy
+
+    def test_default_retries(self):
+        """with HAProxy's default retries a lost answer is an unknown outcome too"""
+        self.expect(self.lose_answer({"retries 0": "", "retry-on none": ""}), "unknown")
+
+
+class BehindNginx(AnyProxy, Behind):
+    kind = Nginx
+
+    def retried(self, method, status, *words):
+        """nginx answers a method with the status until it has done so twice. Returns the operation's outcome."""
+        rule = f"location = /norikv.v1.Kv/{method} {{ if (-f /etc/norikv/broken) {{ return {status}; }} grpc_pass grpc://norikv; }}"
+        proxy = self.use(Nginx(self.node, {"location / {": rule + " location / {"}))
+        (proxy.folder / "broken").touch()
+        operation = self.client(proxy, seconds=20).start(*words)
+        wait_until(lambda: operation.done() or proxy.answered(method, status) >= 2, "a retry")
+        self.assertFalse(operation.done() and operation.result())
+        (proxy.folder / "broken").unlink()
+        return operation.result(PATIENCE)
+
+    def test_error_page(self):
+        """404 for a missing error page is an unknown outcome"""
+        page = "error_page 502 /gone.html; location = /gone.html { root /etc/norikv; }"
+        self.expect(self.lose_answer({"location / {": page + " location / {"}), "unknown", "404")
+
+    def test_reads_retried(self):
+        """a read is retried after the proxy's 404 or 500"""
+        for status in (404, 500):
+            self.expect(self.retried("Get", status, "get", "key"), "ok")
+
+    def test_throttled(self):
+        """a write without an idempotency key is retried after 429"""
+        self.expect(self.retried("Put", 429, "append", "key", "once"), "ok")
+        self.assertEqual(self.use(client(self.node)).call("get", "key"), ("ok", "once"))
+
+    def load_with_goaways(self, **options):
+        proxy = self.use(Nginx(self.node, {"keepalive_requests 1000000": "keepalive_requests 50"}))
+        caller = self.client(proxy, **options)
+        with self.ledger.load(caller):
+            for _ in range(100):
+                self.ledger.outcomes += [each.result(PATIENCE) for each in [caller.start("get", "key") for _ in range(30)]]
+        self.assertEqual(caller.call("breaker_opens"), ("ok", "0"))
+
+    def test_goaway(self):
+        """a GOAWAY after every 50 requests fails no operation and opens no breaker"""
+        self.load_with_goaways(**FOR_GOAWAY)
+        self.check_faultless()
+
+    def test_goaway_without_keys(self):
+        """without idempotency keys it causes at most unknown outcomes of writes"""
+        self.load_with_goaways(writes="pipelined")
+        self.assertEqual([each.text for each in self.ledger.outcomes if each.verdict == "failed"], [])
+        self.assertEqual(self.ledger.audit(self.node), {})
+
+    def test_reload(self):
+        """after a reload the client leaves the old worker, when idle and under load, and nothing fails"""
+        proxy = self.use(Nginx(self.node))
+        caller = self.client(proxy, **FOR_GOAWAY)
+        self.ledger.write(caller, "put", "key", "word")
+        proxy.reload()
+        with self.ledger.load(caller):
+            self.ledger.await_successes(10)
+            proxy.reload()
+            self.ledger.await_successes(10)
+        self.check_faultless()
+
+    def test_renewed_certificate(self):
+        """new connections use a renewed certificate file, and the previous one while the file is incomplete"""
+        proxy = self.use(Nginx(self.node))
+        caller = self.client(proxy, seconds=15)
+        self.ledger.write(caller, "put", "first", "word")
+        os.truncate(proxy.credentials["certificate"], 100)
+        proxy.reload()
+        self.ledger.write(caller, "put", "incomplete", "word")
+        certify(proxy.folder, "client", "clients-ca")
+        proxy.reload()
+        self.ledger.write(caller, "put", "renewed", "word")
+        self.check_faultless()
+
+    def test_system_roots(self):
+        """without `ca` the proxy is trusted only if SSL_CERT_FILE has its authority"""
+        proxy = self.use(Nginx(self.node))
+        self.expect(self.client(proxy, ca="", variables={"SSL_CERT_FILE": proxy.credentials["ca"]}).call("get", "key"), "ok")
+        self.expect(self.client(proxy, ca="", seconds=2).call("get", "key"), "failed", "certificate")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,75 @@
+"""The library and a real server that restarts."""
+
+import time
+
+from ledger import Ledger
+from programs import KEY_OF_SHARD_1, PATIENCE, Case, client, documented, killed_server, main, real_server
+
+
+class Restarts(Case):
+    def test_under_load(self):
+        """after a kill under load from one client each shard is opened once, and every report is true"""
+        server, ledger = self.use(real_server()), Ledger()
+        with ledger.load(self.use(client(server)), users=16):
+            ledger.await_successes(100)
+            server.do("restart")
+            ledger.await_successes(150)
+        self.assertEqual(server.openings(), {1: 1, 2: 1, 3: 1})
+        self.assertEqual(ledger.audit(server), {})
+
+    def test_shutdown(self):
+        """what was confirmed before a shutdown is there after it"""
+        server, ledger = self.use(real_server(shards=2)), Ledger()
+        with client(server) as caller, ledger.load(caller):
+            ledger.await_successes(20)
+        server.do("stop")
+        self.assertIn("Shutdown complete", server.log())
+        server.do("restart")
+        self.assertEqual(ledger.audit(server), {})
+
+    def test_documented_configuration(self):
+        """the server works with the configuration of docs/deployment.md"""
+        server = self.use(real_server())
+        places = {"127.0.0.1:7447": server.address, "127.0.0.1:8080": server.http_address, "/var/lib/norikv": server.folder / "other"}
+        (server.folder / "norikv.yaml").write_text(documented("yaml", places.items()))
+        server.do("restart")
+        self.expect(self.use(client(server)).call("put", "key", "value"), "ok")
+
+    def test_slow_opening(self):
+        """with default options an opening outlasts the operations that wait for it, and their errors name it"""
+        server = self.use(killed_server())
+        caller = self.use(client(server))
+        waiting = [caller.start("get", KEY_OF_SHARD_1), caller.start("put", KEY_OF_SHARD_1, "unsent")]
+        server.prolong_opening(6)
+        for each in waiting:
+            self.expect(each.result(PATIENCE), "failed", "being opened")
+        server.await_open(1)
+        self.assertEqual(caller.call("get", KEY_OF_SHARD_1), ("ok", "kept"))
+        self.assertEqual(server.openings(), {1: 1})
+
+    def test_close(self):
+        """an opening does not delay the client's end"""
+        server = self.use(killed_server())
+        with client(server, seconds=2) as caller:
+            waiting = caller.start("get", KEY_OF_SHARD_1)
+            server.freeze_in_opening()
+            self.expect(waiting.result(PATIENCE), "failed")
+            start = time.monotonic()
+        self.assertLess(time.monotonic() - start, 10)  # the opening request may run for 60 s
+
+    def test_dropped_writes(self):
+        """a shard that drops all writes after a restart is reported as that"""
+        server = self.use(real_server(shards=1))
+        with client(server, writes="pipelined", seconds=50) as filler:
+            for batch in range(16):  # 83 MB; the fault begins at 74
+                for each in [filler.start("put", key, f"{batch:x}" * 130_000) for key in range(40)]:
+                    each.result(PATIENCE)
+        server.do("stop", "restart")
+        caller = self.use(client(server))
+        self.expect(caller.call("put", "new", "value"), "failed", r"acknowledged \d+ times, never stored.*#storage-faults")
+        self.expect(caller.call("warnings"), "ok", "writes_dropped")
+        self.assertEqual(caller.call("get", "new"), ("ok", ""))
+
+
+if __name__ == "__main__":
+    main()

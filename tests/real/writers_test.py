@@ -1,0 +1,50 @@
+"""Three programs write to the real server at the same time."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from ledger import Ledger, unique
+from programs import Case, client, main, real_server
+
+
+class Writers(Case):
+    def setUp(self):
+        # Shard 0 is open from the start. Any other could be opened by two programs at once, which loses data.
+        self.server = self.use(real_server(shards=1))
+        self.ledger = Ledger()
+
+    def writers(self, **options):
+        return [self.use(client(self.server, **options)) for _ in range(3)]
+
+    def audit_load(self, successes, users, **options):
+        with self.ledger.load(*self.writers(**options), users=users):
+            self.ledger.await_successes(successes)
+        return self.ledger.audit(self.server)
+
+    def test_default(self):
+        """with default options every report about a put, remove or update is true"""
+        self.assertEqual(self.audit_load(150, users=2), {})
+
+    def test_pipelined(self):
+        """with pipelined writes too"""
+        self.assertEqual(self.audit_load(1500, users=16, writes="pipelined"), {})
+
+    def test_unconfirmed(self):
+        """without confirmation the same load loses writes"""
+        self.assertIn("lost", self.audit_load(1500, users=16, writes="pipelined", confirm="never"))
+
+    def test_one_key(self):
+        """no update of a shared key is applied twice or denied, and few are lost"""
+        def update(writer):
+            return [self.ledger.write(writer, "append", "shared", unique()).verdict for _ in range(30)].count("ok")
+
+        with ThreadPoolExecutor(3) as pool:
+            succeeded = sum(pool.map(update, self.writers()))
+        found = self.ledger.audit(self.server)
+        self.assertGreater(succeeded, 45)
+        # The server's comparison is not atomic. That loses up to 1 update in 100; without confirmation 2 in 3 are lost.
+        self.assertLessEqual(found.pop("lost", 0), 5)
+        self.assertEqual(found, {})
+
+
+if __name__ == "__main__":
+    main()
