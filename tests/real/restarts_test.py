@@ -66,9 +66,11 @@ class Restarts(Case):
                     each.result(PATIENCE)
         server.do("stop", "restart")
         caller = self.use(client(server))
-        self.expect(caller.call("put", "new", "value"), "failed", r"acknowledged \d+ times, never stored.*#storage-faults")
+        self.expect(caller.call("put", 0, "value"), "failed", r"acknowledged \d+ times, never stored.*#storage-faults")
         self.expect(caller.call("warnings"), "ok", "writes_dropped")
-        self.assertEqual(caller.call("get", "new"), ("ok", ""))
+        self.expect(caller.call("get", 0), "ok", "^f+$")
+        # Such a shard answers the read-back late, so another client could have removed a new key by then.
+        self.assertNotEqual(caller.call("put", "new", "value").verdict, "ok")
 
 
 if __name__ == "__main__":
