@@ -76,6 +76,7 @@ void Host::on_stream_end(core::StreamEnd end) {
   post([this, end = std::move(end)] {
     // The status of a cancelled stream is ignored.
     if (end.status == 16 && replaced_.count(end.id) == 0) judge_.stream_refused(end.id);
+    if (spoken_[end.id] && replaced_.count(end.id) == 0) judge_.stream_lost(streams_.at(end.id));
     session_.on_stream_end(end, agenda_.now());
   });
 }
@@ -104,11 +105,14 @@ void Host::input(const std::function<void()>& change) {
     if (const auto* request = std::get_if<core::AskToken>(&session_.deliveries()[i]))
       judge_.source_needed(request->ask);
   }
-  for (core::Action& action : session_.take_actions()) {
+  const std::span<core::Action> taken = session_.take_actions();
+  Mutation::Actions actions{std::make_move_iterator(taken.begin()), std::make_move_iterator(taken.end())};
+  mutant_.change(actions);
+  for (core::Action& action : actions) {
     OperationRecord* operation = nullptr;
     if (auto* call = std::get_if<core::Call>(&action)) {
       mutant_.send(*call);
-      operation = judge_.started(*call, node_of(call->address), *before, *session_.cluster());
+      operation = judge_.started(*call, node_of(call->address), *before, *session_.cluster(), session_.cluster_state());
     }
     if (const auto* watch = std::get_if<core::StartWatch>(&action)) {
       judge_.watches(node_of(watch->address), *session_.cluster());
@@ -152,7 +156,10 @@ void Host::turn() {
   in_turn_ = true;
   for (std::deque<std::function<void()>> batch = std::exchange(inbox_, {}); !batch.empty(); batch.pop_front())
     input(batch.front());
-  input([this] { session_.advance_to(agenda_.now()); });
+  input([this] {
+    judge_.timers_run(session_.cluster_state());
+    session_.advance_to(agenda_.now());
+  });
   carry_out();
   deliver_some();
   carry_out();

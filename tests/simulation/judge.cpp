@@ -143,6 +143,7 @@ void Judge::view_shown(std::size_t node, bool first_of_stream, const wire::View&
     fail("incarnation", "the incarnation of " + is.address + " went from " + std::to_string(was.incarnation) + " to " +
                             std::to_string(is.incarnation));
   if (!older && is.health != NodeHealth::up) fail("incarnation", is.address + " sent a view but is not marked as up");
+  if (!older) learn_open_shards(node, view);
   if (!older) last_views_[node] = view;
   if (!first_of_stream) return;
   // Leadership that the node claimed on a previous stream is invalid unless it is claimed again.
@@ -202,6 +203,13 @@ void Judge::warning(const WarningEvent& event) {
   if (event.kind == WarningKind::write_collision) return collisions_.push_back(event);
   if (event.kind == WarningKind::writes_unconfirmed && std::ranges::any_of(operations_, &OperationRecord::unreadable))
     return;
+  const auto dropped = [&](const OperationRecord& each) {
+    return each.shard == event.shard && each.losses() >= many_losses;
+  };
+  if (event.kind == WarningKind::writes_dropped && std::ranges::any_of(operations_, dropped)) {
+    said_to_drop_.insert(event.shard);
+    return;
+  }
   fail("false-warning", event.message);
 }
 

@@ -39,9 +39,14 @@ class Judge {
 
   // The wire. `started` returns the operation that the call belongs to; null for a leader probe.
   /// `before` and `after`: the client's cluster view around the input that started the call.
+  /// `state`: how sure the client is of it, which views do not show.
   OperationRecord* started(const core::Call& call, std::size_t node, const ClusterView& before,
-                           const ClusterView& after);
+                           const ClusterView& after, const core::ClusterState& state);
   void given_up(core::CallId call);
+  /// Before the client's timers run. `state`: as for `started`.
+  void timers_run(const core::ClusterState& state);
+  /// A stream that has had views has ended.
+  void stream_lost(std::size_t node);
   /// Checks the client's cluster view before and after an input. A known leader ends the search for it, and a leader
   /// change must produce a new generation, so that subscribers are notified.
   void believes(const ClusterView& before, const ClusterView& after);
@@ -97,6 +102,9 @@ class Judge {
     TimePoint started{};
     std::optional<TimePoint> moved;  // since when another node is known to lead the shard ...
     std::int32_t leader = -1;        // ... which is this one
+    bool cold = false;               // nothing had shown that its shard is open
+    bool runs_on = false;            // see `AttemptRecord`
+    TimePoint overdue{};             // if it runs on: when another `attempt_timeout` has passed
   };
 
   // judge_wire.cpp: checks on each request that starts
@@ -104,15 +112,17 @@ class Judge {
     std::int32_t before = -1, after = -1;
     LeaderSource source = LeaderSource::none;
     bool down_before = false, down_after = false;  // the leader's node
+    bool doubted = false;                          // its node may have restarted
     /// False if the leader is only a hint or its node is down: then only the search and the hint's recipients try it.
     [[nodiscard]] bool known() const {
-      return (before >= 0 || after >= 0) && source != LeaderSource::hint && !(down_before && down_after);
+      return (before >= 0 || after >= 0) && source != LeaderSource::hint && !doubted && !(down_before && down_after);
     }
   };
   [[nodiscard]] static Belief belief_of(const ClusterView& before, const ClusterView& after, std::uint32_t shard);
   OperationRecord* owner_of(const core::Call& call, const ServerRequest& request);
   [[nodiscard]] bool holds_place(const OperationRecord& operation) const;
-  void check_budget(const OperationRecord& operation, const core::Call& call) const;
+  void end_attempt(const OnWire& entry, const core::Reply& reply, std::optional<TimePoint> due);
+  void check_budget(const OperationRecord& operation, const core::Call& call, const OnWire& entry) const;
   void check_repeat(const OperationRecord& operation, std::size_t node) const;
   void check_known_key(const OperationRecord& operation, std::size_t node, const ClusterView& view) const;
   void check_hedge(const OperationRecord& operation, std::size_t node) const;
@@ -131,6 +141,18 @@ class Judge {
   [[nodiscard]] bool repeats_where_it_was(const OperationRecord& operation, std::size_t node) const;
   [[nodiscard]] bool follows_hint(const OperationRecord& operation, std::size_t node) const;
   [[nodiscard]] bool needs_leader(const OperationRecord& operation) const;
+
+  // judge_openings.cpp: checks on requests that may open a shard
+  struct OpenShards {
+    std::set<std::uint32_t> shards;  // that an answer or view has shown since ...
+    TimePoint since{};               // ... the last sign of a restart
+    bool streams = false;            // a stream delivers views
+  };
+  [[nodiscard]] bool may_be_open(const OnWire& call) const;
+  void check_opening(OnWire& latest, const core::Call& call) const;
+  void check_cancel(const OnWire& call) const;
+  void learn_open_shards(const OnWire& call, const core::Reply& reply, const Meaning& meaning);
+  void learn_open_shards(std::size_t node, const wire::View& view);
 
   // judge_look.cpp: checks on writes that read their key first
   void check_step(const OperationRecord& operation, const core::Call& call, const ServerRequest& request) const;
@@ -158,6 +180,9 @@ class Judge {
   void check_sent(const OperationRecord& operation, const ServerRequest& request) const;
   void check_confirmed(const OperationRecord& operation) const;
   [[nodiscard]] bool judged_by_read(const OperationRecord& operation) const;
+  void note_leaders(const ClusterView& before, const ClusterView& after);
+  void check_dropped(const OperationRecord& operation) const;
+  [[nodiscard]] static bool gave_up_as_dropped(const OperationRecord& operation);
   void check_refuted(const OperationRecord& operation) const;
 
   // judge_tokens.cpp
@@ -181,6 +206,8 @@ class Judge {
 
   // Concurrent requests of one shard's leader search: the first one and a hedge.
   static constexpr std::ptrdiff_t max_searches = 2;
+  // From this number of losses on, a write reports that its shard drops writes.
+  static constexpr std::ptrdiff_t many_losses = 3;
 
   // judge_end.cpp: checks on the result of an operation
   void check_end(const OperationRecord& operation) const;
@@ -232,6 +259,9 @@ class Judge {
   std::map<std::size_t, wire::View> last_views_;  // by node
   std::vector<WarningEvent> collisions_;
   std::set<std::size_t> named_;
+  std::set<std::size_t> members_;                // the nodes in the client's view
+  std::map<std::size_t, OpenShards> open_;       // by node
+  std::set<std::uint32_t> said_to_drop_;         // shards
   std::map<std::size_t, std::uint32_t> silent_;  // by node: consecutive requests without an answer
   std::vector<BudgetStep> budget_steps_;
   std::optional<TimePoint> closes_at_;

@@ -34,7 +34,7 @@ Confirmation Judge::doubt(const OperationRecord& operation) const {
   if (!operation.has_idempotency_key || operation.unreadable() || operation.look_answered() == nullptr)
     return Confirmation::none;
   if (operation.looks == Looks::update && operation.rounds.back().version) return Confirmation::none;
-  const bool real = scenario_.cluster.profile == testing::Profile::norikv;
+  const bool real = scenario_.cluster.profile != testing::Profile::replicated;
   return real || confirm == Confirm::always ? Confirmation::doubted : Confirmation::absent;
 }
 
@@ -72,6 +72,7 @@ Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, co
   const bool submitted_before = operation.users_key && (!operation.ttl || recognised);
   if (there && (!unchanged || submitted_before)) return Confirmation::kept;
   if (gone && expired) return Confirmation::kept;
+  if (write.leader_changed) return Confirmation::unknown;  // the read may be stale
   if (unchanged && (!gone || conclusive)) return not_applied;
   const bool commits_at_once = usual_write_.value_or(150ms) < 40ms || agenda_.now() - write.started < 40ms;
   const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
@@ -83,6 +84,19 @@ Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, co
     return &other > &write && other.ended && !other.succeeded();
   });
   return conclusive || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
+}
+
+void Judge::note_leaders(const ClusterView& before, const ClusterView& after) {
+  if (after.nodes.size() == 1 || before.generation == after.generation) return;
+  for (const std::uint64_t number : pending_) {
+    OperationRecord& operation = operations_[number];
+    const std::int32_t leader = believed_leader(after, operation.shard);
+    if (leader == believed_leader(before, operation.shard)) continue;
+    for (AttemptRecord& write : operation.attempts) {
+      if (write.confirmation == Confirmation::awaited && leader != static_cast<std::int32_t>(write.node))
+        write.leader_changed = true;
+    }
+  }
 }
 
 bool Judge::takes_too_long(const AttemptRecord& read) { return *read.ended - read.started - read.round_trip > prompt; }
@@ -126,6 +140,7 @@ void Judge::confirm(OperationRecord& operation, AttemptRecord& attempt) {
       silent->confirmation = outcome_of_unanswered(operation, *silent, attempt);
     return;
   }
+  if (attempt.node != write->node) write->leader_changed = true;
   write->confirmation = outcome_of_acknowledged(operation, *write, attempt);
   if (write->confirmation == Confirmation::kept && write->value != missing && write->value == attempt.value) {
     const Duration took = write->arrived - write->started;
@@ -156,7 +171,7 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
   const AttemptRecord* const look = operation.look_answered();
   const Confirm confirm = scenario_.options.writes.confirm;
   const bool confirmed = confirm == Confirm::always ||
-                         (confirm == Confirm::automatic && scenario_.cluster.profile == testing::Profile::norikv);
+                         (confirm == Confirm::automatic && scenario_.cluster.profile != testing::Profile::replicated);
   const bool reads = std::ranges::any_of(operation.attempts, [&](const auto& each) {
     return each.stage == Stage::look && (earlier == nullptr || &each > earlier);
   });
@@ -221,7 +236,7 @@ void Judge::check_refuted(const OperationRecord& operation) const {
            "it ends with " + std::string{to_string(error.code)} + ", which no attempt returned");
     return;
   }
-  const bool conditional = is_conditional(operation);
+  const bool conditional = is_conditional(operation) && !operation.written()->leader_changed;
   if (error.code != (conditional ? ErrorCode::precondition_failed : ErrorCode::aborted))
     fail("wrong-end", operation, "its key does not have it, and it ends with " + std::string{to_string(error.code)});
   if (!conditional) return;
@@ -233,6 +248,26 @@ void Judge::check_refuted(const OperationRecord& operation) const {
   if (operation.looks == Looks::update && operation.last_write()->confirmation == Confirmation::conflict &&
       operation.rounds.size() < operation.max_rounds)
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");
+}
+
+/// Whether the operation has ended right after a loss.
+bool Judge::gave_up_as_dropped(const OperationRecord& operation) {
+  return operation.error->code == ErrorCode::aborted && operation.losses() > 0 &&
+         operation.written()->confirmation == Confirmation::lost && operation.attempts.back().stage == Stage::confirm;
+}
+
+void Judge::check_dropped(const OperationRecord& operation) const {
+  const std::string& message = operation.error->message;
+  const std::ptrdiff_t losses = operation.losses();
+  const std::string count =
+      "acknowledged " + (losses == 1 ? "once" : std::to_string(losses) + " times") + ", never stored";
+  // After a warning about the shard, one loss is enough.
+  const bool may_say = losses >= many_losses || (losses > 0 && said_to_drop_.contains(operation.shard));
+  const bool says = message.find("never stored") != std::string::npos;
+  if (says ? !may_say || message.find(count) == std::string::npos : losses >= many_losses)
+    fail("dropped", operation, "it was " + count + ", and its error says: " + message);
+  if (gave_up_as_dropped(operation) && !said_to_drop_.contains(operation.shard))
+    fail("dropped", operation, "there was no warning");
 }
 
 }  // namespace norikv::simulation

@@ -43,6 +43,7 @@ void Judge::check_end(const OperationRecord& operation) const {
   check_secrets(operation);
   check_code(operation);
   check_attempts(operation);
+  check_dropped(operation);
   check_maybe_applied(operation);
   check_retried(operation);
 }
@@ -91,6 +92,7 @@ void Judge::check_code(const OperationRecord& operation) const {
       [[fallthrough]];
     default:
       if (error.code == ErrorCode::unauthenticated && source_failed(operation)) return;  // it waited for a token
+      if (gave_up_as_dropped(operation)) return;
       if (judged_by_client(operation)) return check_judged(operation);
       if (judged_by_read(operation)) return check_refuted(operation);
       // Some node has the shard, even if the last reply was NOT_FOUND.
@@ -149,7 +151,7 @@ void Judge::check_retried(const OperationRecord& operation) const {
   const AttemptRecord& last_attempt = operation.last_answered();
   const Meaning& last = last_attempt.meaning;
   const RetryOptions& retry = scenario_.options.retry;
-  const bool repeatable = !last_attempt.is_write() || operation.has_idempotency_key;
+  const bool repeatable = !last_attempt.is_write() || operation.has_idempotency_key || last.definite;
   if (operation.looks == Looks::update && last_attempt.is_write() &&
       operation.error->code == ErrorCode::precondition_failed && !operation.outcome_unknown() &&
       operation.rounds.back().version && operation.rounds.size() < operation.max_rounds)
@@ -158,7 +160,9 @@ void Judge::check_retried(const OperationRecord& operation) const {
   Duration longest = last.pause;
   switch (last.kind) {
     case Class::not_leader:
-      longest = std::max(longest, retry.not_leader.cap);
+      if (!repeatable) return;
+      longest =
+          std::max({longest, retry.not_leader.cap, last.definite ? Duration{0} : scenario_.options.writes.lane_settle});
       break;
     case Class::not_processed:
       longest = std::max(longest, retry.unavailable.cap);

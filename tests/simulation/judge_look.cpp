@@ -10,7 +10,9 @@ using namespace std::chrono_literals;
 using Class = Meaning::Class;
 
 bool not_applied(const Meaning& meaning) {
-  return meaning.kind == Class::not_leader || meaning.kind == Class::not_processed ||
+  if (!meaning.definite) return false;
+  return meaning.kind == Class::not_leader || meaning.kind == Class::throttled ||
+         meaning.kind == Class::not_processed ||
          meaning.code == ErrorCode::unauthenticated;  // getting a new token takes time
 }
 

@@ -5,11 +5,12 @@
 // Checks on the timing and rate of retries.
 namespace norikv::simulation {
 
-// An unresponsive node gets only a few trial requests at a time. Writes that cannot be retried are exempt.
+// An unresponsive node gets only a few trial requests at a time. Writes that cannot be retried are exempt, and so are
+// openings, which can take a minute.
 void Judge::check_trials(OnWire& latest, bool repeatable) const {
   const std::uint32_t most = scenario_.options.retry.breaker.failures;
   const auto silent = silent_.find(latest.node);
-  latest.trial = repeatable && silent != silent_.end() && silent->second >= most;
+  latest.trial = repeatable && !latest.runs_on && silent != silent_.end() && silent->second >= most;
   const auto trials = std::ranges::count_if(
       on_wire_, [&](const auto& each) { return each.second.trial && each.second.node == latest.node; });
   if (latest.trial && trials > most)
@@ -20,7 +21,7 @@ void Judge::check_trials(OnWire& latest, bool repeatable) const {
 void Judge::count_silence(const OnWire& call, bool answered) {
   if (answered)
     silent_.erase(call.node);
-  else if (!call.given_up)
+  else if (!call.given_up && !call.runs_on)
     ++silent_[call.node];
 }
 

@@ -27,6 +27,7 @@ bool node_is_unfit(ErrorCode code) {
 
 // Whether the reply came from the node. The transport also generates these statuses when a connection breaks.
 bool is_answer(const core::Reply& reply, const Meaning& meaning) {
+  if (reply.http_status != 0) return meaning.code != ErrorCode::unavailable;
   constexpr int cancelled = 1, deadline_exceeded = 4, unavailable = 14;
   return meaning.kind == Class::not_leader ||
          (reply.status != cancelled && reply.status != deadline_exceeded && reply.status != unavailable);
@@ -75,7 +76,7 @@ void keep_result(AttemptRecord& attempt, const core::Reply& reply) {
 }  // namespace
 
 OperationRecord* Judge::started(const core::Call& call, std::size_t node, const ClusterView& before,
-                                const ClusterView& after) {
+                                const ClusterView& after, const core::ClusterState& state) {
   const auto [place, fresh] = on_wire_.try_emplace(call.id);
   if (!fresh) fail("call-number", "a call's number is used twice");
   OnWire& entry = place->second;
@@ -94,25 +95,26 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
 
   const auto request = decode_request(call.method, *call.payload + call.suffix);
   if (!request) fail("foreign-request", "a request that does not parse");
-  check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty());
   OperationRecord* const owner = owner_of(call, *request);
+  entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.options.total_shards);
+  check_opening(entry, call);
+  check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty());
+  Belief belief = belief_of(before, after, entry.shard);
+  belief.doubted = belief_of(after, after, entry.shard).known() && !state.leader_is_confirmed(entry.shard);
   if (owner == nullptr) {
     if (call.method != wire::Method::get) fail("foreign-request", "a request that no user asked for");
-    entry.shard = shard_of(request->write.key, scenario_.options.total_shards);
-    entry.searches = !belief_of(before, after, entry.shard).known();
+    entry.searches = !belief.known();
     if (entry.searches) check_single_search(entry.shard);
     return nullptr;
   }
   OperationRecord& operation = *owner;
   const bool is_write = writes(call.method);
   entry.operation = &operation;
-  entry.shard = operation.shard;
   entry.attempt = operation.attempts.size();
   const Stage stage = stage_of(operation, call.method);
   if (!operation.attempts.empty() && (operation.attempts.back().stage != stage || reads_anew(operation)))
     operation.step = operation.attempts.size();
-  const Belief belief = belief_of(before, after, operation.shard);
-  check_budget(operation, call);
+  check_budget(operation, call, entry);
   check_renewed(operation, entry.token);
   check_repeat(operation, node);
   if (is_write) {
@@ -151,6 +153,10 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
   attempt.sent = agenda_.stamp();
   attempt.searches = needs_leader(operation) && !belief.known();
   attempt.at_leader = belief.known() && belief.after == static_cast<std::int32_t>(node);
+  attempt.node_has_led =
+      belief.after == static_cast<std::int32_t>(node) &&
+      (belief.source == LeaderSource::view || state.has_led(*state.known_leader(entry.shard), entry.shard));
+  attempt.runs_on = entry.runs_on;
   attempt.server = std::make_shared<ServerRecord>();
   if (is_write) {
     if (!request->write.value.empty()) attempt.value = value_of(request->write.value);
@@ -187,6 +193,7 @@ void Judge::given_up(core::CallId call) {
   const auto found = on_wire_.find(call);
   if (found == on_wire_.end()) fail("call-number", "a call that is not on the wire is abandoned");
   if (found->second.given_up) fail("call-number", "a call is abandoned twice");
+  check_cancel(found->second);
   found->second.given_up = true;
   if (found->second.operation != nullptr) found->second.operation->attempts[found->second.attempt].given_up = true;
 }
@@ -199,8 +206,11 @@ void Judge::believes(const ClusterView& before, const ClusterView& view) {
   std::erase_if(last_views_, [&](const auto& told) { return find_node(view, told.first) == nullptr; });
   std::erase_if(silent_, [&](const auto& node) { return find_node(view, node.first) == nullptr; });
   if (!closes_at_) check_members(view);
+  note_leaders(before, view);
+  members_.clear();
   reachable_.clear();
   for (const NodeView& node : view.nodes) {
+    members_.insert(node_of_address(node.address).value());
     if (node.health != NodeHealth::down) reachable_.insert(node_of_address(node.address).value());
   }
   for (auto& [id, entry] : on_wire_) {
@@ -236,6 +246,7 @@ void Judge::check_moved() const {
   for (const auto& [id, entry] : on_wire_) {
     const OperationRecord* const operation = entry.operation;
     if (!entry.moved || entry.given_up || operation == nullptr || !operation->pending()) continue;
+    if (operation->attempts[entry.attempt].given_up) continue;
     const auto waits = [](const AttemptRecord& attempt) { return !attempt.ended; };
     const bool repeatable = !writes(entry.method) || operation->has_idempotency_key;
     if (!repeatable || !needs_leader(*operation) || std::ranges::count_if(operation->attempts, waits) > 1) continue;
@@ -262,17 +273,29 @@ const OperationRecord* Judge::replied(const core::Reply& reply, std::optional<Ti
   const Meaning meaning = meaning_of(reply, entry.method);
   const bool answered = is_answer(reply, meaning);
   token_answered(entry.token, reply, answered);
-  count_silence(entry, answered);
+  if (reply.sent != core::Sent::refused_unprocessed) count_silence(entry, answered);
+  learn_open_shards(entry, reply, meaning);
   if (meaning.success()) budget_steps_.push_back({agenda_.now(), nullptr, 0});
-  if (entry.operation == nullptr) return nullptr;
+  if (entry.operation != nullptr) end_attempt(entry, reply, due);
+  return entry.operation;
+}
+
+void Judge::end_attempt(const OnWire& entry, const core::Reply& reply, std::optional<TimePoint> due) {
   AttemptRecord& attempt = entry.operation->attempts[entry.attempt];
   attempt.ended = agenda_.now();
   attempt.answered = agenda_.stamp();
   attempt.arrived = std::max(attempt.started, std::min(agenda_.now(), due.value_or(agenda_.now())));
-  attempt.meaning = meaning;
+  attempt.meaning = meaning_of(reply, entry.method);
+  // A node can have led without the client's knowledge. It has then waited for the commit before it refused.
+  const bool waited = members_.size() > 1 && agenda_.now() - attempt.started >= std::chrono::milliseconds{40};
+  if (attempt.meaning.may_follow_append && (attempt.node_has_led || waited)) attempt.meaning.definite = false;
+  if (attempt.runs_on && (!entry.operation->pending() || entry.operation->cancelled)) attempt.given_up = true;
   if (attempt.outcome_unknown()) attempt.confirmation = doubt(*entry.operation);
   if (attempt.meaning.success()) {
     keep_result(attempt, reply);
+    for (AttemptRecord& other : entry.operation->attempts) {
+      if (other.runs_on && !other.ended && !attempt.given_up) other.given_up = true;
+    }
     if (entry.operation->is_write()) {
       if (!attempt.is_write() && !attempt.given_up) {
         const Duration took = agenda_.now() - attempt.started;
@@ -299,7 +322,6 @@ const OperationRecord* Judge::replied(const core::Reply& reply, std::optional<Ti
   for (auto& [id, beside] : on_wire_) {
     if (beside.operation == entry.operation && beside.moved) beside.moved = agenda_.now();
   }
-  return entry.operation;
 }
 
 bool Judge::needs_leader(const OperationRecord& operation) const {
@@ -328,9 +350,10 @@ bool Judge::follows_hint(const OperationRecord& operation, std::size_t node) con
          (last->meaning.leader == address_of_node(node) || last->meaning.leader == testing::node_id(node));
 }
 
-void Judge::check_budget(const OperationRecord& operation, const core::Call& call) const {
+void Judge::check_budget(const OperationRecord& operation, const core::Call& call, const OnWire& entry) const {
   if (!operation.pending()) fail("attempt-after-end", operation, "a request starts after the callback came");
   if (operation.deadline <= agenda_.now()) fail("budget", operation, "a request starts after its deadline");
+  if (entry.runs_on) return;
   if (call.deadline > operation.deadline) fail("budget", operation, "a request may take longer than its operation");
   const bool repeatable = !writes(call.method) || operation.has_idempotency_key;
   if (repeatable && call.deadline > agenda_.now() + scenario_.options.retry.attempt_timeout)
@@ -380,6 +403,11 @@ void Judge::check_known_key(const OperationRecord& operation, std::size_t node, 
     return;
   const auto removed = removed_.find(address_of_node(last.node));
   if (removed != removed_.end() && removed->second >= last.started) return;
+  const auto opens = [&](const auto& each) {
+    return (each.second.cold || each.second.runs_on) && each.second.node == last.node &&
+           each.second.shard == operation.shard;
+  };
+  if (std::ranges::any_of(on_wire_, opens)) return;  // it could open the shard a second time
   // It does not queue behind the trial requests of a node that is down.
   const auto there = std::ranges::count_if(on_wire_, [&](const auto& each) { return each.second.node == last.node; });
   const std::size_t most =
@@ -476,8 +504,9 @@ void Judge::check_lane(const OperationRecord& operation) {
 /// Whether the operation certainly holds a slot in its lane, which it keeps from its first request until it ends.
 bool Judge::holds_place(const OperationRecord& operation) const {
   if (!operation.is_write() || operation.is_snapshot() || operation.attempts.empty()) return false;
-  const bool reading = std::ranges::any_of(
-      operation.attempts, [](const auto& each) { return !each.is_write() && !each.ended && !each.given_up; });
+  const bool reading = std::ranges::any_of(operation.attempts, [](const auto& each) {
+    return !each.is_write() && !each.ended && !each.given_up && !each.runs_on;
+  });
   if (reading) return true;
   // It may have ended, with its callback still queued.
   if (operation.cancelled || closes_at_ || operation.deadline <= agenda_.now() || source_failed(operation))
@@ -538,7 +567,7 @@ void Judge::check_hops(const OperationRecord& operation, wire::Method method, st
 
 void Judge::check_single_search(std::uint32_t shard) const {
   const auto searching = std::count_if(on_wire_.begin(), on_wire_.end(), [shard](const auto& entry) {
-    return entry.second.searches && entry.second.shard == shard && !entry.second.given_up;
+    return entry.second.searches && entry.second.shard == shard && !entry.second.given_up && !entry.second.runs_on;
   });
   if (searching > max_searches) {
     fail("single-search",

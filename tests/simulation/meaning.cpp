@@ -76,6 +76,22 @@ Meaning of_status(const core::Reply& reply, bool read) {
   }
 }
 
+// A proxy may have forwarded the request, unless its status says that it rejected it.
+Meaning of_proxy(int http_status) {
+  switch (http_status) {
+    case 401:
+      return {Class::permanent, ErrorCode::unauthenticated};
+    case 403:
+      return {Class::permanent, ErrorCode::permission_denied, false};
+    case 413:
+      return {Class::permanent, ErrorCode::out_of_range};
+    case 429:
+      return {Class::throttled, ErrorCode::throttled};
+    default:
+      return {Class::ambiguous, ErrorCode::unavailable, false};
+  }
+}
+
 // Replies to a snapshot request report "not the leader" and "no such shard" differently from other methods.
 void refine_snapshot(const core::Reply& reply, Meaning& meaning) {
   constexpr std::string_view named = "Some(NodeId(\"";
@@ -117,6 +133,8 @@ Meaning meaning_of(const core::Reply& reply, wire::Method method) {
     if (!decodes(reply, method)) meaning = {Class::permanent, ErrorCode::protocol, read};
   } else if (reply.sent != core::Sent::unknown) {
     meaning = {Class::not_processed, reply.status == 4 ? ErrorCode::deadline_exceeded : ErrorCode::unavailable};
+  } else if (reply.http_status != 0) {
+    meaning = of_proxy(reply.http_status);
   } else {
     meaning = of_status(reply, read);
   }
@@ -125,6 +143,8 @@ Meaning meaning_of(const core::Reply& reply, wire::Method method) {
                      (starts(reply, "Version mismatch") || starts(reply, "CAS failed"));
   if (meaning.kind == Class::not_leader) meaning.leader = leader_hint(reply.metadata);
   if (method == wire::Method::snapshot_shard && reply.sent == core::Sent::unknown) refine_snapshot(reply, meaning);
+  meaning.may_follow_append = meaning.kind == Class::not_leader && !read && method != wire::Method::snapshot_shard &&
+                              meaning.leader.empty() && !starts(reply, "NOT_LEADER: CAS");
   if (meaning.kind != Class::success) meaning.pause = pushback(reply.metadata);
   return meaning;
 }

@@ -28,10 +28,11 @@ struct Meaning {
   };
   Class kind = Class::success;
   ErrorCode code{};
-  bool definite = true;   ///< For a write: it is known whether it was applied.
-  Duration pause{0};      ///< The server's pushback time.
-  bool mismatch = false;  ///< The key did not have the expected version.
-  std::string leader{};   ///< The leader hint: an address or a node id.
+  bool definite = true;            ///< For a write: it is known whether it was applied.
+  Duration pause{0};               ///< The server's pushback time.
+  bool mismatch = false;           ///< The key did not have the expected version.
+  std::string leader{};            ///< The leader hint: an address or a node id.
+  bool may_follow_append = false;  ///< A refusal that a deposed leader also gives to a write in its log.
 
   [[nodiscard]] bool success() const { return kind == Class::success; }
 };

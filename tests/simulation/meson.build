@@ -1,7 +1,7 @@
 # The whole session on a virtual network and clock.
 simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'effects.cpp', 'history.cpp', 'host.cpp',
   'host_users.cpp', 'judge.cpp', 'judge_confirm.cpp', 'judge_end.cpp', 'judge_look.cpp', 'judge_retries.cpp', 'judge_tokens.cpp',
-  'judge_wire.cpp', 'linearizability.cpp', 'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp',
+  'judge_openings.cpp', 'judge_wire.cpp', 'linearizability.cpp', 'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp',
   'world.cpp', include_directories: tests_include, build_by_default: false,
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])

@@ -48,9 +48,10 @@ struct Mutation {
   using ChangeOf = std::variant<void (*)(What&)..., void (*)(What&, Mutant&)...>;
   using Cancelled = core::OpId;
   using Named = std::vector<std::string>;  // nodes
+  using Actions = std::vector<core::Action>;
   /// The type of the first parameter says what is changed.
   using Change =
-      ChangeOf<ClientOptions, Delay, core::Request, Cancelled, Named, Incoming, wire::LeaderView, SourceAnswer,
+      ChangeOf<ClientOptions, Delay, core::Request, Cancelled, Named, Incoming, wire::LeaderView, SourceAnswer, Actions,
                Outgoing, Transmitted, core::Delivery, core::Completion, core::Success, Error, core::Decide>;
 
   const char* name;    ///< Describes the defect.

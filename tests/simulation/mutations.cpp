@@ -40,6 +40,21 @@ std::string other_node(const core::Call& call, const Mutant& mutant) {
 /// Replaces the reply with this error status.
 void fail(core::Reply& reply, Code status) { reply = {reply.id, status, "Changed", Sent::unknown, {}, {}}; }
 
+bool opens(const core::Call& call) { return call.deadline - call.decided >= 1min; }
+
+/// A pending write that is stored, and whose read-back at a new leader has found the value before it; or null.
+const OperationRecord* read_stale_value(const Judge& judge) {
+  for (const std::uint64_t number : judge.pending_operations()) {
+    const OperationRecord& operation = judge.operations()[number];
+    const AttemptRecord* const look = operation.look_answered();
+    const AttemptRecord* const read = operation.read_back();
+    if (look != nullptr && read != nullptr && operation.written()->leader_changed && operation.applied() > 0 &&
+        read->value == look->value && read->value != operation.value)
+      return &operation;
+  }
+  return nullptr;
+}
+
 constexpr Mutation all[] = {
     // --- Results and callbacks.
     {"a callback is dropped", "completion",
@@ -276,6 +291,79 @@ constexpr Mutation all[] = {
      }},
     {"any number of requests try a node that does not answer", "circuit breaker",
      [](ClientOptions& options) { options.retry.breaker.failures = 0; }},
+
+    // --- Proxies and deposed leaders.
+    {"REFUSED_STREAM proves that a request was not forwarded", "proxies",
+     [](Incoming& answer) {
+       if (answer.reply.message == "REFUSED_STREAM") answer.reply.sent = Sent::refused_unprocessed;
+     }},
+    {"a proxy's 404 to a write is the node's answer", "proxies",
+     [](Incoming& answer) {
+       if (answer.attempt.is_write() && answer.reply.http_status == 404) answer.reply.http_status = 0;
+     }},
+    {"a proxy's answer to a read is the node's", "proxies",
+     [](Incoming& answer) {
+       if (!answer.attempt.is_write()) answer.reply.http_status = 0;
+     }},
+    {"a proxy's 429 is a lost connection", "proxies",
+     [](Incoming& answer) {
+       if (answer.reply.http_status == 429) answer.reply.http_status = 0;
+     }},
+    {"a write that was stored and then refused counts as not applied", "deposed leaders",
+     [](Incoming& answer) {
+       if (answer.attempt.meaning.may_follow_append && answer.attempt.server->applied > 0)
+         answer.reply.message = testing::not_leader_for_condition().text;
+     }},
+    {"the old value at a new leader proves that a write was not applied", "deposed leaders",
+     [](core::Completion& end, Mutant& mutant) {
+       if (!end.outcome && end.outcome.error().code == ErrorCode::aborted && read_stale_value(mutant.judge()) != nullptr)
+         end.outcome.error().maybe_applied = false;
+     }},
+    {"the old value at a new leader makes the client repeat a write", "deposed leaders",
+     [](Mutation::Actions& actions, Mutant& mutant) {
+       const OperationRecord* const operation = read_stale_value(mutant.judge());
+       if (operation == nullptr || operation->looks != Looks::never || mutant.scenario().options.tokens.source) return;
+       core::Call again;
+       again.id = core::CallId{any_number};
+       again.address = address_of_node(operation->read_back()->node);
+       again.method = operation->method;
+       again.payload = operation->payload;
+       again.deadline = operation->deadline;
+       again.metadata = {{"traceparent", trace_of(operation->number)}};
+       if (!operation->has_idempotency_key) actions.insert(actions.begin(), std::move(again));
+     }},
+
+    // --- Shards that are closed, or drop writes.
+    {"an opening is limited by attempt_timeout", "openings",
+     [](Outgoing& request, Mutant& mutant) {
+       if (opens(request.call)) request.call.deadline = request.call.decided + mutant.options().retry.attempt_timeout;
+     }},
+    {"the transport ends an opening after attempt_timeout", "openings",
+     [](Transmitted& request, Mutant& mutant) {
+       if (opens(request.call)) request.call.deadline = request.call.decided + mutant.options().retry.attempt_timeout;
+     }},
+    {"an opening is cancelled with its operation", "openings",
+     [](Mutation::Actions& actions, Mutant& mutant) {
+       for (const OperationRecord& operation : mutant.judge().operations()) {
+         if (operation.pending() || operation.attempts.empty()) continue;
+         const AttemptRecord& last = operation.attempts.back();
+         if (last.runs_on && !last.ended && !last.given_up) actions.emplace_back(core::CancelCall{last.call});
+       }
+     }},
+    {"a shard is opened by two requests at once", "openings",
+     [](Mutation::Actions& actions) {
+       const auto* const call = actions.empty() ? nullptr : std::get_if<core::Call>(&actions.back());
+       if (call == nullptr || !opens(*call)) return;
+       core::Call second = *call;
+       second.id = core::CallId{any_number};
+       actions.emplace_back(std::move(second));
+     }},
+    {"shards stay open when a connection fails", "openings",
+     [](Incoming& answer) {
+       if (answer.reply.sent == Sent::not_sent && answer.operation.shard != 0) answer.reply.sent = Sent::refused_unprocessed;
+     }},
+    {"an error does not say that its shard drops writes", "dropped writes",
+     [](Error& error) { error.message.clear(); }},
 
     // --- Leaders and nodes.
     {"a request does not go to the known leader", "routing",

@@ -1,5 +1,7 @@
 #include "simulation/network.hpp"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 namespace norikv::simulation {
@@ -12,6 +14,25 @@ constexpr int cancelled = 1;
 constexpr int deadline_exceeded = 4;
 constexpr int unavailable = 14;
 constexpr int unauthenticated = 16;
+
+// What a proxy answers, with the status that gRPC derives from it. HTTP status 0 is REFUSED_STREAM.
+struct ProxyAnswer {
+  int http_status = 0;
+  int status = 0;
+};
+constexpr ProxyAnswer proxy_failures[] = {{0, 14},   {0, 14},  {400, 13}, {403, 7},
+                                          {404, 12}, {500, 2}, {502, 14}, {504, 14}};
+// Only for requests that it does not forward.
+constexpr ProxyAnswer proxy_rejections[] = {{401, 16}, {413, 2}, {429, 14}};
+
+core::Reply one_of(std::span<const ProxyAnswer> answers, Dice& dice) {
+  const ProxyAnswer& answer = answers[dice.below(answers.size())];
+  core::Reply reply;
+  reply.status = answer.status;
+  reply.http_status = answer.http_status;
+  reply.message = answer.http_status == 0 ? "REFUSED_STREAM" : "HTTP " + std::to_string(answer.http_status);
+  return reply;
+}
 
 }  // namespace
 
@@ -55,7 +76,15 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
   if (misbehave(faults.refused_unprocessed))
     return end_later(id, latency(), unavailable, "GOAWAY", Sent::refused_unprocessed);
   if (misbehave(faults.broken_before)) return end_later(id, latency(), unavailable, "connection reset");
-  if (misbehave(faults.vanished_before)) return;
+  if (misbehave(faults.vanished_before)) {
+    flight.reply_vanishes = true;
+    return;
+  }
+  if (misbehave(faults.proxy_before)) {
+    core::Reply reply = dice_.chance(0.5) ? one_of(proxy_failures, dice_) : one_of(proxy_rejections, dice_);
+    return end_later(id, latency(), std::move(reply));
+  }
+  if (misbehave(faults.proxy_after)) flight.replacement = one_of(proxy_failures, dice_);
   flight.reply_vanishes = misbehave(faults.vanished_after);
   if (misbehave(faults.broken_after)) {
     if (dice_.chance(0.5)) {
@@ -88,6 +117,7 @@ void Network::answered(core::CallId id, core::Reply reply) {
   const Flight& flight = found->second;
   if (flight.reply_vanishes) return;
   if (flight.reply_breaks) return end_later(id, latency(), unavailable, "connection reset");
+  if (flight.replacement) reply = *flight.replacement;
   reply.id = id;
   agenda_.after(latency(), [this, id, node = flight.node, reply = std::move(reply)]() mutable {
     deliver(node, [this, id, reply = std::move(reply)]() mutable { end(id, std::move(reply)); });
@@ -112,6 +142,10 @@ void Network::end(core::CallId id, int status, std::string text, Sent sent) {
   end(id, std::move(reply));
 }
 
+void Network::end_later(core::CallId id, Duration delay, core::Reply reply) {
+  agenda_.after(delay, [this, id, reply = std::move(reply)]() mutable { end(id, std::move(reply)); });
+}
+
 void Network::end_later(core::CallId id, Duration delay, int status, std::string text, Sent sent) {
   agenda_.after(delay,
                 [this, id, status, text = std::move(text), sent]() mutable { end(id, status, std::move(text), sent); });
@@ -129,6 +163,10 @@ void Network::cancel(core::CallId id) {
   tell_server(found->second.server_call);
   // A reply that arrives before the cancellation completes is still delivered.
   end_later(id, dice_.chance(0.8) ? Duration{0} : dice_.up_to(5ms), cancelled, "CANCELLED");
+}
+
+bool Network::has_vanished_calls() const {
+  return std::ranges::any_of(flights_, [](const auto& each) { return each.second.reply_vanishes; });
 }
 
 std::size_t Network::calls_to(std::size_t node) const {

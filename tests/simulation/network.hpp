@@ -52,6 +52,8 @@ class Network {
 
   /// Calls and streams that have not ended.
   [[nodiscard]] std::size_t open() const { return flights_.size() + streams_.size(); }
+  /// Whether a request or its reply has vanished, and the client still waits for it.
+  [[nodiscard]] bool has_vanished_calls() const;
   [[nodiscard]] std::size_t calls_to(std::size_t node) const;
 
  private:
@@ -61,6 +63,7 @@ class Network {
     std::shared_ptr<ServerCall> server_call;
     bool reply_vanishes = false;
     bool reply_breaks = false;
+    std::optional<core::Reply> replacement;  ///< What a proxy makes of the reply.
   };
   struct Stream {
     std::size_t node = 0;
@@ -81,6 +84,7 @@ class Network {
   void answered(core::CallId id, core::Reply reply);
   void end(core::CallId id, core::Reply reply);
   void end(core::CallId id, int status, std::string text, core::Sent sent = core::Sent::unknown);
+  void end_later(core::CallId id, Duration delay, core::Reply reply);
   void end_later(core::CallId id, Duration delay, int status, std::string text, core::Sent sent = core::Sent::unknown);
   void tell_server(const std::shared_ptr<ServerCall>& server_call);
   void end_stream(core::WatchId id, int status, std::string text);

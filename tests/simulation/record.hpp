@@ -62,10 +62,13 @@ struct AttemptRecord {
   TimePoint arrived{};             ///< The reply's earliest possible arrival, as far as the client knows.
   Duration round_trip{};           ///< The shortest round trip to the node that the client had seen by then.
   Meaning meaning;
-  bool given_up = false;   ///< The client cancelled it.
-  bool searches = false;   ///< Sent while the leader was unknown.
-  std::size_t token = 0;   ///< The number of its token among those that the client received; 0 = none.
-  bool at_leader = false;  ///< Sent to the known leader.
+  bool given_up = false;        ///< The client cancelled it.
+  bool searches = false;        ///< Sent while the leader was unknown.
+  std::size_t token = 0;        ///< The number of its token among those that the client received; 0 = none.
+  bool at_leader = false;       ///< Sent to the known leader.
+  bool node_has_led = false;    ///< A view or an answer had shown its node to be the leader.
+  bool leader_changed = false;  ///< Between its acknowledgement and the read-back.
+  bool runs_on = false;         ///< A read that may open its shard. The client abandons it without cancelling it.
   std::shared_ptr<ServerRecord> server;
   std::string idempotency_key;  ///< Of a write.
   Confirmation confirmation = Confirmation::none;
@@ -203,6 +206,10 @@ struct OperationRecord {
     std::uint32_t times = 0;
     for (const AttemptRecord& attempt : attempts) times += attempt.refuted() ? 0 : attempt.server->applied;
     return times;
+  }
+  /// How often it was acknowledged and then found to be lost.
+  [[nodiscard]] std::ptrdiff_t losses() const {
+    return std::ranges::count(attempts, Confirmation::lost, &AttemptRecord::confirmation);
   }
   /// When it was applied last, among all writes; 0 = never.
   [[nodiscard]] std::uint64_t place() const {

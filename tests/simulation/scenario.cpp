@@ -23,6 +23,7 @@ void draw_cluster(Scenario& scenario, Dice& dice) {
   cluster.view_interval = dice.chance(0.7) ? 1s : std::chrono::milliseconds{dice.between(100, 3000)};
   if (cluster.profile == Profile::replicated) {
     cluster.nodes = static_cast<std::uint32_t>(dice.between(1, 5));
+    if (cluster.nodes > 1 && Dice{scenario.seed, 13}.chance(0.4)) cluster.profile = Profile::electing;
     return;
   }
   // A NoriKV 0.1.0 cluster of several nodes never elects a leader.
@@ -112,7 +113,7 @@ void draw_dialects(Scenario& scenario, Dice& dice) {
   Dialects& dialects = scenario.dialects;
   dialects.sdk_levels = dice.chance(0.15);
   dialects.missing_is_not_found = dice.chance(0.15);
-  if (scenario.cluster.profile == Profile::norikv) return;
+  if (scenario.cluster.profile != Profile::replicated) return;
   dialects.hints = dice.chance(0.8);
   dialects.hint_is_id = dice.chance(0.3);
   dialects.hint_key_is_vectors = dice.chance(0.3);
@@ -173,8 +174,25 @@ void draw_tokens(Scenario& scenario, Dice dice) {
   if (dice.chance(0.5)) tokens.revocation = 300ms + dice.up_to(3s);
 }
 
+void draw_proxy(Faults& faults, Dice dice) {
+  if (!dice.chance(0.25)) return;
+  faults.proxy_before = static_cast<double>(dice.below(100)) / 1000;
+  faults.proxy_after = static_cast<double>(dice.below(100)) / 1000;
+}
+
+// What a long log does to NoriKV 0.1.0.
+void draw_storage(Scenario& scenario, Dice dice) {
+  if (scenario.cluster.profile == Profile::replicated) return;
+  if (dice.chance(0.4)) scenario.cluster.opening = dice.up_to(dice.chance(0.5) ? 300ms : 3s);
+  if (scenario.cluster.profile != Profile::norikv || scenario.loses_writes() || !dice.chance(0.08)) return;
+  scenario.faults.dropping_shard = static_cast<std::uint32_t>(dice.below(scenario.cluster.total_shards));
+  scenario.faults.drops_after = dice.up_to(scenario.chaos);
+}
+
 // Each optional feature has its own random number generator, so it does not change runs that do not use it.
 void draw_features(Scenario& scenario) {
+  draw_proxy(scenario.faults, Dice{scenario.seed, 14});
+  draw_storage(scenario, Dice{scenario.seed, 15});
   Dice ttls{scenario.seed, 5};
   if (ttls.chance(1.0 / 3)) scenario.with_ttl = ttls.chance(0.5) ? 0.9 : 0.4;
   draw_tokens(scenario, Dice{scenario.seed, 6});
@@ -243,7 +261,10 @@ std::string Scenario::describe() const {
          util::to_text(jitter) + (options.connection.watch_topology ? "" : ", without topology streams") +
          (with_ttl > 0 ? ", with TTLs" : "") + (options.tokens.source ? ", with tokens" : "") +
          (reused > 0 ? ", with reused keys" : "") + (snapshots > 0 ? ", with snapshots" : "") +
-         (vectors > 0 ? ", with vectors" : "");
+         (vectors > 0 ? ", with vectors" : "") +
+         (faults.proxy_before + faults.proxy_after > 0 ? ", with a proxy" : "") +
+         (cluster.opening > Duration{0} ? ", openings of " + util::to_text(cluster.opening) : "") +
+         (faults.dropping_shard ? ", with a shard that drops writes" : "");
 }
 
 Scenario draw_scenario(std::uint64_t seed) {

@@ -35,17 +35,21 @@ class Dice {
 struct Faults {
   // The connection.
   double not_sent = 0;             ///< The request fails before it is sent.
-  double refused_unprocessed = 0;  ///< GOAWAY and the like.
+  double refused_unprocessed = 0;  ///< A GOAWAY names the request as not taken.
   double broken_before = 0;        ///< The connection breaks before the request arrived ...
   double broken_after = 0;         ///< ... or after it, and the reply is lost.
   double vanished_before = 0;      ///< The same two cases without an error: the request times out.
   double vanished_after = 0;
+  double proxy_before = 0;  ///< A proxy answers instead of forwarding the request ...
+  double proxy_after = 0;   ///< ... or after it.
   // The server.
   double garbage = 0;       ///< The reply's body is invalid or missing.
   double scripted = 0;      ///< A status that has nothing to do with the request.
   double slow_answer = 0;   ///< The server delays the request before processing it.
   double hostile_hint = 0;  ///< Of NOT_LEADER answers: a leader hint that is wrong.
   double commit_timeout = 0;
+  std::optional<std::uint32_t> dropping_shard;  ///< It acknowledges and drops every write, to the end of the run ...
+  Duration drops_after{0};                      ///< ... from this time on.
 
   // Events; zero = never.
   Duration outage{0};       ///< A node stops, or freezes, for a while ...

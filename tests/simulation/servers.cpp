@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <norikv/routing.hpp>
+
 #include "wire/vectors.hpp"
 
 namespace norikv::simulation {
@@ -57,6 +59,13 @@ testing::ClusterConfig with_vectors(const Scenario& scenario) {
   return config;
 }
 
+testing::ModelConfig with_ports(const Scenario& scenario) {
+  testing::ModelConfig config{scenario.cluster, {}};
+  for (std::size_t node = 0; node < scenario.cluster.nodes; ++node)
+    config.ports.push_back(static_cast<std::uint16_t>(first_port + node));
+  return config;
+}
+
 }  // namespace
 
 Servers::Servers(const Scenario& scenario, Agenda& agenda, Trace& trace)
@@ -67,11 +76,10 @@ Servers::Servers(const Scenario& scenario, Agenda& agenda, Trace& trace)
       token_dice_(scenario.seed, 7),
       authority_(agenda),
       nodes_(scenario.cluster.nodes),
+      model_(testing::make_model(with_ports(scenario), agenda.now())),
+      openings_(scenario.cluster, *model_),
+      drops_from_(agenda.now() + scenario.faults.drops_after),
       vectors_(with_vectors(scenario), agenda.now()) {
-  testing::ModelConfig config{scenario.cluster, {}};
-  for (std::size_t node = 0; node < nodes_.size(); ++node)
-    config.ports.push_back(static_cast<std::uint16_t>(first_port + node));
-  model_ = testing::make_model(std::move(config), agenda.now());
   const std::string index = wire::encode(wire::CreateIndexRequest{vectors_name, {.dimensions = 1}});
   for (testing::NodeIndex node = 0; node < nodes_.size(); ++node)
     static_cast<void>(ask_vectors(vectors_, {node, node, agenda.now()}, wire::Method::vector_create_index, index));
@@ -101,10 +109,31 @@ void Servers::serve(std::size_t node, const Shared& server_call) {
   std::optional<ServerRequest> request = decode_request(server_call->method, server_call->bytes);
   if (!request) return reply(server_call, 13, "the request does not parse");
   if (server_call->record) server_call->record->served = agenda_.now();
-  if (server_call->method == wire::Method::get) return serve_read(node, server_call, std::move(*request));
   if (wire::is_vector(server_call->method)) return serve_vector(node, server_call);
   if (server_call->method == wire::Method::snapshot_shard) return serve_snapshot(node, server_call, request->shard);
-  serve_write(node, server_call, std::move(*request));
+  const auto opening = openings_.try_begin(static_cast<testing::NodeIndex>(node), request->write.key, agenda_.now());
+  if (!opening) return serve_key(node, server_call, std::move(*request));
+  trace_("node {} begins to open shard {}", node, opening->shard);
+  poll_opening(*opening, nodes_[node].process, server_call, *request);
+}
+
+void Servers::poll_opening(const testing::Opening& opening, std::uint64_t process, const Shared& server_call,
+                           const ServerRequest& request) {
+  const Node& node = nodes_[opening.node];
+  if (!node.running || node.process != process || server_call->client_gone) {
+    trace_("node {} aborts an opening of shard {}", opening.node, opening.shard);
+    return openings_.abort(opening);
+  }
+  if (node.frozen || agenda_.now() < opening.ends)
+    return agenda_.after(20ms, [=, this] { poll_opening(opening, process, server_call, request); });
+  openings_.finish(opening, agenda_.now());
+  if (server_call->record) server_call->record->served = agenda_.now();
+  serve_key(opening.node, server_call, request);
+}
+
+void Servers::serve_key(std::size_t node, const Shared& server_call, ServerRequest request) {
+  if (server_call->method == wire::Method::get) return serve_read(node, server_call, std::move(request));
+  serve_write(node, server_call, std::move(request));
 }
 
 std::optional<std::string> Servers::refusal_of(const std::string& token) {
@@ -161,6 +190,9 @@ std::optional<Entry> Servers::stale_or(const ServerRequest& request, const std::
 
 void Servers::serve_write(std::size_t node, const Shared& server_call, ServerRequest request) {
   request.write.fate = server_call->record;
+  request.write.dropped =
+      agenda_.now() >= drops_from_ &&
+      scenario_.faults.dropping_shard == shard_of(request.write.key, scenario_.cluster.total_shards);
   auto started = model_->begin_write(static_cast<testing::NodeIndex>(node), std::move(request.write), agenda_.now());
   if (!started) return refuse(server_call, node, started.error());
   if (started->repeated) return finish_write(server_call, *started->repeated);
@@ -255,6 +287,8 @@ void Servers::refuse(const Shared& server_call, std::size_t node, const testing:
 }
 
 std::string Servers::hint_text(std::size_t node, const testing::Refusal& refusal) {
+  // A hint would claim that the write was not appended.
+  if (scenario_.cluster.profile == testing::Profile::electing) return {};
   if (misbehave(scenario_.faults.hostile_hint)) {
     switch (dice_.below(6)) {
       case 0:

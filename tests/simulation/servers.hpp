@@ -15,6 +15,7 @@
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
 #include "testing/cluster_model.hpp"
+#include "testing/openings.hpp"
 #include "testing/vector_model.hpp"
 
 namespace norikv::simulation {
@@ -54,6 +55,7 @@ class Servers {
   /// When servers of profile `norikv` were killed, which loses their times to live.
   [[nodiscard]] const std::vector<std::uint64_t>& kills() const { return kills_; }
 
+  [[nodiscard]] const testing::Openings& openings() const { return openings_; }
   [[nodiscard]] wire::View view(std::size_t node);
   [[nodiscard]] std::uint64_t view_epoch(std::size_t node);
   [[nodiscard]] TimePoint next_view(std::size_t node);
@@ -77,6 +79,9 @@ class Servers {
   };
 
   void serve(std::size_t node, const Shared& server_call);
+  void poll_opening(const testing::Opening& opening, std::uint64_t process, const Shared& server_call,
+                    const ServerRequest& request);
+  void serve_key(std::size_t node, const Shared& server_call, ServerRequest request);
   bool refuse_by_script(const Shared& server_call);
   void serve_read(std::size_t node, const Shared& server_call, ServerRequest request);
   std::optional<Entry> stale_or(const ServerRequest& request, const std::optional<Entry>& entry);
@@ -105,6 +110,8 @@ class Servers {
   Authority authority_;
   std::vector<Node> nodes_;
   std::unique_ptr<testing::ClusterModel> model_;
+  testing::Openings openings_;
+  TimePoint drops_from_;
   testing::VectorModel vectors_;
   std::vector<std::uint64_t> kills_;
   bool misbehaves_ = true;

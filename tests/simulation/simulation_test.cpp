@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint64_t seeds = 2400;
 
-/// Runs the seeds whose scenario matches `wanted`. The two cases below cover all seeds.
+/// Runs the seeds whose scenario matches `wanted`. The three cases below cover all seeds.
 template <class Wanted>
 void run_seeds(Wanted wanted) {
   std::uint64_t run = 0;
@@ -29,7 +29,7 @@ void run_seeds(Wanted wanted) {
   }
   INFO(failures);
   CHECK(failures.empty());
-  CHECK(run > seeds / 4);
+  CHECK(run > seeds / 8);
 }
 
 }  // namespace
@@ -40,6 +40,10 @@ TEST_CASE("With profile norikv no seed violates a guarantee") {
 
 TEST_CASE("With profile replicated no seed violates a guarantee") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::replicated; });
+}
+
+TEST_CASE("With profile electing no seed violates a guarantee") {
+  run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::electing; });
 }
 
 TEST_CASE("A seed replays exactly") {

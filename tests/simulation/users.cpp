@@ -225,9 +225,12 @@ void Users::check_recovered() const {
   for (const std::uint64_t number : trials_) {
     const OperationRecord& trial = host_.judge().operation(number);
     if (trial.refused || (trial.error && trial.error->code == ErrorCode::overloaded)) continue;
+    if (trial.is_write() && trial.lane() == scenario_.faults.dropping_shard) continue;
     // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
     const AttemptRecord* const write = trial.last_write();
     if (trial.error && write != nullptr && write->confirmation == Confirmation::unknown) continue;
+    // So it is if a former leader refuses: without a topology stream, nothing has told the client of the change.
+    if (write != nullptr && write->meaning.may_follow_append && !scenario_.options.connection.watch_topology) continue;
     if (trial.error)
       host_.judge().fail("recovery", trial, "it failed after all faults had ended: " + trial.error->describe());
   }

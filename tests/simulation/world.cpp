@@ -1,5 +1,6 @@
 #include "simulation/world.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <vector>
 
@@ -78,6 +79,9 @@ class World {
     for (const std::unique_ptr<Users>& users : users_) users->stop();
     if (!scenario_.leaders_possible) return pass(6s);
     pass(6s);
+    // An opening that has vanished looks like a slow one, and holds its shard for up to a minute.
+    const auto waits = [](const std::unique_ptr<Host>& host) { return host->network().has_vanished_calls(); };
+    if (std::ranges::any_of(hosts_, waits)) pass(1min);
     for (std::size_t client = 0; client < hosts_.size(); ++client) {
       if (!hosts_[client]->closing()) users_[client]->try_everything(20s);
     }
@@ -98,6 +102,19 @@ class World {
       host->check_released();
     }
     check_histories(effects);
+    check_openings();
+  }
+
+  // The servers' own count, in runs in which one client sees each restart and nothing else ends its requests.
+  void check_openings() const {
+    const Faults& faults = scenario_.faults;
+    const bool sees_restarts =
+        faults.outage == 0s || (scenario_.options.connection.watch_topology && faults.stall == 0s &&
+                                faults.stream_end == 0s && !scenario_.options.tokens.source);
+    const bool disturbed = faults.broken_after + faults.scripted + faults.proxy_before + faults.proxy_after > 0 ||
+                           faults.reset + faults.partition + faults.node_change > 0s;
+    if (hosts_.size() == 1 && sees_restarts && !disturbed && servers_.openings().overlapping() > 0)
+      throw Violation{"opened-twice", "a node opened a shard twice at once"};
   }
 
   void pass(Duration time) {
@@ -108,7 +125,8 @@ class World {
   }
 
   void check_histories(const Effects& effects) {
-    if (!scenario_.writes_are_safe()) return;
+    // The stale reads of a new leader are not linearizable, whatever the client does.
+    if (!scenario_.writes_are_safe() || scenario_.cluster.profile == testing::Profile::electing) return;
     Histories histories{scenario_, agenda_, servers_.kills(), effects};
     for (const std::unique_ptr<Host>& host : hosts_) {
       for (const OperationRecord& operation : host->judge().operations()) histories.add(operation);
