@@ -114,8 +114,8 @@ std::string message_of(const Error& error, const Target& target) {
       return mismatch_message(error);
     case ErrorCode::unavailable:
     case ErrorCode::deadline_exceeded:
-      if (never_connected(error)) return unreachable_message(error, target);
       if (waited_for_opening(error)) return opening_message(error, target);
+      if (never_connected(error)) return unreachable_message(error, target);
       if (all_attempts(error, ErrorCode::not_leader)) return no_leader_message(error, target);
       if (std::ranges::any_of(error.attempts, is_from_proxy)) break;
       if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);

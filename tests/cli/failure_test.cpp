@@ -161,7 +161,7 @@ TEST_CASE("a failed system call says what and why") {
 }
 
 TEST_CASE("a shard that is being opened needs a longer timeout, up to a minute") {
-  Error error = error_of(ErrorCode::deadline_exceeded);
+  Error error = error_of(ErrorCode::deadline_exceeded, {refused});  // from before the restart
   error.message = "shard 3 is probably being opened";
   const std::string text = client_failure(error, target).message;
   CHECK(contains(text, error.message));
