@@ -159,7 +159,8 @@ TEST_CASE("A status that is no number is UNKNOWN") {
 }
 
 TEST_CASE("HTTP/2 error codes become the statuses that gRPC gives them") {
-  CHECK(status_of_reset(code) == Status::internal);
+  for (const std::uint32_t code : {0U, 1U, 2U, 3U, 4U, 5U, 6U, 9U, 10U, 99U})
+    CHECK(status_of_reset(code) == Status::internal);
   CHECK(status_of_reset(7) == Status::unavailable);
   CHECK(status_of_reset(8) == Status::cancelled);
   CHECK(status_of_reset(11) == Status::resource_exhausted);
