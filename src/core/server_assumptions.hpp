@@ -45,7 +45,7 @@ inline constexpr double safe_write_rate = 100;
 /// Measured: with writes 1 ms apart 9 % are lost, at 0.5 ms 47 %, and fewer are stored per second.
 inline constexpr double highest_write_rate = 1000;
 
-/// So many losses of one write are unlikely to be collisions, which need two repetitions within about 5 ms of the
+/// So many losses in a row are unlikely to be collisions, which need two repetitions within about 5 ms of the
 /// `contention_jitter`. Observed: a shard that is restarted after about 74 MB of writes drops every write.
 inline constexpr std::uint32_t losses_of_a_dropping_shard = 3;
 

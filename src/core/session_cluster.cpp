@@ -78,12 +78,13 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
   const auto watch = [&](Operation& op) {
     if (router_.hangs_at_old_leader(op) && !env_.timers.pending(op.timers.second)) schedule_second(op, now);
   };
+  std::vector<std::pair<Operation*, step::Fail>> failed;
   for (const std::uint32_t shard : shards) {
     search_.mark_changed(shard);
     confirmer_.on_leader_change(shard);
     resume_opening_waiters(shard);
     operations_.for_each_of_shard(shard, [&](Operation& op) {
-      op.write.on_leader_change(write_context(now));
+      if (auto failure = op.write.on_leader_change(write_context(now))) failed.emplace_back(&op, std::move(*failure));
       watch(op);
     });
   }
@@ -92,6 +93,7 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
     op.leave_queue();
     operations_.resume(op);
   }
+  for (const auto& [op, failure] : failed) fail(op->id(), failure.why.code, failure.why.detail, now);
   if (changes.nodes_changed) {  // a leader's node may not be down any more
     search_.mark_all_changed();
     operations_.for_each(watch);

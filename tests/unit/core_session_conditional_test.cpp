@@ -197,7 +197,7 @@ TEST_CASE("A missing key whose write was refused is looked at again, and the fun
   const std::uint32_t max_rounds = GENERATE(1u, 2u);
   Script script{watched_nodes(2)};
   script.claims(0, {4});
-  script.claims(1, {});
+  script.claims(1, {}, {4});
   std::uint32_t calls = 0;
   const auto update =
       script.update(4, [&](const auto& entry) { return ++calls, append_x(entry); }, {.max_rounds = max_rounds});

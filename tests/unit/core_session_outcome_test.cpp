@@ -76,6 +76,19 @@ TEST_CASE("A read-back across a change of leader can confirm a write, but not di
   CHECK((value == "old+" ? update.succeeded() : update.error().maybe_applied));
 }
 
+// Seen on three real nodes: the update found its own value at the successor, and was applied again.
+TEST_CASE("A write that its leader has lost may be stored on other nodes") {
+  const bool leader_changes = GENERATE(true, false);
+  Led script{confirming(2)};
+  const auto update = script.update(1, append);
+  script.answer(script.expect(a_get, 0), found("old", 3));
+  script.answer(script.expect(a_put, 0), written(4));
+  script.answer(script.expect(a_get, 0), found("old", 3));
+  REQUIRE(update.pending());
+  leader_changes ? script.claims(1, {1}) : script.cancel(update);
+  CHECK(update.error().maybe_applied);
+}
+
 TEST_CASE("A proxy's answer leaves a write unknown, and a read is retried") {
   const int http_status = GENERATE(200, 400, 404, 500, 502, 503, 504);
   Led script;
@@ -131,6 +144,22 @@ TEST_CASE("A shard that drops every write is named in the errors, and in one war
   }
   REQUIRE(script.warnings.size() == 1);
   CHECK(script.warnings.front().kind == WarningKind::writes_dropped);
+}
+
+TEST_CASE("A shard that drops new keys is noticed although it answers too slowly to prove a loss") {
+  Led script{confirming(1)};
+  for (int i = 1; i <= 6; ++i) {
+    CHECK(script.warnings.empty());
+    const auto put = script.put(0);
+    while (script.quiet()) script.wait(10ms);
+    for (const Answer& answer : {missing(), written(9), missing()}) {
+      script.wait(150ms);
+      script.answer(script.unanswered().at(0), answer);
+    }
+    CHECK(put.error().maybe_applied);
+    CHECK((put.error().message.find("never stored") != std::string::npos) == (i >= 3));
+  }
+  CHECK(script.warnings.size() == 1);
 }
 
 TEST_CASE("A slow read-back postpones the verdict on an unanswered write by exactly lane_settle") {

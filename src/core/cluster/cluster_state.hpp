@@ -114,7 +114,7 @@ class ClusterState {
   [[nodiscard]] bool has_opened(std::size_t index, std::uint32_t shard) const {
     const Node& node = nodes_[index];
     return node.answered[shard] || !server::opens_on_request(shard) ||
-           (lists(index, shard) && node.view.last_view >= node.possible_restart);
+           (lists(index, shard) && node.view.last_view > node.possible_restart);
   }
   /// Whether the node's latest view has the shard.
   [[nodiscard]] bool lists(std::size_t node, std::uint32_t shard) const {

@@ -105,8 +105,9 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
   finding.late = write.answered && now - write.at - write.round_trip > server::read_back_window / 2;
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
+  // Any change of the key shows that the shard stores writes.
+  if (write.before && write.before->version != version_of(found)) losses_.erase(request.shard);
   if (finding.fate == Fate::kept && own && write.answered) {
-    dropping_.erase(request.shard);
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
   }
@@ -114,18 +115,26 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
 }
 
 std::string never_stored(std::uint32_t losses) {
-  return "acknowledged " + (losses == 1 ? "once" : std::to_string(losses) + " times") +
-         ", never stored (see docs/server.md#storage-faults)";
+  return "writes to this shard were acknowledged " + std::to_string(losses) +
+         " times, never stored (see docs/server.md#storage-faults)";
 }
 
-void Confirmer::warn_dropped(std::uint32_t shard, const std::string& node, std::uint32_t losses) {
-  if (!dropping_.insert(shard).second) return;
+std::uint32_t Confirmer::count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now) {
+  Losses& losses = losses_[shard];
+  if (sent < losses.last) return losses.in_a_row;
+  losses.last = now;
+  if (++losses.in_a_row >= 2 * server::losses_of_a_dropping_shard) warn_dropped(shard, node);
+  return losses.in_a_row;
+}
+
+void Confirmer::warn_dropped(std::uint32_t shard, const std::string& node) {
+  Losses& losses = losses_[shard];
+  if (std::exchange(losses.warned, true)) return;
   WarningEvent event;
   event.kind = WarningKind::writes_dropped;
   event.node = node;
   event.shard = shard;
-  event.message =
-      "shard " + std::to_string(shard) + " on " + node + " seems to drop writes: one was " + never_stored(losses);
+  event.message = "shard " + std::to_string(shard) + " on " + node + ": " + never_stored(losses.in_a_row);
   env_.out.deliveries.emplace_back(std::move(event));
 }
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <unordered_set>
+#include <unordered_map>
 #include <vector>
 
 #include "core/operations/request.hpp"
@@ -34,7 +34,7 @@ struct WriteHistory {
   std::optional<Acknowledgement> acknowledged;  ///< Until a read-back disproves it.
 };
 
-/// Describes a write that was lost again and again, for errors and warnings.
+/// Describes a shard that drops writes, for errors and warnings.
 [[nodiscard]] std::string never_stored(std::uint32_t losses);
 
 /// Finds out whether writes have taken effect, because NoriKV 0.1.0 acknowledges some that it loses. It keeps what is
@@ -78,9 +78,11 @@ class Confirmer {
   };
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
                               TimePoint now);
+  /// An acknowledged write is not stored. Returns how many of the shard were not in a row, and warns if they are many.
+  /// Writes that overlap count once, because they may have collided.
+  [[nodiscard]] std::uint32_t count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now);
   /// Warns that a shard drops writes: once, until it has stored one again.
-  void warn_dropped(std::uint32_t shard, const std::string& node, std::uint32_t losses);
-  [[nodiscard]] bool drops_writes(std::uint32_t shard) const { return dropping_.contains(shard); }
+  void warn_dropped(std::uint32_t shard, const std::string& node);
 
   // Writes that are not read back.
   /// Warns once that a node forbids reading.
@@ -95,6 +97,11 @@ class Confirmer {
     bool reliable = false;                 // its last acknowledgement had a real term
     std::optional<Duration> round_trip{};  // of the quickest read
   };
+  struct Losses {
+    std::uint32_t in_a_row = 0;
+    TimePoint last{};
+    bool warned = false;
+  };
 
   [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
   void warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
@@ -107,7 +114,7 @@ class Confirmer {
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimerId loop_check_;
-  std::unordered_set<std::uint32_t> dropping_;  // shards that were warned about
+  std::unordered_map<std::uint32_t, Losses> losses_;  // by shard
   bool warned_ = false;
 };
 

@@ -117,10 +117,16 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
 
 // --- 4. the read-back ---
 
-void WriteFsm::on_leader_change(const WriteContext& context) {
-  std::optional<Acknowledgement>& acknowledged = history_.acknowledged;
-  if (!acknowledged || context.cluster.node_count() == 1) return;  // a single node has no successor
-  if (context.cluster.known_leader(request_.shard) != acknowledged->node) acknowledged->leader_changed = true;
+std::optional<step::Fail> WriteFsm::on_leader_change(const WriteContext& context) {
+  if (context.cluster.node_count() == 1) return std::nullopt;  // a single node has no successor
+  const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
+  if (history_.acknowledged) {
+    if (leader != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
+  } else if (lost_by_ && leader != lost_by_) {
+    return fail_with(ErrorCode::aborted,
+                     "the leader has changed after it lost this write, which its successor may have");
+  }
+  return std::nullopt;
 }
 
 WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& call,
@@ -139,11 +145,11 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
       context.pipeline.on_kept(request_.place(), finding.late);
       return succeed(finding.version);
     case Fate::lost:
-      if (history_.acknowledged) return on_lost(context, call.node);
+      if (history_.acknowledged) return on_lost(context);
       read_at_ = context.now;
       return enter(Stage::request);  // the retry of an unanswered write, under its idempotency key
     case Fate::conflict:
-      history_.acknowledged.reset();
+      discard_acknowledgement(context);
       context.pipeline.on_conflict(request_.place(), context.now);
       if (!may_decide_again()) return fail_condition(found);
       request_.conditional->decided = false;
@@ -154,9 +160,18 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
   return on_unconfirmed(context, found);
 }
 
-/// The write was acknowledged and had no effect, so it starts over.
-WriteStep WriteFsm::on_lost(const WriteContext& context, std::size_t node) {
+/// The leader has not applied the write. That holds only while it leads: it may have replicated the write before
+/// another one overwrote it in its own log.
+void WriteFsm::discard_acknowledgement(const WriteContext& context) {
+  if (context.cluster.node_count() > 1) lost_by_ = history_.acknowledged->node;
   history_.acknowledged.reset();
+}
+
+/// The write was acknowledged and had no effect, so it starts over.
+WriteStep WriteFsm::on_lost(const WriteContext& context) {
+  const std::string& node = context.cluster.address(history_.acknowledged->node);
+  losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
+  discard_acknowledgement(context);
   context.pipeline.on_lost(request_.place(), context.now);
   // The server would skip it under its old key.
   if (request_.has_idempotency_key) idempotency_key_ = context.env.random.token();
@@ -165,12 +180,10 @@ WriteStep WriteFsm::on_lost(const WriteContext& context, std::size_t node) {
   // On a shard that drops writes, one that the deadline interrupts would turn "not applied" into "unknown".
   const TimePoint starts = std::get<step::Send>(again).not_before.value_or(context.now);
   const bool has_time = starts + 2 * server::slowest_prompt_answer < request_.deadline;
-  ++losses_;
-  is_dropped_ = losses_ >= server::losses_of_a_dropping_shard || context.confirmer.drops_writes(request_.shard);
-  const bool gives_up = is_dropped_ && !has_time;
-  if (gives_up || losses_ == 2 * server::losses_of_a_dropping_shard)
-    context.confirmer.warn_dropped(request_.shard, context.cluster.address(node), losses_);
-  if (gives_up) return fail_with(ErrorCode::aborted, "the shard does not store this write");
+  if (losses_ >= server::losses_of_a_dropping_shard && !has_time) {
+    context.confirmer.warn_dropped(request_.shard, node);
+    return fail_with(ErrorCode::aborted, "the shard does not store this write");
+  }
   context.env.counters.writes.lost_writes_repeated.add();
   return again;
 }
@@ -187,6 +200,10 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
   if (request_.user_idempotency_key) {
     failure.why.detail += ", and the server skips further writes with its idempotency key";
     failure.why.do_not_retry = true;
+  } else if (!found) {
+    // A shard that drops writes answers too slowly to prove the loss of a new key.
+    const std::string& node = context.cluster.address(history_.acknowledged->node);
+    losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
   }
   return failure;
 }
@@ -283,9 +300,9 @@ step::Fail WriteFsm::fail_condition(const std::optional<Entry>& found) const {
 void WriteFsm::explain(Error& error) const {
   // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
   const bool may_be_repetition = error.code == ErrorCode::precondition_failed && request_.user_idempotency_key;
-  if (history_.unknown_outcome || history_.acknowledged || may_be_repetition) error.maybe_applied = true;
-  if (is_dropped_)
-    error.message += "; the write was " + never_stored(losses_);
+  if (history_.unknown_outcome || history_.acknowledged || lost_by_ || may_be_repetition) error.maybe_applied = true;
+  if (losses_ >= server::losses_of_a_dropping_shard)
+    error.message += "; " + never_stored(losses_);
   else if (history_.acknowledged)
     error.message += "; the write was acknowledged, but could not be confirmed";
 }

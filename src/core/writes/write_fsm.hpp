@@ -73,7 +73,7 @@ class WriteFsm {
   /// `stream`: the topology stream to the node.
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
-  void on_leader_change(const WriteContext& context);
+  [[nodiscard]] std::optional<step::Fail> on_leader_change(const WriteContext& context);
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
                                        const std::optional<Entry>& found);
   /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.
@@ -97,7 +97,8 @@ class WriteFsm {
   void explain(Error& error) const;
 
  private:
-  [[nodiscard]] WriteStep on_lost(const WriteContext& context, std::size_t node);
+  void discard_acknowledgement(const WriteContext& context);
+  [[nodiscard]] WriteStep on_lost(const WriteContext& context);
   [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
   [[nodiscard]] Decision on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry);
   [[nodiscard]] Decision on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry);
@@ -111,10 +112,10 @@ class WriteFsm {
   Request& request_;
   Stage stage_ = Stage::request;
   bool has_place_ = false;
-  bool unreadable_ = false;   // the server forbids reading the key, so an acknowledgement must be trusted
-  bool is_dropped_ = false;   // its losses are unlikely to be collisions
-  std::uint32_t losses_ = 0;  // acknowledgements that the read-back has disproved
-  wire::Payload get_;         // of the key
+  bool unreadable_ = false;             // the server forbids reading the key, so an acknowledgement must be trusted
+  std::uint32_t losses_ = 0;            // of its shard in a row, up to this write's last one
+  std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
+  wire::Payload get_;                   // of the key
   std::string idempotency_key_;
   WriteHistory history_;
   TimePoint read_at_{};                      // when the key was last seen as in `history_.before`
