@@ -174,7 +174,9 @@ TEST_CASE("(13) Each put gives its key a new, greater version") {
 
 TEST_CASE("(13) A get returns the version of the preceding put, unless the server has restarted") {
   if (endpoint().may_lack(Feature::common_versions)) return skip("needs NORIKV_TEST_PROFILE=norikv or replicated");
-  Guest guest{endpoint().options()};
+  ClientOptions options = endpoint().options();
+  options.writes.confirm = Confirm::never;  // a confirmed put returns the version of its read-back
+  Guest guest{options};
   const std::string key = fresh_key();
   const auto put = guest.put(key, "value");
   REQUIRE(ended(put) == "ok");
