@@ -4,18 +4,29 @@ import time
 
 from ledger import Ledger
 from programs import KEY_OF_SHARD_1, PATIENCE, Case, client, documented, killed_server, main, real_server
+from proxies import Haproxy, Nginx
 
 
 class Restarts(Case):
-    def test_under_load(self):
-        """after a kill under load from one client each shard is opened once, and every report is true"""
-        server, ledger = self.use(real_server()), Ledger()
-        with ledger.load(self.use(client(server)), users=16):
+    def kill_under_load(self, server, caller):
+        ledger = Ledger()
+        with ledger.load(caller, users=16):
             ledger.await_successes(100)
             server.do("restart")
             ledger.await_successes(150)
         self.assertEqual(server.openings(), {1: 1, 2: 1, 3: 1})
         self.assertEqual(ledger.audit(server), {})
+
+    def test_under_load(self):
+        """after a kill under load from one client each shard is opened once, and every report is true"""
+        server = self.use(real_server())
+        self.kill_under_load(server, self.use(client(server)))
+
+    def test_behind_proxies(self):
+        """the same holds behind a proxy, where the client's connection outlasts the restart"""
+        for kind in (Nginx, Haproxy):
+            with self.subTest(kind.name), real_server() as server, kind(server) as proxy, client(proxy, **proxy.credentials) as caller:
+                self.kill_under_load(server, caller)
 
     def test_shutdown(self):
         """what was confirmed before a shutdown is there after it"""
@@ -69,8 +80,12 @@ class Restarts(Case):
         self.expect(caller.call("put", 0, "value"), "failed", r"acknowledged \d+ times, never stored.*#storage-faults")
         self.expect(caller.call("warnings"), "ok", "writes_dropped")
         self.expect(caller.call("get", 0), "ok", "^f+$")
-        # Such a shard answers the read-back late, so another client could have removed a new key by then.
-        self.assertNotEqual(caller.call("put", "new", "value").verdict, "ok")
+        # A put of a new key is not repeated there, so the losses of several puts must add up.
+        inserter = self.use(client(server))
+        outcomes = [inserter.call("put", f"new{i}", "value") for i in range(8)]
+        self.assertNotIn("ok", [each.verdict for each in outcomes])
+        self.assertIn("never stored", outcomes[-1].text)
+        self.expect(inserter.call("warnings"), "ok", "writes_dropped")
 
 
 if __name__ == "__main__":
