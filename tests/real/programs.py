@@ -1,6 +1,7 @@
 """The servers and clients that the tests of this folder start. Each is a context manager."""
 
 import contextlib
+import fcntl
 import itertools
 import os
 import re
@@ -134,24 +135,22 @@ class Server(Program):
     def await_open(self, shard):
         wait_until(lambda: f"Shard {shard} created" in self.log(), f"shard {shard} is open")
 
-    def freeze_in_opening(self):
-        wait_until(self.openings, "an opening begins")
-        os.kill(self.pid, signal.SIGSTOP)
+    @contextlib.contextmanager
+    def slow_opening(self, shard):
+        """The server can't finish opening the shard before the block ends, and serves everything else.
 
-    def prolong_opening(self, seconds):
-        """Waits until the server begins to open a shard, and then lets it run for only 1 ms in 100.
-
-        After a kill an opening takes about 0.7 s of CPU time, so it lasts until this returns. Writing a log that takes
-        as long to replay would take minutes.
+        A lease on a file makes other processes wait in open(), for up to 45 s. Writing a log that takes seconds to replay
+        would take minutes.
         """
-        self.freeze_in_opening()
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            os.kill(self.pid, signal.SIGSTOP)
-            time.sleep(0.1)
-            os.kill(self.pid, signal.SIGCONT)
-            time.sleep(0.001)
-        assert not re.search(r"Shard [1-9]\d* created", self.log()), "the opening was too fast for this test"
+        logs = list(self.folder.glob(f"data/**/shard-{shard}/**/*.wal"))
+        assert logs, f"shard {shard} has no log"
+        with contextlib.ExitStack() as files:
+            for log in logs:
+                file = files.enter_context(log.open("rb"))
+                fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # the default, SIGIO, would end this process
+                fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            yield
+            assert shard in self.openings() and f"Shard {shard} created" not in self.log(), "no opening was delayed"
 
 
 def real_server(shards=4):

@@ -3,19 +3,22 @@
 import os
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 
 from ledger import Ledger
-from programs import BUILD, KEY_OF_SHARD_1, NORIKV, PATIENCE, ROOT, Caller, Case, Program, killed_server, main, real_server
+from programs import BUILD, KEY_OF_SHARD_1, NORIKV, ROOT, Caller, Case, Program, killed_server, main, real_server, wait_until
 
 
 class Command(Case):
     def test_slow_opening(self):
         """get waits for one opening that takes longer than an attempt may"""
         server = self.use(killed_server())
-        command = self.use(Program(NORIKV, "get", KEY_OF_SHARD_1, "--nodes", server.address, "--shards", server.shards, "--timeout", "30s"))
-        server.prolong_opening(3)
+        with server.slow_opening(1):
+            command = self.use(Program(NORIKV, "get", KEY_OF_SHARD_1, "--nodes", server.address, "--shards", server.shards, "--timeout", "30s"))
+            wait_until(server.openings, "an opening begins")
+            time.sleep(3)
         self.assertEqual((command.process.stdout.read(), command.process.wait()), ("kept", 0))
         self.assertEqual(server.openings(), {1: 1})
 
@@ -36,9 +39,9 @@ class Node(Case):
         """with default options an opening outlasts the call that began it, whose error names it"""
         server = self.use(killed_server())
         caller = self.client(server)
-        waiting = caller.start("get", KEY_OF_SHARD_1)
-        server.prolong_opening(6)
-        self.expect(waiting.result(PATIENCE), "failed", "being opened")
+        with server.slow_opening(1):
+            self.expect(caller.call("get", KEY_OF_SHARD_1), "failed", "being opened")
+            time.sleep(1.5)  # longer than an attempt, with no call waiting
         server.await_open(1)
         self.assertEqual(caller.call("get", KEY_OF_SHARD_1), ("ok", "kept"))
         self.assertEqual(server.openings(), {1: 1})
@@ -47,10 +50,10 @@ class Node(Case):
         """an opening does not keep the program running"""
         server = self.use(killed_server())
         caller = self.client(server)
-        caller.start("get", KEY_OF_SHARD_1)
-        server.freeze_in_opening()
-        caller.process.stdin.close()
-        self.assertEqual(caller.process.wait(20), 0)  # the call takes 5 s, the opening request may run for 60
+        with server.slow_opening(1):
+            caller.start("get", KEY_OF_SHARD_1)
+            caller.process.stdin.close()
+            self.assertEqual(caller.process.wait(20), 0)  # the call takes 5 s, the opening request may run for 60
 
     def test_under_load(self):
         """after a kill under load each shard is opened once, and every report is true"""

@@ -50,10 +50,10 @@ class Restarts(Case):
         """with default options an opening outlasts the operations that wait for it, and their errors name it"""
         server = self.use(killed_server())
         caller = self.use(client(server))
-        waiting = [caller.start("get", KEY_OF_SHARD_1), caller.start("put", KEY_OF_SHARD_1, "unsent")]
-        server.prolong_opening(6)
-        for each in waiting:
-            self.expect(each.result(PATIENCE), "failed", "being opened")
+        with server.slow_opening(1):
+            for each in [caller.start("get", KEY_OF_SHARD_1), caller.start("put", KEY_OF_SHARD_1, "unsent")]:
+                self.expect(each.result(PATIENCE), "failed", "being opened")
+            time.sleep(1.5)  # longer than an attempt, with no operation waiting
         server.await_open(1)
         self.assertEqual(caller.call("get", KEY_OF_SHARD_1), ("ok", "kept"))
         self.assertEqual(server.openings(), {1: 1})
@@ -61,10 +61,8 @@ class Restarts(Case):
     def test_close(self):
         """an opening does not delay the client's end"""
         server = self.use(killed_server())
-        with client(server, seconds=2) as caller:
-            waiting = caller.start("get", KEY_OF_SHARD_1)
-            server.freeze_in_opening()
-            self.expect(waiting.result(PATIENCE), "failed")
+        with server.slow_opening(1), client(server, seconds=2) as caller:
+            self.expect(caller.call("get", KEY_OF_SHARD_1), "failed")
             start = time.monotonic()
         self.assertLess(time.monotonic() - start, 10)  # the opening request may run for 60 s
 
