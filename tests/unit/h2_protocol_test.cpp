@@ -186,12 +186,13 @@ TEST_CASE("A status of gRPC counts whatever HTTP says") {
   CHECK(concluded({{":status", "200"}, {"content-type", "application/grpc"}, {"grpc-status", "0"}}).status == 0);
 }
 
-TEST_CASE("An answer without gRPC's status gets one from HTTP, or is UNKNOWN") {
+TEST_CASE("An answer without gRPC's status does not count as the node's") {
   CHECK(concluded({{":status", "503"}, {"content-type", "text/html"}}).status == Status::unavailable);
-  CHECK(concluded({{":status", "404"}}).status == Status::unimplemented);
-  CHECK(concluded({{":status", "200"}, {"content-type", "text/html"}}).status == Status::unknown);
-  CHECK(concluded({{":status", "200"}, {"content-type", "application/grpc"}}).status == Status::unknown);
-  CHECK(concluded({}).status == Status::unknown);
+  CHECK(concluded({{":status", "404"}}).status == Status::unavailable);
+  CHECK(concluded({{":status", "404"}}).http_status == 404);
+  CHECK(concluded({{":status", "200"}, {"content-type", "text/html"}}).status == Status::unavailable);
+  CHECK(concluded({{":status", "200"}, {"content-type", "application/grpc"}}).status == Status::unavailable);
+  CHECK(concluded({}).status == Status::unavailable);
 }
 
 TEST_CASE("Only wanted metadata is kept, limited in count and size") {
