@@ -203,10 +203,7 @@ void Judge::warning(const WarningEvent& event) {
   if (event.kind == WarningKind::write_collision) return collisions_.push_back(event);
   if (event.kind == WarningKind::writes_unconfirmed && std::ranges::any_of(operations_, &OperationRecord::unreadable))
     return;
-  const auto dropped = [&](const OperationRecord& each) {
-    return each.shard == event.shard && each.losses() >= many_losses;
-  };
-  if (event.kind == WarningKind::writes_dropped && std::ranges::any_of(operations_, dropped)) {
+  if (event.kind == WarningKind::writes_dropped && unseen_writes(event.shard) >= many_losses) {
     said_to_drop_.insert(event.shard);
     return;
   }
@@ -215,7 +212,7 @@ void Judge::warning(const WarningEvent& event) {
 
 void Judge::after_turn(core::Session& session) {
   if (!session.deliveries().empty()) return;  // more turns follow at once
-  check_moved();
+  check_moved(session.cluster_state());
   last_turn_ = agenda_.now();
   check_queues();
   for (const std::uint64_t number : pending_) {

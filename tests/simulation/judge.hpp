@@ -102,6 +102,7 @@ class Judge {
     TimePoint started{};
     std::optional<TimePoint> moved;  // since when another node is known to lead the shard ...
     std::int32_t leader = -1;        // ... which is this one
+    bool leader_doubted = false;     // at the end of the last turn
     bool cold = false;               // nothing had shown that its shard is open
     bool runs_on = false;            // see `AttemptRecord`
     TimePoint overdue{};             // if it runs on: when another `attempt_timeout` has passed
@@ -135,7 +136,7 @@ class Judge {
   void check_single_search(std::uint32_t shard) const;
   void check_room(const OperationRecord& latest) const;
   void check_queues() const;
-  void check_moved() const;
+  void check_moved(const core::ClusterState& state);
   [[nodiscard]] bool has_failed_lately(std::int32_t node) const;
   void check_members(const ClusterView& view) const;
   [[nodiscard]] bool repeats_where_it_was(const OperationRecord& operation, std::size_t node) const;
@@ -181,6 +182,7 @@ class Judge {
   void check_confirmed(const OperationRecord& operation) const;
   [[nodiscard]] bool judged_by_read(const OperationRecord& operation) const;
   void note_leaders(const ClusterView& before, const ClusterView& after);
+  [[nodiscard]] std::ptrdiff_t unseen_writes(std::uint32_t shard) const;
   void check_dropped(const OperationRecord& operation) const;
   [[nodiscard]] static bool gave_up_as_dropped(const OperationRecord& operation);
   void check_refuted(const OperationRecord& operation) const;
@@ -259,10 +261,11 @@ class Judge {
   std::map<std::size_t, wire::View> last_views_;  // by node
   std::vector<WarningEvent> collisions_;
   std::set<std::size_t> named_;
-  std::set<std::size_t> members_;                // the nodes in the client's view
-  std::map<std::size_t, OpenShards> open_;       // by node
-  std::set<std::uint32_t> said_to_drop_;         // shards
-  std::map<std::size_t, std::uint32_t> silent_;  // by node: consecutive requests without an answer
+  std::set<std::size_t> members_;                       // the nodes in the client's view
+  std::map<std::size_t, OpenShards> open_;              // by node
+  std::map<std::uint32_t, std::uint64_t> last_stored_;  // by shard: stamp of a read-back that found a change
+  std::set<std::uint32_t> said_to_drop_;                // shards
+  std::map<std::size_t, std::uint32_t> silent_;         // by node: consecutive requests without an answer
   std::vector<BudgetStep> budget_steps_;
   std::optional<TimePoint> closes_at_;
   TimePoint last_turn_{};                        // of the client's loop, before this one

@@ -92,6 +92,9 @@ void Judge::note_leaders(const ClusterView& before, const ClusterView& after) {
     OperationRecord& operation = operations_[number];
     const std::int32_t leader = believed_leader(after, operation.shard);
     if (leader == believed_leader(before, operation.shard)) continue;
+    if (operation.lost_by && leader != static_cast<std::int32_t>(*operation.lost_by) &&
+        operation.written()->confirmation != Confirmation::awaited)
+      operation.loser_deposed = true;
     for (AttemptRecord& write : operation.attempts) {
       if (write.confirmation == Confirmation::awaited && leader != static_cast<std::int32_t>(write.node))
         write.leader_changed = true;
@@ -131,6 +134,9 @@ void Judge::confirm(OperationRecord& operation, AttemptRecord& attempt) {
     return;
   }
   if (attempt.stage != Stage::confirm || attempt.given_up) return;
+  const AttemptRecord* const look = operation.look_answered();
+  if (attempt.version != (look != nullptr ? look->version : operation.wanted))
+    last_stored_[operation.shard] = attempt.answered;
   auto write = std::ranges::find(operation.attempts, Confirmation::awaited, &AttemptRecord::confirmation);
   if (write == operation.attempts.end()) {
     const auto silent = std::find_if(operation.attempts.rbegin(), operation.attempts.rend(), [](const auto& each) {
@@ -142,6 +148,7 @@ void Judge::confirm(OperationRecord& operation, AttemptRecord& attempt) {
   }
   if (attempt.node != write->node) write->leader_changed = true;
   write->confirmation = outcome_of_acknowledged(operation, *write, attempt);
+  if (write->refuted() && members_.size() > 1) operation.lost_by = write->node;
   if (write->confirmation == Confirmation::kept && write->value != missing && write->value == attempt.value) {
     const Duration took = write->arrived - write->started;
     usual_write_ = usual_write_ ? (*usual_write_ * 7 + took) / 8 : took;
@@ -167,6 +174,8 @@ void Judge::check_read(const OperationRecord& operation, Stage stage) const {
 /// Checks a write request: the first one, or a retry after an unknown outcome or a loss.
 void Judge::check_sent(const OperationRecord& operation, const ServerRequest& request) const {
   if (operation.is_vector() || operation.is_snapshot()) return;
+  if (operation.loser_deposed)
+    fail("repeated-after-unknown", operation, "it is repeated, and the new leader may have it");
   const AttemptRecord* const earlier = operation.last_write();
   const AttemptRecord* const look = operation.look_answered();
   const Confirm confirm = scenario_.options.writes.confirm;
@@ -252,20 +261,35 @@ void Judge::check_refuted(const OperationRecord& operation) const {
 
 /// Whether the operation has ended right after a loss.
 bool Judge::gave_up_as_dropped(const OperationRecord& operation) {
-  return operation.error->code == ErrorCode::aborted && operation.losses() > 0 &&
+  return operation.error->code == ErrorCode::aborted && operation.losses() > 0 && !operation.loser_deposed &&
          operation.written()->confirmation == Confirmation::lost && operation.attempts.back().stage == Stage::confirm;
+}
+
+/// How many acknowledged writes of the shard their read-back did not show.
+std::ptrdiff_t Judge::unseen_writes(std::uint32_t shard) const {
+  std::ptrdiff_t count = 0;
+  for (const OperationRecord& operation : operations_) {
+    if (operation.shard != shard) continue;
+    count += operation.losses() + std::ranges::count_if(operation.attempts, [](const AttemptRecord& each) {
+               return each.succeeded() && each.confirmation == Confirmation::unknown;
+             });
+  }
+  return count;
 }
 
 void Judge::check_dropped(const OperationRecord& operation) const {
   const std::string& message = operation.error->message;
-  const std::ptrdiff_t losses = operation.losses();
-  const std::string count =
-      "acknowledged " + (losses == 1 ? "once" : std::to_string(losses) + " times") + ", never stored";
-  // After a warning about the shard, one loss is enough.
-  const bool may_say = losses >= many_losses || (losses > 0 && said_to_drop_.contains(operation.shard));
-  const bool says = message.find("never stored") != std::string::npos;
-  if (says ? !may_say || message.find(count) == std::string::npos : losses >= many_losses)
-    fail("dropped", operation, "it was " + count + ", and its error says: " + message);
+  const bool says = message.find(" times, never stored") != std::string::npos;
+  if (says) {
+    constexpr std::string_view before_count = "acknowledged ";
+    const std::ptrdiff_t count = std::stol(message.substr(message.rfind(before_count) + before_count.size()));
+    if (count < many_losses || count > unseen_writes(operation.shard))
+      fail("dropped", operation, "its error has a wrong count: " + message);
+  }
+  const auto stored = last_stored_.find(operation.shard);
+  const bool in_a_row = stored == last_stored_.end() || stored->second < operation.begin;
+  if (!says && in_a_row && operation.losses() >= many_losses)
+    fail("dropped", operation, "its error does not say that it was never stored");
   if (gave_up_as_dropped(operation) && !said_to_drop_.contains(operation.shard))
     fail("dropped", operation, "there was no warning");
 }

@@ -92,7 +92,7 @@ void Judge::check_code(const OperationRecord& operation) const {
       [[fallthrough]];
     default:
       if (error.code == ErrorCode::unauthenticated && source_failed(operation)) return;  // it waited for a token
-      if (gave_up_as_dropped(operation)) return;
+      if (gave_up_as_dropped(operation) || (operation.loser_deposed && error.code == ErrorCode::aborted)) return;
       if (judged_by_client(operation)) return check_judged(operation);
       if (judged_by_read(operation)) return check_refuted(operation);
       // Some node has the shard, even if the last reply was NOT_FOUND.
@@ -130,7 +130,7 @@ void Judge::check_attempts(const OperationRecord& operation) const {
 }
 
 void Judge::check_maybe_applied(const OperationRecord& operation) const {
-  const bool unknown = operation.outcome_unknown();
+  const bool unknown = operation.outcome_unknown() || operation.lost_by;
   // The error cannot reflect a reply that arrived after the request was abandoned.
   const bool given_up = std::any_of(operation.attempts.begin(), operation.attempts.end(),
                                     [](const AttemptRecord& each) { return each.is_write() && each.given_up; });
@@ -144,7 +144,7 @@ void Judge::check_maybe_applied(const OperationRecord& operation) const {
 
 // A retryable failure must be retried as long as the deadline allows.
 void Judge::check_retried(const OperationRecord& operation) const {
-  if (operation.cancelled || closes_at_ || !ended_by_attempt(operation)) return;
+  if (operation.cancelled || closes_at_ || operation.loser_deposed || !ended_by_attempt(operation)) return;
   if (operation.error->code == ErrorCode::overloaded || judged_by_client(operation) || judged_by_read(operation))
     return;
   if (operation.error->code == ErrorCode::unauthenticated && source_failed(operation)) return;
@@ -201,6 +201,9 @@ void Judge::check_retried(const OperationRecord& operation) const {
 // A snapshot may end with not_found only if no reachable node has the shard.
 void Judge::check_not_found(const OperationRecord& operation) const {
   for (const std::size_t node : reachable_) {
+    // Overdue openings count as timeouts, so the node's circuit breaker may be open although it sends views.
+    const auto opens = [node](const auto& each) { return each.second.runs_on && each.second.node == node; };
+    if (std::ranges::any_of(on_wire_, opens) && has_failed_lately(static_cast<std::int32_t>(node))) continue;
     if (std::ranges::none_of(operation.attempts, [node](const AttemptRecord& each) { return each.node == node; }))
       fail("gave-up", operation, "it ended with not_found, and did not ask " + address_of_node(node));
   }

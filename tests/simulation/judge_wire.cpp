@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 
 #include "core/operations/consistency.hpp"
 #include "simulation/judge.hpp"
@@ -97,6 +98,7 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
   if (!request) fail("foreign-request", "a request that does not parse");
   OperationRecord* const owner = owner_of(call, *request);
   entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.options.total_shards);
+  note_leaders(before, after);
   check_opening(entry, call);
   check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty());
   Belief belief = belief_of(before, after, entry.shard);
@@ -240,11 +242,14 @@ bool Judge::has_failed_lately(std::int32_t node) const {
 
 // A retryable request must not wait long for a former leader: a read is also sent to the new leader, and a write's
 // request is abandoned.
-void Judge::check_moved() const {
+void Judge::check_moved(const core::ClusterState& state) {
   // It may have to wait for a token, or for a slot at the new leader.
   if (scenario_.options.tokens.source || scenario_.options.limits.in_flight_per_node < 100) return;
-  for (const auto& [id, entry] : on_wire_) {
+  for (auto& [id, entry] : on_wire_) {
     const OperationRecord* const operation = entry.operation;
+    // A new leader that may have restarted counts from its confirmation.
+    const bool was_doubted = std::exchange(entry.leader_doubted, !state.leader_is_confirmed(entry.shard));
+    if (entry.moved && (was_doubted || entry.leader_doubted)) entry.moved = agenda_.now();
     if (!entry.moved || entry.given_up || operation == nullptr || !operation->pending()) continue;
     if (operation->attempts[entry.attempt].given_up) continue;
     const auto waits = [](const AttemptRecord& attempt) { return !attempt.ended; };
@@ -504,6 +509,7 @@ void Judge::check_lane(const OperationRecord& operation) {
 /// Whether the operation certainly holds a slot in its lane, which it keeps from its first request until it ends.
 bool Judge::holds_place(const OperationRecord& operation) const {
   if (!operation.is_write() || operation.is_snapshot() || operation.attempts.empty()) return false;
+  if (operation.loser_deposed) return false;
   const bool reading = std::ranges::any_of(operation.attempts, [](const auto& each) {
     return !each.is_write() && !each.ended && !each.given_up && !each.runs_on;
   });
@@ -514,7 +520,9 @@ bool Judge::holds_place(const OperationRecord& operation) const {
   const AttemptRecord& last = operation.attempts.back();
   if (last.is_write()) return last.confirmation == Confirmation::awaited && !operation.unreadable();
   if (last.stage == Stage::look) return will_write(operation);
-  return operation.written()->confirmation == Confirmation::lost;
+  // After many losses it ends if another try may not fit: a pause of up to 16 commits, a read and a write.
+  if (operation.written()->confirmation != Confirmation::lost) return false;
+  return operation.deadline - agenda_.now() > std::chrono::seconds{3} || unseen_writes(operation.shard) < many_losses;
 }
 
 void Judge::check_order(const OperationRecord& operation) const {

@@ -332,6 +332,10 @@ constexpr Mutation all[] = {
        again.metadata = {{"traceparent", trace_of(operation->number)}};
        if (!operation->has_idempotency_key) actions.insert(actions.begin(), std::move(again));
      }},
+    {"a write that its leader has lost is not applied, even if the leader changes", "deposed leaders",
+     [](Error& error) {
+       if (error.message.find("its successor may have") != std::string::npos) error.maybe_applied = false;
+     }},
 
     // --- Shards that are closed, or drop writes.
     {"an opening is limited by attempt_timeout", "openings",

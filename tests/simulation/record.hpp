@@ -136,7 +136,9 @@ struct OperationRecord {
   std::vector<Round> rounds;
   std::optional<Updated> updated;  ///< Of an update that succeeded.
   std::vector<AttemptRecord> attempts;
-  std::size_t step = 0;  ///< The first attempt of the current stage.
+  std::size_t step = 0;                ///< The first attempt of the current stage.
+  std::optional<std::size_t> lost_by;  ///< The leader that has lost it, if there are other nodes, which may have it ...
+  bool loser_deposed = false;          ///< ... and whether that node has stopped being the known leader since.
 
   [[nodiscard]] bool pending() const { return told == 0; }
   [[nodiscard]] bool succeeded() const { return told > 0 && !error; }

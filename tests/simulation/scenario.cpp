@@ -184,7 +184,7 @@ void draw_proxy(Faults& faults, Dice dice) {
 void draw_storage(Scenario& scenario, Dice dice) {
   if (scenario.cluster.profile == Profile::replicated) return;
   if (dice.chance(0.4)) scenario.cluster.opening = dice.up_to(dice.chance(0.5) ? 300ms : 3s);
-  if (scenario.cluster.profile != Profile::norikv || scenario.loses_writes() || !dice.chance(0.08)) return;
+  if (scenario.options.writes.confirm == Confirm::never || !dice.chance(0.08)) return;
   scenario.faults.dropping_shard = static_cast<std::uint32_t>(dice.below(scenario.cluster.total_shards));
   scenario.faults.drops_after = dice.up_to(scenario.chaos);
 }
