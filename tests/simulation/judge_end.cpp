@@ -201,9 +201,8 @@ void Judge::check_retried(const OperationRecord& operation) const {
 // A snapshot may end with not_found only if no reachable node has the shard.
 void Judge::check_not_found(const OperationRecord& operation) const {
   for (const std::size_t node : reachable_) {
-    // Overdue openings count as timeouts, so the node's circuit breaker may be open although it sends views.
-    const auto opens = [node](const auto& each) { return each.second.runs_on && each.second.node == node; };
-    if (std::ranges::any_of(on_wire_, opens) && has_failed_lately(static_cast<std::int32_t>(node))) continue;
+    // Nor is a node reachable whose circuit breaker may be open.
+    if (silent_.contains(node) || has_failed_lately(static_cast<std::int32_t>(node))) continue;
     if (std::ranges::none_of(operation.attempts, [node](const AttemptRecord& each) { return each.node == node; }))
       fail("gave-up", operation, "it ended with not_found, and did not ask " + address_of_node(node));
   }
