@@ -79,6 +79,8 @@ Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, co
   if (is_conditional(operation)) return conclusive && !may_follow ? Confirmation::conflict : Confirmation::unknown;
   if (gone) return conclusive ? not_applied : Confirmation::unknown;
   if (look == nullptr) return Confirmation::unknown;
+  // The look may have been stale.
+  if (members_.size() > 1 && read.version->index < write.version->index) return Confirmation::unknown;
   // A restarted server may return the old value under another version, or an expired entry.
   const bool interrupted = std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
     return &other > &write && other.ended && !other.succeeded();

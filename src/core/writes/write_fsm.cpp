@@ -139,6 +139,10 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
     return step::Send{applies_until_};
   }
   const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now);
+  // The first read of a new leader can be stale, so an entry from before this write need not be a concurrent one.
+  if (finding.fate == Fate::replaced && context.cluster.node_count() > 1 &&
+      found->version.index < history_.acknowledged->version.index)
+    return on_unconfirmed(context, found);
   switch (finding.fate) {
     case Fate::kept:
     case Fate::replaced:
