@@ -108,6 +108,7 @@ class Session {
   void run(TimePoint now);
   void advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at = {});
   void send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at = {});
+  void launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now);
   void apply_decision(Operation& op, const CallRecord& call, const Decision& decision, TimePoint now);
   void pause(Operation& op, TimePoint until, Waits waits);
   void finish(OpId id, Outcome&& outcome, TimePoint now);
@@ -125,8 +126,7 @@ class Session {
   void on_timer(const TimerToken& token, TimePoint now);
   void fail_all(TimePoint now);
 
-  // session_requests.cpp: from an operation to a request
-  void launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now);
+  // session_requests.cpp: second requests
   void schedule_second(Operation& op, TimePoint now);
   void send_second(Operation& op, TimePoint now);
 

@@ -33,6 +33,8 @@ void Session::after_view(TimePoint now) {
 }
 
 void Session::on_stream_timer(std::size_t node, TimePoint now) {
+  // A stream that stays silent is replaced without an end, as after a power failure of the node.
+  if (streams_.is(node, ConnectionState::silent)) topology_.on_possible_restart(node, now);
   if (const auto report = streams_.on_timer(node, now)) topology_.on_health(node, report->health, report->cause);
 }
 

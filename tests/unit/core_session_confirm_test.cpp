@@ -245,11 +245,11 @@ TEST_CASE("If reading is forbidden an acknowledgement counts, with one warning")
   CHECK(first.succeeded());
   const auto second = script.put(0);
   SECTION("before the write") { script.before(forbidden); }
-  SECTION("after it") {
+  SECTION("but not if the write has just read its key") {
     script.before(missing());
     script.acknowledge(5);
     script.read_back(forbidden);
-    CHECK(second.succeeded());
+    CHECK(second.error().maybe_applied);
   }
   CHECK(script.warnings.size() == 1);
   CHECK(script.warnings.front().kind == WarningKind::writes_unconfirmed);

@@ -66,6 +66,15 @@ TEST_CASE("After a restart with a warm leader cache one read opens the shard, an
   CHECK(script.quiet());
 }
 
+TEST_CASE("A node whose stream stays silent may have restarted") {
+  Led script;
+  script.wait(4s);
+  script.get(1);
+  script.get(1);
+  CHECK(script.expect(a_get).opens());
+  CHECK(script.quiet());
+}
+
 TEST_CASE("After a restart that shows only as a timeout, the retry may open the shard") {
   Script script{nodes(1)};
   lead(script, 5, 0);

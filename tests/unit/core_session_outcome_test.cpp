@@ -76,6 +76,15 @@ TEST_CASE("A read-back across a change of leader can confirm a write, but not di
   CHECK((value == "old+" ? update.succeeded() : update.error().maybe_applied));
 }
 
+TEST_CASE("With several nodes an entry from before a put does not count as having replaced it") {
+  Led script{confirming(2)};
+  const auto put = script.put(1);
+  script.answer(script.expect(a_get), found("stale", 2));
+  script.answer(script.expect(a_put), written(4));
+  script.answer(script.expect(a_get), found("older", 3));
+  CHECK(put.error().maybe_applied);
+}
+
 // Seen on three real nodes: the update found its own value at the successor, and was applied again.
 TEST_CASE("A write that its leader has lost may be stored on other nodes") {
   const bool leader_changes = GENERATE(true, false);
@@ -158,6 +167,7 @@ TEST_CASE("A shard that drops new keys is noticed although it answers too slowly
     }
     CHECK(put.error().maybe_applied);
     CHECK((put.error().message.find("never stored") != std::string::npos) == (i >= 3));
+    CHECK((put.error().advice() == Advice::do_not_retry) == (i == 6));
   }
   CHECK(script.warnings.size() == 1);
 }

@@ -85,7 +85,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   // that would only follow again: for a slot at a busy node, or for a second interval.
   const bool is_stale = request_.only_client_checks() && context.now - read_at_ > server::read_stays_fresh;
   const bool would_wait_again = waited == Waited::for_slot || (reserved_until_ && !is_next);
-  if (!is_stale || would_wait_again) return {};
+  if (!is_stale || would_wait_again) return {};                       // send it now
   if (history_.unknown_outcome && trusts_leader(context)) return {};  // the server knows the idempotency key
   context.pipeline.sent(lane, context.now);
   if (const TimePoint ends = context.pipeline.next_send(lane); ends != TimePoint{}) reserved_until_ = ends;
@@ -117,6 +117,7 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
 
 // --- 4. the read-back ---
 
+/// Comes in any stage, because it also ends a write that has started over after its read-back.
 std::optional<step::Fail> WriteFsm::on_leader_change(const WriteContext& context) {
   if (context.cluster.node_count() == 1) return std::nullopt;  // a single node has no successor
   const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
@@ -219,7 +220,7 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
   constexpr std::uint32_t max_read_failures = 3;
   switch (stage_) {
     case Stage::first_read:
-      // A server that fails to read repeatedly may still accept writes.
+      // A server that fails to read repeatedly may still accept writes: `on_no_retry` goes on without the read.
       if (confirms() && verdict.failure == Failure::ambiguous && verdict.node_answered && failures >= max_read_failures)
         return {Decision::Kind::finish};
       break;
@@ -270,7 +271,9 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 /// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node) {
   if (!confirms()) return step::Fail{verdict};
-  if (verdict.code == ErrorCode::permission_denied) {  // a token that only permits writing
+  // A token may only permit writing, but not one that has just read the key: that denial can be a proxy's error page.
+  const bool has_read = stage_ == Stage::read_back && history_.before;
+  if (verdict.code == ErrorCode::permission_denied && !has_read) {
     unreadable_ = true;
     context.confirmer.warn_unconfirmed(request_.shard, context.cluster.address(node));
     if (history_.acknowledged) return succeed(history_.acknowledged->version);
@@ -305,6 +308,7 @@ void WriteFsm::explain(Error& error) const {
   // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
   const bool may_be_repetition = error.code == ErrorCode::precondition_failed && request_.user_idempotency_key;
   if (history_.unknown_outcome || history_.acknowledged || lost_by_ || may_be_repetition) error.maybe_applied = true;
+  if (losses_ >= 2 * server::losses_of_a_dropping_shard) error.permanent = true;  // not even a restart cures the shard
   if (losses_ >= server::losses_of_a_dropping_shard)
     error.message += "; " + never_stored(losses_);
   else if (history_.acknowledged)
