@@ -68,6 +68,7 @@ void reap(pid_t process) {
 }  // namespace
 
 Workspace::~Workspace() {
+  if (::getpid() != owner_) return;  // a forked copy must not end the server of its parent
   kill();
   if (to_cleaner_ >= 0) {
     ::shutdown(to_cleaner_, SHUT_WR);  // a forked process may have a copy of the descriptor
@@ -81,6 +82,7 @@ Workspace::~Workspace() {
 }
 
 std::error_code Workspace::open() {
+  owner_ = ::getpid();
   std::error_code error;
   std::filesystem::path parent = std::filesystem::temp_directory_path(error);
   if (!error) parent = std::filesystem::absolute(parent, error);

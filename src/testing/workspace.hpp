@@ -36,6 +36,7 @@ class Workspace {
  private:
   void set_child(std::optional<pid_t> child);
 
+  pid_t owner_ = 0;
   std::string folder_;
   std::optional<pid_t> child_;
   std::optional<pid_t> cleaner_;
