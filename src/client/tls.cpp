@@ -56,7 +56,12 @@ transport::Checked<std::string> read_pem_file(const std::string& path) {
 
 Result<core::TlsMaterial> load(const TlsOptions& options) {
   Result<core::TlsMaterial> material = load_given(options);
-  if (material && material->ca.empty()) material->default_ca = transport::roots_of_environment();
+  if (!material || !material->ca.empty()) return material;
+  const std::optional<std::string> roots = transport::roots_of_environment();
+  if (roots && roots->empty())
+    return refused(
+        "ca", "is not set, and GRPC_DEFAULT_SSL_ROOTS_FILE_PATH, SSL_CERT_FILE or SSL_CERT_DIR selects no certificate");
+  material->default_ca = roots.value_or("");
   return material;
 }
 

@@ -78,6 +78,17 @@ TEST_CASE("trust: both transports follow the environment, unless ca is set") {
   check_trust(certificates().server, {.ca = {certificates().other_ca}}, false);
 }
 
+TEST_CASE("trust: the variable of gRPC pins its authorities, and an empty selection is an error") {
+  const Folder folder;
+  folder.write("ca.pem", certificates().ca);
+  folder.write("other.pem", certificates().other_ca);
+  const Variable file("SSL_CERT_FILE", folder.path("ca.pem"));
+  const Variable pinned("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", folder.path("other.pem"));
+  check_trust(certificates().server, {}, false);
+  const Variable mistyped("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", folder.path("none"));
+  CHECK_FALSE(client::load({}));
+}
+
 // The clock's nanoseconds overflow in the year 2262.
 TEST_CASE("trust: a certificate that is valid for centuries has not expired") {
   const Identity own = self_signed("-days " + std::to_string(GENERATE(150'000, 2'900'000)));

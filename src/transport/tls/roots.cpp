@@ -67,18 +67,19 @@ void add_directories(const std::string& paths, std::set<std::string>& roots) {
 
 }  // namespace
 
-std::string roots_of_environment() {
+std::optional<std::string> roots_of_environment() {
   const std::string grpc_file = variable("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH");
   const std::string file = variable("SSL_CERT_FILE");
   const std::string directories = variable("SSL_CERT_DIR");
   // gRPC parses the system's authorities once, but given ones for each channel.
   if (is_default(grpc_file, X509_get_default_cert_file()) && is_default(file, X509_get_default_cert_file()) &&
       is_default(directories, X509_get_default_cert_dir()))
-    return {};
+    return std::nullopt;
 
   std::set<std::string> roots;
-  if (!grpc_file.empty()) add_file(grpc_file, roots);
-  if (!file.empty() || !directories.empty()) {
+  if (!grpc_file.empty()) {
+    add_file(grpc_file, roots);  // alone: it pins an authority, while images set OpenSSL's variables for all programs
+  } else {
     add_file(file.empty() ? X509_get_default_cert_file() : file, roots);
     add_directories(directories.empty() ? X509_get_default_cert_dir() : directories, roots);
   }
