@@ -294,8 +294,9 @@ TEST_CASE("The next view of a leader whose node was down releases those who wait
   const auto probe = script.expect(a_get, 1);
   while (!script.streaming(1)) script.wait(10ms);
   script.claims(1, {4});
-  CHECK(script.cancelled(probe));
   CHECK(script.expect(a_put, 1).is_about(write));
+  script.wait(1s);  // the probe may have been opening the shard
+  CHECK(script.cancelled(probe));
 }
 
 TEST_CASE("A node that can't be reached is no reason to pause while another one is left") {

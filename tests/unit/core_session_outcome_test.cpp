@@ -159,6 +159,7 @@ TEST_CASE("A shard that drops new keys is noticed although it answers too slowly
   Led script{confirming(1)};
   for (int i = 1; i <= 6; ++i) {
     CHECK(script.warnings.empty());
+    script.claims(0, {0});  // or the stream falls silent
     const auto put = script.put(0);
     while (script.quiet()) script.wait(10ms);
     for (const Answer& answer : {missing(), written(9), missing()}) {
