@@ -77,7 +77,7 @@ std::optional<std::string> roots_of_environment() {
     return std::nullopt;
 
   std::set<std::string> roots;
-  if (!grpc_file.empty()) {
+  if (!is_default(grpc_file, X509_get_default_cert_file())) {
     add_file(grpc_file, roots);  // alone: it pins an authority, while images set OpenSSL's variables for all programs
   } else {
     add_file(file.empty() ? X509_get_default_cert_file() : file, roots);
