@@ -163,8 +163,8 @@ TEST_CASE("sent: REFUSED_STREAM is unknown, and the call is not repeated") {
 
 TEST_CASE("sent: a call that a GOAWAY names as taken is unknown, and is not repeated") {
   // gRPC reports the stray CONTINUATION frame exactly like a call that was not taken.
-  constexpr int none = -1, continuation = 9;
-  const int frame = GENERATE_COPY(none, rst_stream, continuation);
+  static constexpr int none = -1, continuation = 9;
+  const int frame = GENERATE(as<int>{}, none, rst_stream, continuation);
   check_not_repeated([frame](RawConnection& connection) {
     connection.write_frame(goaway, 0, 0, {"\0\0\0\1\0\0\0\0", 8});
     if (frame != none) connection.write_frame(frame, 0, 1, refused_stream);
