@@ -1,6 +1,7 @@
 #include "transport/tls/certificates.hpp"
 
 #include <openssl/bio.h>
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -13,6 +14,14 @@
 
 namespace norikv::transport {
 namespace {
+
+// OpenSSL's exit handler frees what a connecting thread still uses, and gRPC's threads can't be stopped. Only the first
+// initialisation in a process can omit the handler, so this runs before `main` and ordinary static constructors.
+[[gnu::constructor(101)]] void keep_openssl_at_exit() {
+#ifdef OPENSSL_INIT_NO_ATEXIT
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+#endif
+}
 
 template <auto free>
 struct Free {
