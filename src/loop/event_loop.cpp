@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <mutex>
+#include <unordered_set>
 #include <utility>
 
 #include <uv.h>
@@ -49,8 +51,8 @@ bool closing(const Handle& handle) noexcept {
 
 std::string error_text(int error) { return uv_strerror(error); }
 
-/// The libuv handles and their state, owned by the `EventLoop`. Loop thread only, except for the mailbox and the two
-/// atomics.
+/// The libuv handles and their state, owned by the `EventLoop`. Loop thread only, except for the mailbox, `added` and
+/// the atomics.
 ///
 /// The application may close our handles with `uv_walk`. They are replaced as soon as there is work
 /// (`reopen_if_closed`). The old ones stay in `blocks` until the close, because libuv does not notify us when it has
@@ -79,6 +81,8 @@ struct EventLoop::State {
   std::atomic<std::uint64_t> thread{0};    // 0 = none yet
   std::atomic<Handles*> handles{nullptr};  // the last of `blocks`; atomic for `owns`
   std::vector<std::unique_ptr<Handles>> blocks;
+  std::mutex added_mutex;
+  std::unordered_set<const uv_handle_t*> added;
 
   std::optional<TimePoint> timer_at;
   std::optional<TimePoint> started_for;  // when the uv timer fires: `timer_at`, or earlier
@@ -311,7 +315,24 @@ void EventLoop::close(UniqueFunction<void()> done) {
   state.start_drain_round();
 }
 
+void EventLoop::add_handle(const uv_handle_s* handle) {
+  const std::lock_guard lock{state_->added_mutex};
+  state_->added.insert(handle);
+}
+
+void EventLoop::remove_handle(const uv_handle_s* handle) {
+  const std::lock_guard lock{state_->added_mutex};
+  state_->added.erase(handle);
+}
+
 bool EventLoop::owns(const uv_handle_s* handle) const noexcept {
+  std::unique_lock lock{state_->added_mutex, std::defer_lock};
+  if (!state_->process.forked()) {
+    lock.lock();
+  } else if (!lock.try_lock()) {
+    return false;  // held by a thread that the child does not have
+  }
+  if (state_->added.contains(handle) || handle == base(&state_->drain_handle)) return true;
   const Handles* handles = state_->handles;
   return handles != nullptr && (handle == reinterpret_cast<const uv_handle_t*>(&handles->async) ||
                                 handle == reinterpret_cast<const uv_handle_t*>(&handles->timer));

@@ -107,7 +107,11 @@ class EventLoop {
   /// `done` runs as the last thing that touches this object, which it may destroy.
   void close(UniqueFunction<void()> done);
 
-  /// [any thread] Whether a handle is one of the two.
+  /// [loop thread] Adds a transport's handle to those that `owns` reports, or removes it.
+  void add_handle(const uv_handle_s* handle);
+  void remove_handle(const uv_handle_s* handle);
+
+  /// [any thread] Whether a handle is this object's or was added.
   [[nodiscard]] bool owns(const uv_handle_s* handle) const noexcept;
 
  private:

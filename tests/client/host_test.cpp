@@ -148,20 +148,18 @@ TEST_CASE("A host that walks its loop tells the client's handles from its own") 
 
   struct Walk {
     const Client& client;
-    int owned = 0;
+    int others = 0;
   } walk{guest.client()};
   uv_walk(
       guest.loop().loop(),
       [](uv_handle_t* handle, void* argument) {
         auto& walking = *static_cast<Walk*>(argument);
-        if (walking.client.owns(handle)) {
-          ++walking.owned;
-        } else if (handle->type == UV_IDLE) {
-          uv_close(handle, nullptr);
-        }
+        if (walking.client.owns(handle)) return;
+        ++walking.others;
+        if (handle->type == UV_IDLE) uv_close(handle, nullptr);
       },
       &walk);
-  CHECK(walk.owned == 2);
+  CHECK(walk.others == 2);  // `of_the_host` and the fixture's timer
   REQUIRE(guest.wait(written));
   CHECK(ended(written) == "ok");
 }

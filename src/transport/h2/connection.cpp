@@ -39,7 +39,7 @@ Connection::Connection(Shared& shared, ConnectionOwner& owner, const std::string
       proxy_(proxy),
       keepalive_(keepalive),
       authority_(authority_of(address, *security_)),
-      socket_(shared.events.raw(), *this, shared.lost),
+      socket_(shared.events, *this, shared.lost),
       session_(*this) {}
 
 std::string Connection::start(const Endpoint& endpoint, TimePoint now) {

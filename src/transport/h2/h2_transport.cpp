@@ -48,7 +48,7 @@ using Event = std::variant<core::Reply, BufferedViews, core::StreamEnd>;
 class H2Transport final : public core::Transport, private LineOwner, private Pump::Handler {
  public:
   H2Transport(loop::EventLoop& loop, core::TransportSink& sink, const ConnectionOptions& options)
-      : loop_(loop), sink_(sink), options_(options), shared_{loop, options_}, pump_(loop.raw(), *this) {
+      : loop_(loop), sink_(sink), options_(options), shared_{loop, options_}, pump_(loop, *this) {
     shared_.input.resize(input_size);
   }
 

@@ -13,9 +13,9 @@ uv_handle_t* base(Handle& handle) noexcept {
 }  // namespace
 
 struct Pump::Handles {
-  uv_prepare_t prepare{};
+  uv_idle_t idle{};
   uv_check_t check{};
-  [[nodiscard]] bool closing() noexcept { return uv_is_closing(base(prepare)) != 0 || uv_is_closing(base(check)) != 0; }
+  [[nodiscard]] bool closing() noexcept { return uv_is_closing(base(idle)) != 0 || uv_is_closing(base(check)) != 0; }
 };
 
 Pump::~Pump() {
@@ -23,25 +23,32 @@ Pump::~Pump() {
 }
 
 void Pump::open() {
+  if (handles_ != nullptr) {
+    loop_.remove_handle(base(handles_->idle));
+    loop_.remove_handle(base(handles_->check));
+    stop();  // the host may have closed only one
+  }
   handles_ = new Handles;
   all_.push_back(handles_);
-  uv_prepare_init(loop_, &handles_->prepare);
-  uv_check_init(loop_, &handles_->check);
-  handles_->prepare.data = handles_->check.data = this;
-  uv_unref(base(handles_->prepare));
-  uv_unref(base(handles_->check));
+  uv_idle_init(loop_.raw(), &handles_->idle);
+  uv_check_init(loop_.raw(), &handles_->check);
+  handles_->idle.data = handles_->check.data = this;
+  for (uv_handle_t* handle : {base(handles_->idle), base(handles_->check)}) {
+    uv_unref(handle);
+    loop_.add_handle(handle);
+  }
 }
 
 void Pump::request() {
   if (requested_ && !handles_->closing()) return;
   requested_ = true;
   if (handles_ == nullptr || handles_->closing()) open();
-  uv_prepare_start(&handles_->prepare, [](uv_prepare_t* handle) { static_cast<Pump*>(handle->data)->run(); });
+  uv_idle_start(&handles_->idle, [](uv_idle_t* handle) { static_cast<Pump*>(handle->data)->run(); });
   uv_check_start(&handles_->check, [](uv_check_t* handle) { static_cast<Pump*>(handle->data)->run(); });
 }
 
 void Pump::stop() {
-  uv_prepare_stop(&handles_->prepare);
+  uv_idle_stop(&handles_->idle);
   uv_check_stop(&handles_->check);
 }
 
@@ -55,10 +62,11 @@ void Pump::close(UniqueFunction<void()> done) {
   done_ = std::move(done);
   if (handles_ == nullptr || handles_->closing()) open();  // so that `done` has a callback to run in
   stop();
-  for (uv_handle_t* handle : {base(handles_->prepare), base(handles_->check)}) {
+  for (uv_handle_t* handle : {base(handles_->idle), base(handles_->check)}) {
     ++closes_pending_;
     uv_close(handle, [](uv_handle_t* closed) {
       Pump& pump = *static_cast<Pump*>(closed->data);
+      pump.loop_.remove_handle(closed);
       if (--pump.closes_pending_ == 0) std::exchange(pump.done_, nullptr)();
     });
   }

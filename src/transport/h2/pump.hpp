@@ -6,12 +6,16 @@
 
 #include <norikv/unique_function.hpp>
 
+#include "loop/event_loop.hpp"
 #include "util/fork.hpp"
 
 namespace norikv::transport::h2 {
 
 /// On request, calls a handler just before or just after the loop polls its descriptors, whichever comes first. This
 /// batches the events and writes of an iteration. Owned by the transport. [loop thread]
+///
+/// The first is an idle handle, because the loop does not wait while one is active, whichever phase started it, and
+/// `uv_backend_timeout` tells an outer loop the same.
 ///
 /// Its handles never keep the loop alive. If the host program closes them (`uv_walk`), `request` creates new ones.
 class Pump {
@@ -24,7 +28,7 @@ class Pump {
     ~Handler() = default;
   };
 
-  Pump(uv_loop_t* loop, Handler& handler) noexcept : loop_(loop), handler_(handler) {}
+  Pump(loop::EventLoop& loop, Handler& handler) noexcept : loop_(loop), handler_(handler) {}
   ~Pump();
   Pump(const Pump&) = delete;
   Pump& operator=(const Pump&) = delete;
@@ -40,7 +44,7 @@ class Pump {
   void stop();
   void open();
 
-  uv_loop_t* const loop_;
+  loop::EventLoop& loop_;
   Handler& handler_;
   const util::ProcessMark process_;
   Handles* handles_ = nullptr;  // the last of `all_`

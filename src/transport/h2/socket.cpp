@@ -100,7 +100,7 @@ int Socket::connect(const Endpoint& endpoint, Duration user_timeout) {
   int error = begun == 0 || errno == EINPROGRESS ? 0 : errno;
   if (error == 0) {
     poll_ = new uv_poll_t;
-    error = -uv_poll_init(loop_, poll_, fd_);
+    error = -uv_poll_init(loop_.raw(), poll_, fd_);
     if (error != 0) delete std::exchange(poll_, nullptr);
   }
   if (error != 0) {
@@ -108,6 +108,7 @@ int Socket::connect(const Endpoint& endpoint, Duration user_timeout) {
     return error;
   }
   poll_->data = this;
+  loop_.add_handle(reinterpret_cast<uv_handle_t*>(poll_));
   uv_unref(reinterpret_cast<uv_handle_t*>(poll_));
   listen(UV_WRITABLE);
   return 0;
@@ -173,9 +174,14 @@ void Socket::close() {
   uv_poll_t* const poll = std::exchange(poll_, nullptr);
   auto* const handle = reinterpret_cast<uv_handle_t*>(poll);
   if (uv_is_closing(handle) != 0) {
+    loop_.remove_handle(handle);
     lost_.emplace_back(poll);
   } else {
-    uv_close(handle, [](uv_handle_t* closed) { delete reinterpret_cast<uv_poll_t*>(closed); });
+    handle->data = &loop_;  // which closes after the transport
+    uv_close(handle, [](uv_handle_t* closed) {
+      static_cast<loop::EventLoop*>(closed->data)->remove_handle(closed);
+      delete reinterpret_cast<uv_poll_t*>(closed);
+    });
   }
   // A forked child may also hold the descriptor; then `close` alone would leave the connection open.
   if (!process_.forked()) ::shutdown(fd_, SHUT_RDWR);

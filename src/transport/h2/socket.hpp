@@ -15,6 +15,7 @@
 
 #include <norikv/types.hpp>
 
+#include "loop/event_loop.hpp"
 #include "transport/tcp/traffic.hpp"
 #include "util/address.hpp"
 #include "util/fork.hpp"
@@ -52,7 +53,8 @@ using LostHandles = std::vector<std::unique_ptr<uv_poll_t>>;
 /// [loop thread]
 class Socket {
  public:
-  Socket(uv_loop_t* loop, SocketOwner& owner, LostHandles& lost) noexcept : loop_(loop), owner_(owner), lost_(lost) {}
+  Socket(loop::EventLoop& loop, SocketOwner& owner, LostHandles& lost) noexcept
+      : loop_(loop), owner_(owner), lost_(lost) {}
   ~Socket();
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
@@ -80,7 +82,7 @@ class Socket {
   void listen(int events);
   static void on_poll(uv_poll_t* handle, int status, int events);
 
-  uv_loop_t* const loop_;
+  loop::EventLoop& loop_;
   SocketOwner& owner_;
   LostHandles& lost_;
   const util::ProcessMark process_;  // a forked child does no I/O: the connection belongs to the parent
