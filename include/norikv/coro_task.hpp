@@ -137,6 +137,14 @@ class [[nodiscard]] Task {
   /// Whether it has ended. [any thread]
   [[nodiscard]] bool ended() const noexcept { return coroutine_ && coroutine_.promise().ended(); }
 
+  /// Moves the result out, or rethrows the task's exception. Terminates the process unless the task has `ended`, and
+  /// if it was awaited or its result was taken before. [any thread]
+  [[nodiscard]] T take_result() {
+    if (!ended()) std::terminate();
+    coroutine_.promise().claim();
+    return coroutine_.promise().result();
+  }
+
   /// Awaiting a task twice terminates the process.
   auto operator co_await() && noexcept {
     struct Awaiter {

@@ -1,0 +1,102 @@
+#pragma once
+
+#include <algorithm>
+#include <coroutine>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <exception>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include <norikv/observable.hpp>
+
+namespace norikv::coro {
+namespace detail {
+
+/// The events that no coroutine has taken yet. Locked, because a coroutine may begin on any thread.
+template <class Event>
+struct EventBuffer {
+  /// Null means the end.
+  void push(const Event* event) {
+    std::unique_lock lock{mutex};
+    ended = event == nullptr;
+    if (!ended) events.push_back(*event);
+    for (; events.size() > capacity; ++dropped) events.pop_front();
+    const std::coroutine_handle<> coroutine = std::exchange(waiting, {});
+    lock.unlock();
+    if (coroutine) coroutine.resume();
+  }
+
+  std::mutex mutex;
+  std::deque<Event> events;
+  std::size_t capacity = 1;
+  std::uint64_t dropped = 0;
+  bool ended = false;
+  std::coroutine_handle<> waiting;
+};
+
+template <class Event>
+class NextEvent {
+ public:
+  explicit NextEvent(std::shared_ptr<EventBuffer<Event>> buffer) noexcept : buffer_(std::move(buffer)) {}
+  ~NextEvent() {
+    const std::lock_guard lock{buffer_->mutex};
+    if (buffer_->waiting == coroutine_) buffer_->waiting = {};
+  }
+  NextEvent(const NextEvent&) = default;
+  NextEvent& operator=(const NextEvent&) = delete;
+
+  [[nodiscard]] bool await_ready() const noexcept { return false; }
+  bool await_suspend(std::coroutine_handle<> coroutine) {
+    const std::lock_guard lock{buffer_->mutex};
+    if (buffer_->ended || !buffer_->events.empty()) return false;
+    if (buffer_->waiting) std::terminate();  // the first coroutine would never resume
+    buffer_->waiting = coroutine_ = coroutine;
+    return true;
+  }
+  std::optional<Event> await_resume() {
+    const std::lock_guard lock{buffer_->mutex};
+    if (buffer_->events.empty()) return std::nullopt;
+    std::optional<Event> event{std::move(buffer_->events.front())};
+    buffer_->events.pop_front();
+    return event;
+  }
+
+ private:
+  std::shared_ptr<EventBuffer<Event>> buffer_;
+  std::coroutine_handle<> coroutine_;
+};
+
+}  // namespace detail
+
+/// A subscription for a coroutine: `while (const auto event = co_await events.next()) ...`. Move-only. Like any
+/// subscription it does not keep a borrowed loop alive. Destroying it unsubscribes, and resumes no coroutine.
+template <class Event>
+class Events {
+ public:
+  /// Buffers up to `capacity` events (at least 1). When the buffer is full, a new event replaces the oldest.
+  explicit Events(const Observable<Event>& source, std::size_t capacity = 256) {
+    buffer_->capacity = std::max<std::size_t>(capacity, 1);
+    subscription_ = source.subscribe([buffer = buffer_](const Event& event) { buffer->push(&event); },
+                                     [buffer = buffer_] { buffer->push(nullptr); });
+  }
+
+  /// Yields a `std::optional<Event>`, which is empty once the client has closed and the buffer is empty. A coroutine
+  /// that has to wait resumes on the loop's thread. A second one that waits at the same time terminates the process.
+  [[nodiscard]] auto next() { return detail::NextEvent<Event>{buffer_}; }
+
+  /// The number of events that were replaced so far. [any thread]
+  [[nodiscard]] std::uint64_t dropped() const {
+    const std::lock_guard lock{buffer_->mutex};
+    return buffer_->dropped;
+  }
+
+ private:
+  std::shared_ptr<detail::EventBuffer<Event>> buffer_ = std::make_shared<detail::EventBuffer<Event>>();
+  Subscription subscription_;
+};
+
+}  // namespace norikv::coro
