@@ -1,7 +1,7 @@
 client_tests = executable('client_tests',
   files('admin_test.cpp', 'blocked_loop_test.cpp', 'close_test.cpp', 'conditional_test.cpp', 'crud_test.cpp', 'cycles_test.cpp', 'destroy_test.cpp', 'failure_test.cpp',
         'get_many_test.cpp', 'host_test.cpp', 'lanes_test.cpp', 'leaders_test.cpp', 'log_test.cpp', 'memory_test.cpp',
-        'observer_test.cpp', 'options_test.cpp', 'order_test.cpp', 'process.cpp', 'scenario_test.cpp',
+        'observer_test.cpp', 'options_test.cpp', 'order_test.cpp', 'phases_test.cpp', 'process.cpp', 'scenario_test.cpp',
         'scope_test.cpp', 'silence_test.cpp',
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
@@ -24,7 +24,7 @@ test('client faults', client_fault_tests, suite: 'client', timeout: 180)
 
 # Coroutines, futures and blocking calls. It counts allocations.
 adapter_tests = executable('adapter_tests',
-  files('blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
+  files('blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_lifetime_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
         '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
@@ -37,4 +37,12 @@ if h2_enabled
   test('security over h2', security_tests, suite: 'client', timeout: 180, env: over_h2)
   test('adapters over h2', adapter_tests, suite: 'client', timeout: 180, env: over_h2)
   test('client faults over h2', client_fault_tests, suite: 'client', timeout: 180, env: over_h2)
+endif
+
+# Not with sanitizers, which report what a running client holds at the exit.
+if cli_enabled and get_option('b_sanitize') == 'none'
+  exiting_host = executable('exiting_host', 'exiting_host.cpp', build_by_default: false, override_options: test_options,
+    dependencies: [dependency('norikv'), openssl_dep, threads_dep])
+  test('exits', find_program('python3'), suite: 'client', timeout: 180,
+    args: [files('exits.py'), norikv_command, exiting_host, '30', 'grpc'] + (h2_enabled ? ['h2'] : []))
 endif

@@ -1,0 +1,85 @@
+#include <norikv/coro.hpp>
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "client/guest.hpp"
+#include "support/allocations.hpp"
+
+namespace norikv::coro_lifetime_test {
+
+// What coroutines keep: arguments, results and events.
+using namespace norikv::test;
+
+namespace {
+
+template <class T, class Awaited>
+coro::Task<T> await(Awaited awaited) {
+  co_return co_await std::move(awaited);
+}
+
+template <class T, class Awaited>
+T result_of(Guest& guest, Awaited awaited) {
+  coro::Task<T> task = await<T>(std::move(awaited));
+  task.start();
+  REQUIRE(guest.loop().run_until([&] { return task.ended(); }));
+  return task.take_result();
+}
+
+using Next = std::optional<ConnectionEvent>;
+
+}  // namespace
+
+TEST_CASE("An operation that is awaited later owns its temporaries") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  const std::string stem(40, 'k');
+  auto put = coro::put(guest.client(), stem + "1", stem + "2");
+  auto listed = coro::get_many(guest.client(), {stem + "1"});
+  auto collected = coro::get_many(guest.client(), std::vector{stem + "1"});
+  REQUIRE(result_of<Result<Written>>(guest, std::move(put)));
+  for (auto* read : {&listed, &collected}) {
+    const auto found = result_of<std::vector<Result<std::optional<Entry>>>>(guest, std::move(*read));
+    CHECK(found.at(0).value().value().value == stem + "2");
+  }
+}
+
+TEST_CASE("Variables and views are borrowed, temporary vectors are not") {
+  const std::string text(100, 'k');
+  CHECK(allocations_of([&] { const coro::detail::Text variable = text, view = std::string_view{text}; }) == 0);
+  std::array numbers{1.F, 2.F};
+  const coro::detail::Floats borrowed = numbers, owned = static_cast<decltype(numbers)&&>(numbers);
+  numbers[0] = 3;
+  CHECK(borrowed.view()[0] == 3);
+  CHECK(owned.view()[0] == 1);
+}
+
+TEST_CASE("A coroutine gets events in order, the newest if its buffer overflows, and then the end") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  std::vector<ConnectionState> states;
+  const auto plain = guest->connections().subscribe([&](const auto& event) { states.push_back(event.state); });
+  coro::Events all{guest->connections()};
+  coro::Events newest{guest->connections(), 1};
+  await<Next>(all.next()).start();  // destroyed while it waits: takes no event
+  std::vector seen{result_of<Next>(guest, all.next()).value().state};
+  REQUIRE(guest.loop().run_until([&] { return states.size() >= 2; }));
+  REQUIRE(guest.close());
+  while (const Next event = result_of<Next>(guest, all.next())) seen.push_back(event->state);
+  CHECK(seen == states);
+  CHECK(all.dropped() == 0);
+  CHECK(newest.dropped() == states.size() - 1);
+  CHECK(result_of<Next>(guest, newest.next()).value().state == states.back());
+  CHECK_FALSE(result_of<Next>(guest, newest.next()));
+}
+
+TEST_CASE("Closing the client resumes a coroutine that waits for an event") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  coro::Events warnings{guest->warnings()};
+  guest->close();
+  CHECK_FALSE(result_of<std::optional<WarningEvent>>(guest, warnings.next()));
+}
+
+}  // namespace norikv::coro_lifetime_test
