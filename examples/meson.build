@@ -23,6 +23,10 @@ if prometheus_enabled
     example_programs += {'metrics': [dependency('norikv-prometheus'), norikv_testing_user_dep, prometheus_pull_dep]}
   endif
 endif
+glib_dep = dependency('glib-2.0', required: false, allow_fallback: false, include_type: 'system')
+if glib_dep.found()
+  example_programs += {'glib_loop': [norikv_user_dep, norikv_testing_user_dep, glib_dep]}
+endif
 # They spend their time in the library, and compile faster without optimisation.
 example_options = ['optimization=0']
 examples = {}

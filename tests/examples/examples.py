@@ -118,6 +118,12 @@ class Examples(unittest.TestCase):
         """blocking stores and reads a value, and is refused in a callback"""
         self.check("blocking", "user:alice = hello", "in a callback: invalid_argument: .*")
 
+    def test_glib_loop(self):
+        """glib_loop stores a value from GLib's main loop and leaves a clean libuv loop"""
+        if not (programs / "example_glib_loop").exists():
+            self.skipTest("GLib is not installed")
+        self.check("glib_loop", "stored")
+
     def test_borrowed_loop(self):
         """borrowed_loop stores five readings and leaves a clean loop"""
         code, out, err = run("example_borrowed_loop")

@@ -1,0 +1,47 @@
+// Runs the client inside GLib's main loop, on one thread: a GSource drives the libuv loop.
+#include <iostream>
+
+#include <norikv/norikv.hpp>
+#include <norikv/testing/cluster.hpp>
+
+#include <glib.h>
+#include <uv.h>
+
+GSource* attach_libuv() {
+  static GSourceFuncs functions{};
+  functions.prepare = [](GSource*, gint* timeout) -> gboolean {  // before each wait
+    uv_update_time(uv_default_loop());
+    *timeout = uv_backend_timeout(uv_default_loop());
+    return *timeout == 0;
+  };
+  functions.dispatch = [](GSource*, GSourceFunc, gpointer) -> gboolean {
+    uv_run(uv_default_loop(), UV_RUN_NOWAIT);
+    return G_SOURCE_CONTINUE;
+  };
+  GSource* source = g_source_new(&functions, sizeof(GSource));
+  g_source_add_unix_fd(source, uv_backend_fd(uv_default_loop()), G_IO_IN);
+  g_source_attach(source, nullptr);
+  return source;
+}
+
+int main() {
+  auto cluster = norikv::testing::Cluster::start({});
+  if (!cluster) return 1;
+  auto client = norikv::Client::create(uv_default_loop(), cluster->client_options());
+  if (!client) return 1;
+  client->ref();                             // otherwise the timeout is 0 while the client is idle
+  uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // registers libuv's descriptors
+
+  GMainLoop* main_loop = g_main_loop_new(nullptr, FALSE);
+  GSource* source = attach_libuv();
+  client->put("user:alice", "hello", [&](const norikv::Result<norikv::Written>& written) {
+    std::cout << (written ? "stored" : written.error().describe()) << '\n';
+    client->close([&] { g_main_loop_quit(main_loop); });
+  });
+  g_main_loop_run(main_loop);
+
+  g_source_destroy(source);
+  g_source_unref(source);
+  g_main_loop_unref(main_loop);
+  return uv_loop_close(uv_default_loop()) == 0 ? 0 : 1;
+}
