@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "cli/arguments.hpp"
-#include "cli/commands.hpp"
-#include "cli/output.hpp"
+#include "cli/arguments/arguments.hpp"
+#include "cli/commands/commands.hpp"
+#include "cli/output/output.hpp"
 
 namespace {
 

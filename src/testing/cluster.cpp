@@ -7,13 +7,13 @@
 #include <mutex>
 #include <utility>
 
-#include "testing/access.hpp"
-#include "testing/engine.hpp"
-#include "testing/fault_book.hpp"
-#include "testing/fault_state.hpp"
-#include "testing/node_server.hpp"
+#include "testing/faults/fault_book.hpp"
+#include "testing/faults/fault_state.hpp"
 #include "testing/port.hpp"
-#include "testing/timer_thread.hpp"
+#include "testing/server/access.hpp"
+#include "testing/server/engine.hpp"
+#include "testing/server/node_server.hpp"
+#include "testing/server/timer_thread.hpp"
 
 namespace norikv::testing {
 namespace {

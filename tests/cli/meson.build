@@ -1,6 +1,7 @@
 cli_tests = executable('cli_tests',
-  files('arguments_test.cpp', 'cluster_status_test.cpp', 'events_test.cpp', 'failure_test.cpp', 'json_test.cpp',
-        'load_report_test.cpp', 'parse_test.cpp', 'status_report_test.cpp', 'token_file_test.cpp'),
+  files('arguments/arguments_test.cpp', 'arguments/parse_test.cpp', 'arguments/token_file_test.cpp',
+        'commands/cluster_status_test.cpp', 'output/events_test.cpp', 'output/failure_test.cpp', 'output/json_test.cpp',
+        'output/load_report_test.cpp', 'output/status_report_test.cpp'),
   include_directories: tests_include, dependencies: [norikv_cli_parts_dep, catch_dep], build_by_default: false,
   override_options: test_options)
 test('cli', cli_tests, suite: 'cli')

@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/parse.hpp"
+#include "cli/arguments/parse.hpp"
 #include "fuzz/property.hpp"
 
 // Command-line values: an accepted value is within its range, and survives formatting and parsing again.

@@ -16,7 +16,7 @@ if h2_enabled
 endif
 
 # Only the command's parsers, which need neither CLI11 nor the test cluster.
-fuzz_sources = {'command_line': files('../../src/cli/parse.cpp'), 'token_file': files('../../src/cli/parse.cpp')}
+fuzz_sources = {'command_line': files('../../src/cli/arguments/parse.cpp'), 'token_file': files('../../src/cli/arguments/parse.cpp')}
 
 # Runs a target without libFuzzer.
 fuzz_replay = static_library('fuzz_replay', 'replay.cpp', build_by_default: false,

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <string>
 
-#include "cli/parse.hpp"
+#include "cli/arguments/parse.hpp"
 #include "fuzz/property.hpp"
 
 // Token files: a token is one trimmed, printable line of the file, and an error reveals at most one character.

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "testing/messages.hpp"
+#include "testing/server/messages.hpp"
 
 namespace norikv::simulation {
 

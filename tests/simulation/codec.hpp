@@ -10,8 +10,8 @@
 
 #include "core/transport.hpp"
 #include "simulation/linearizability.hpp"
-#include "testing/cluster_model.hpp"
-#include "testing/vector_model.hpp"
+#include "testing/model/cluster_model.hpp"
+#include "testing/model/vector_model.hpp"
 #include "wire/wire.hpp"
 
 // The server's side of the wire: requests are decoded and replies encoded with the generated code, not with the

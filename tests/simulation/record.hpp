@@ -15,7 +15,7 @@
 #include "core/ids.hpp"
 #include "simulation/linearizability.hpp"
 #include "simulation/meaning.hpp"
-#include "testing/cluster_model.hpp"
+#include "testing/model/cluster_model.hpp"
 #include "wire/wire.hpp"
 
 // What happened to one operation, as its user, the network and the server saw it. Kept by the judge.

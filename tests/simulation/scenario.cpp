@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "testing/cluster_model.hpp"
+#include "testing/model/cluster_model.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {

@@ -14,9 +14,9 @@
 #include "simulation/record.hpp"
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
-#include "testing/cluster_model.hpp"
-#include "testing/openings.hpp"
-#include "testing/vector_model.hpp"
+#include "testing/model/cluster_model.hpp"
+#include "testing/model/openings.hpp"
+#include "testing/model/vector_model.hpp"
 
 namespace norikv::simulation {
 

@@ -1,10 +1,11 @@
 cluster_tests = executable('cluster_tests',
-  files('../support/certificates.cpp', 'access_test.cpp', 'config_test.cpp', 'contract_test.cpp',
-        'electing_model_test.cpp', 'openings_test.cpp',
-        'fault_book_test.cpp', 'faults_test.cpp', 'isolation_test.cpp', 'lifecycle_test.cpp', 'load_test.cpp',
-        'loop_runner_test.cpp', 'norikv_model_test.cpp', 'proxy_flow_test.cpp', 'proxy_http2_test.cpp', 'proxy_test.cpp',
-        'replicated_model_test.cpp', 'replicated_test.cpp', 'shapes_test.cpp', 'stream_faults_test.cpp',
-        'vector_model_test.cpp', 'vector_service_test.cpp', 'write_loss_test.cpp'),
+  files('../support/certificates.cpp', 'config_test.cpp', 'faults/fault_book_test.cpp', 'faults/faults_test.cpp',
+        'faults/isolation_test.cpp', 'faults/stream_faults_test.cpp', 'lifecycle_test.cpp', 'loop_runner_test.cpp',
+        'model/electing_model_test.cpp', 'model/norikv_model_test.cpp', 'model/openings_test.cpp',
+        'model/replicated_model_test.cpp', 'model/vector_model_test.cpp', 'proxy/proxy_flow_test.cpp',
+        'proxy/proxy_http2_test.cpp', 'proxy/proxy_test.cpp', 'server/access_test.cpp', 'server/contract_test.cpp',
+        'server/load_test.cpp', 'server/replicated_test.cpp', 'server/shapes_test.cpp', 'server/vector_service_test.cpp',
+        'server/write_loss_test.cpp'),
   include_directories: tests_include, dependencies: [norikv_testing_dep, proto_grpc_dep, catch_dep],
   build_by_default: false, override_options: test_options)
 test('cluster', cluster_tests, suite: 'testing', timeout: 180)

@@ -8,7 +8,7 @@
 
 #include <grpcpp/security/server_credentials.h>
 
-#include "testing/rpc_server.hpp"
+#include "testing/server/rpc_server.hpp"
 
 namespace norikv::test {
 namespace {

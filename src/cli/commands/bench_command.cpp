@@ -1,0 +1,136 @@
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/commands/commands.hpp"
+#include "cli/commands/connect.hpp"
+#include "cli/commands/load.hpp"
+#include "cli/commands/stop.hpp"
+#include "cli/output/events.hpp"
+#include "cli/output/output.hpp"
+
+namespace norikv::cli {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// The minimum time between two ticks. Operations that become due in between start together, and the delay counts
+// towards their latency. Without a rate, a tick only replaces failed operations.
+constexpr auto pause_at_rate = std::chrono::microseconds{250};
+constexpr auto pause = std::chrono::milliseconds{20};
+constexpr auto progress_interval = std::chrono::milliseconds{500};
+/// Upper bound on the size of a request's key and framing.
+constexpr std::size_t bytes_beside_value = 2048;
+
+ClientOptions options_of(const Bench& bench) {
+  ClientOptions options;
+  options.connection.transport = bench.transport;
+  options.limits = limits_of(bench.allow_large);
+  options.writes = pipelined;
+  if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;
+  // Raise the client's limits so that they do not affect the measurement.
+  options.writes.queued_per_shard = std::max(options.writes.queued_per_shard, bench.in_flight);
+  options.limits.operations = std::max<std::size_t>(options.limits.operations, bench.in_flight);
+  options.limits.in_flight_per_node = std::max<std::size_t>(options.limits.in_flight_per_node, bench.in_flight);
+  options.limits.bytes =
+      std::max(options.limits.bytes, std::size_t{bench.in_flight} * (bench.value_bytes + bytes_beside_value));
+  return options;
+}
+
+/// Calls `load.tick()` when needed and `show` periodically, until `over` returns true, `end` is reached or a stop
+/// signal arrives.
+template <class Over, class Show>
+void drive_load(Load& load, Clock::duration between, Stop& stop, TimePoint end, Over over, Show show) {
+  auto next_progress = Clock::now();
+  while (!stop.requested() && !over() && Clock::now() < end) {
+    load.tick();
+    if (Clock::now() >= next_progress) {
+      show_progress(show());
+      next_progress += progress_interval;
+    }
+    std::this_thread::sleep_for(between);
+    stop.wait_until(std::min({load.next_tick(), next_progress, end}));
+  }
+  load.finish();
+  show_progress("");
+}
+
+/// Stores every key once. Returns the error of the first failed write, if any.
+Outcome<void> fill(Client& client, Bench bench, Stop& stop) {
+  // Keep the queues short: with one write at a time, a shard may manage only six or seven writes per second, and some
+  // shards get far more than this average.
+  constexpr std::uint32_t writes_per_shard = 3;
+  if (bench.writes_per_shard == 1) bench.in_flight = std::min(bench.in_flight, writes_per_shard * bench.target.shards);
+  Load load(client, bench, {Verb::put, std::nullopt, bench.keys}, stop);
+  drive_load(
+      load, std::chrono::milliseconds{2}, stop, TimePoint::max(),
+      [&] { return load.failed() > 0 || load.succeeded() == bench.keys; },
+      [&] { return fmt::format("storing keys: {} of {} (--keys)", grouped(load.succeeded()), grouped(bench.keys)); });
+  if (load.first_error()) return tl::unexpected(client_failure(*load.first_error(), bench.target));
+  return {};
+}
+
+/// Collects the client's warnings: a wrong number of shards or lost writes invalidate the results. Prints the first of
+/// each kind at the end, so that the progress line does not overwrite it.
+class Warnings {
+ public:
+  explicit Warnings(Format format) : format_(format) {}
+  ~Warnings() {
+    for (const auto& [kind, event] : first_) write_stderr(format_ == Format::json ? to_json(event) : to_line(event));
+  }
+  Warnings(const Warnings&) = delete;
+  Warnings& operator=(const Warnings&) = delete;
+
+  /// Called on the client's thread, which ends before this object is destroyed.
+  void note(const WarningEvent& event) { first_.try_emplace(event.kind, event); }
+
+ private:
+  const Format format_;
+  std::map<WarningKind, WarningEvent> first_;
+};
+
+std::string progress_of(const Load& load, Clock::duration passed, const Bench& bench, double rate) {
+  const auto seconds = [](Duration duration) { return std::chrono::duration<double>(duration).count(); };
+  return fmt::format("{:.1f} of {:.1f} s: {} per second, {} failed", seconds(passed), seconds(bench.time),
+                     grouped(static_cast<std::uint64_t>(rate)), grouped(load.failed()));
+}
+
+}  // namespace
+
+Outcome<void> run(const Bench& bench, Format format) {
+  Stop stop;
+  Warnings warnings{format};
+  Outcome<Client> client = connect(bench.target, options_of(bench));
+  if (!client) return tl::unexpected(std::move(client.error()));
+  const Subscription watching =
+      client->warnings().subscribe([&warnings](const WarningEvent& event) { warnings.note(event); });
+  stop.listen();
+  if (auto filled = fill(*client, bench, stop); !filled) return filled;
+  if (stop.requested()) return {};
+
+  Load load(*client, bench, {bench.verb, bench.rate, std::nullopt}, stop);
+  const auto began = Clock::now();
+  auto last_time = began;
+  std::uint64_t last_count = 0;
+  drive_load(
+      load, bench.rate ? Clock::duration{pause_at_rate} : Clock::duration{pause}, stop, began + bench.time,
+      [] { return false; },
+      [&] {
+        const auto now = Clock::now();
+        const std::uint64_t count = load.succeeded();
+        const double passed = std::chrono::duration<double>(now - std::exchange(last_time, now)).count();
+        const double since = static_cast<double>(count - std::exchange(last_count, count));
+        return progress_of(load, now - began, bench, passed > 0 ? since / passed : 0);
+      });
+  if (load.succeeded() == 0 && load.first_error()) {
+    return tl::unexpected(client_failure(*load.first_error(), bench.target));
+  }
+  return write_stdout(format == Format::json ? to_json(bench, load.result()) + '\n' : to_text(bench, load.result()));
+}
+
+}  // namespace norikv::cli

@@ -1,0 +1,114 @@
+#include "cli/commands/cluster_status.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/output/events.hpp"
+
+namespace norikv::cli {
+namespace {
+
+using Shards = std::vector<std::uint32_t>;
+
+const NodeView& view_of(const NodeReport& node) { return node.view->nodes.front(); }
+
+bool has_view(const NodeReport& node) {
+  return view_of(node).health == NodeHealth::up && view_of(node).shards_complete;
+}
+
+/// The shards that the node leads, if they are known.
+std::optional<Shards> led_by(const NodeReport& node) {
+  // The view names leaders by id: without its own id the node can't be recognised among them.
+  if (!has_view(node) || view_of(node).id.empty()) return std::nullopt;
+  Shards led;
+  for (std::uint32_t shard = 0; shard < node.view->shards.size(); ++shard) {
+    if (node.view->shards[shard].leader >= 0) led.push_back(shard);
+  }
+  return led;
+}
+
+std::string reason_of(const Error& error) {
+  const auto attempt = std::ranges::find(error.attempts, ErrorCode::unavailable, &Attempt::outcome);
+  if (attempt == error.attempts.end()) return "timeout";
+  constexpr std::string_view refused = "Connection refused";  // the usual reason; gRPC's full text is verbose
+  if (attempt->detail.find(refused) != std::string::npos) return std::string{refused};
+  return with_flag_names(attempt->detail);
+}
+
+/// Describes the node's problem; nullopt if it is healthy.
+std::optional<std::string> problem_of(const NodeReport& node, const Target& target) {
+  if (node.error) {
+    Failure failure = client_failure(*node.error, target);
+    if (failure.exit_code != ExitCode::unreachable) return std::move(failure.message);
+    return fmt::format("{}: {}; start it, or correct its address", node.address, reason_of(*node.error));
+  }
+  if (!has_view(node)) return fmt::format("{}: no topology view; check the node, and any proxy", node.address);
+  if (!led_by(node)) return fmt::format("{}: the cluster uses another address; pass that with --nodes", node.address);
+  return std::nullopt;
+}
+
+std::string no_leader(const ClusterStatus& status) {
+  const bool none_elected = status.nodes.size() > 1 && std::ranges::all_of(status.nodes, [](const auto& node) {
+                              return node.leads && node.leads->empty();
+                            });
+  return fmt::format("no leader for {}: {}", shards_text(status.without_leader),
+                     none_elected ? "run a single node, NoriKV 0.1.0 elects none in clusters"
+                                  : "start all nodes, and name them with --nodes");
+}
+
+}  // namespace
+
+ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) {
+  ClusterStatus status;
+  std::vector<std::uint32_t> leaders(target.shards);
+  std::vector<bool> exists(target.shards);
+  bool all_known = true;  // if false, a shard may have a leader that we can't identify
+  for (const NodeReport& node : nodes) {
+    status.nodes.push_back({node.address, view_of(node).health, node.round_trip, led_by(node)});
+    const std::optional<Shards>& leads = status.nodes.back().leads;
+    if (has_view(node) && !leads) all_known = false;
+    for (const std::uint32_t shard : leads.value_or(Shards{})) ++leaders[shard];
+    for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
+      if (node.view->shards[shard].listed) exists[shard] = true;
+    }
+    if (auto problem = problem_of(node, target)) status.problems.push_back(std::move(*problem));
+  }
+  Shards several_leaders;
+  for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
+    if (!exists[shard]) ++status.unused;
+    if (exists[shard] && leaders[shard] == 0 && all_known) status.without_leader.push_back(shard);
+    if (leaders[shard] > 1) several_leaders.push_back(shard);
+  }
+  if (std::ranges::any_of(nodes, &NodeReport::has_more_shards)) {
+    status.problems.push_back(
+        fmt::format("the server has more than {} shards: pass its number with --shards", target.shards));
+  }
+  if (!status.without_leader.empty()) status.problems.push_back(no_leader(status));
+  if (!several_leaders.empty()) {
+    status.problems.push_back(
+        fmt::format("several leaders for {}: name the nodes of one cluster only", shards_text(several_leaders)));
+  }
+  return status;
+}
+
+std::optional<Failure> no_answer(const std::vector<NodeReport>& nodes, const Target& target) {
+  if (std::ranges::any_of(nodes, [](const NodeReport& node) { return node.round_trip || has_view(node); }))
+    return std::nullopt;
+  Error all;
+  all.code = ErrorCode::deadline_exceeded;
+  for (const NodeReport& node : nodes) {
+    if (!node.error) continue;
+    // An error from a node is more informative than a timeout or a failed connection.
+    Failure failure = client_failure(*node.error, target);
+    if (failure.exit_code != ExitCode::unreachable) return failure;
+    all.code = node.error->code;
+    all.attempts_made += node.error->attempts_made;
+    all.attempts.insert(all.attempts.end(), node.error->attempts.begin(), node.error->attempts.end());
+  }
+  return client_failure(std::move(all), target);
+}
+
+}  // namespace norikv::cli

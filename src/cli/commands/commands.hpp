@@ -1,0 +1,22 @@
+#pragma once
+
+#include "cli/arguments/invocation.hpp"
+#include "cli/output/failure.hpp"
+
+// The subcommands. Each blocks until it is done and writes its result to stdout.
+namespace norikv::cli {
+
+/// How results are printed.
+enum class Format : bool { text, json };
+
+[[nodiscard]] Outcome<void> run(const Put& put, Format format);
+[[nodiscard]] Outcome<void> run(const Get& get, Format format);
+[[nodiscard]] Outcome<void> run(const Del& del, Format format);
+[[nodiscard]] Outcome<void> run(const Watch& watch, Format format);
+[[nodiscard]] Outcome<void> run(const Status& status, Format format);
+[[nodiscard]] Outcome<void> run(const Serve& serve, Format format);
+[[nodiscard]] Outcome<void> run(const Shard& shard, Format format);
+[[nodiscard]] Outcome<void> run(const Bench& bench, Format format);
+[[nodiscard]] Outcome<void> run(const Show& show, Format format);
+
+}  // namespace norikv::cli

@@ -1,0 +1,93 @@
+#include "cli/commands/node_check.hpp"
+
+#include <chrono>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include <norikv/observer.hpp>
+
+#include "cli/commands/connect.hpp"
+
+namespace norikv::cli {
+
+/// The results of the reads, written by the client's thread.
+class NodeCheck::Reads : public Observer {
+ public:
+  struct Result {
+    std::uint32_t answers = 0;
+    std::optional<Duration> round_trip{};  // of the latest answer
+    std::optional<Error> error{};          // of the latest read, if it had no answer
+  };
+
+  /// Returns false if a read is already in flight.
+  bool start() {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(under_way_, true)) return false;
+    answered_ = false;
+    return true;
+  }
+
+  /// NOT_LEADER counts as an answer, although the client retries the read until its timeout.
+  void on_attempt_end(const AttemptEnd& end) override {
+    if (end.error && *end.error != ErrorCode::not_leader) return;
+    const std::lock_guard lock(mutex_);
+    answered_ = true;
+    ++result_.answers;
+    result_.round_trip = end.duration;
+    result_.error.reset();
+  }
+
+  void finish(std::optional<Error> error) {
+    const std::lock_guard lock(mutex_);
+    under_way_ = false;
+    if (answered_) return;
+    result_.round_trip.reset();
+    result_.error = std::move(error);
+  }
+
+  [[nodiscard]] Result result() const {
+    const std::lock_guard lock(mutex_);
+    return result_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  bool under_way_ = false;
+  bool answered_ = false;
+  Result result_;
+};
+
+NodeCheck::NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Client client)
+    : address_(std::move(address)), timeout_(timeout), reads_(std::move(reads)), client_(std::move(client)) {}
+
+Outcome<NodeCheck> NodeCheck::start(const Target& target) {
+  auto reads = std::make_shared<Reads>();
+  ClientOptions options;
+  options.observer = reads;
+  Outcome<Client> client = connect(target, std::move(options));
+  if (!client) return tl::unexpected(std::move(client.error()));
+  // If one read gets no answer, there is time for another.
+  return NodeCheck{target.nodes.front(), target.timeout / 2, std::move(reads), std::move(*client)};
+}
+
+void NodeCheck::read() {
+  if (!reads_->start()) return;
+  GetOptions options;
+  options.timeout = timeout_;
+  client_.get(key_of_shard_0, options, [reads = reads_](const Result<std::optional<Entry>>& found) {
+    reads->finish(found ? std::nullopt : std::optional{found.error()});
+  });
+}
+
+bool NodeCheck::complete() const {
+  return reads_->result().answers > 1 && client_.cluster()->nodes.front().shards_complete;
+}
+
+NodeReport NodeCheck::report() const {
+  Reads::Result result = reads_->result();
+  return {address_, client_.cluster(), result.round_trip, std::move(result.error),
+          client_.stats().shard_count_mismatches > 0};
+}
+
+}  // namespace norikv::cli

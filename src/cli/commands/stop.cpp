@@ -1,0 +1,98 @@
+#include "cli/commands/stop.hpp"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <cstddef>
+#include <ctime>
+#include <initializer_list>
+
+namespace norikv::cli {
+namespace {
+
+// Global because the signal handler uses them.
+std::array<int, 2> wake_pipe{-1, -1};
+volatile std::sig_atomic_t stop_requested = 0;
+
+void poke() {
+  const int saved = errno;
+  const char byte = 0;
+  (void)!::write(wake_pipe[1], &byte, 1);  // if the pipe is full, a wake-up is already pending
+  errno = saved;
+}
+
+extern "C" void on_stop_signal(int /*signal*/) {
+  stop_requested = 1;
+  poke();
+}
+
+constexpr std::initializer_list<int> stop_signals{SIGINT, SIGTERM};
+
+timespec time_until(TimePoint end) {
+  const Duration left = std::max(end - TimePoint::clock::now(), Duration{0});
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(left);
+  return {seconds.count(), (left - seconds).count()};
+}
+
+void mask_stop_signals(int how) {
+  sigset_t set;
+  sigemptyset(&set);
+  for (const int signal : stop_signals) sigaddset(&set, signal);
+  (void)pthread_sigmask(how, &set, nullptr);
+}
+
+}  // namespace
+
+Stop::Stop() {
+  mask_stop_signals(SIG_BLOCK);
+  if (::pipe(wake_pipe.data()) == 0) {
+    for (const int end : wake_pipe) {
+      (void)::fcntl(end, F_SETFL, O_NONBLOCK);
+      (void)::fcntl(end, F_SETFD, FD_CLOEXEC);
+    }
+  }
+  struct sigaction action {};
+  action.sa_handler = on_stop_signal;
+  action.sa_flags = static_cast<int>(SA_RESETHAND);  // no SA_RESTART: the signal must interrupt a blocked write
+  for (const int signal : stop_signals) (void)sigaction(signal, &action, nullptr);
+}
+
+Stop::~Stop() {
+  for (const int signal : stop_signals) (void)std::signal(signal, SIG_DFL);
+  for (int& end : wake_pipe) {
+    (void)::close(end);
+    end = -1;
+  }
+}
+
+void Stop::listen() { mask_stop_signals(SIG_UNBLOCK); }
+
+bool Stop::requested() const { return stop_requested != 0; }
+
+void Stop::wake() const { poke(); }
+
+void Stop::wait() { (void)wait_for(false); }
+
+bool Stop::wait_with_reader(TimePoint end) { return wait_for(true, end); }
+
+void Stop::wait_until(TimePoint end) { (void)wait_for(false, end); }
+
+bool Stop::wait_for(bool reader, TimePoint end) {
+  // No events are requested for stdout: POLLERR (closed pipe) and POLLHUP (closed terminal) are always reported.
+  std::array<pollfd, 2> watched{pollfd{wake_pipe[0], POLLIN, 0}, pollfd{reader ? STDOUT_FILENO : -1, 0, 0}};
+  const timespec left = time_until(end);
+  const timespec* const limit = end == TimePoint::max() ? nullptr : &left;
+  if (::ppoll(watched.data(), watched.size(), limit, nullptr) < 0) return true;  // interrupted: the handler has run
+  std::array<char, 64> bytes{};
+  while (::read(wake_pipe[0], bytes.data(), bytes.size()) > 0) {
+  }
+  return (watched[1].revents & (POLLERR | POLLHUP | POLLNVAL)) == 0;
+}
+
+}  // namespace norikv::cli

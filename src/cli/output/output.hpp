@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string_view>
+
+#include "cli/output/failure.hpp"
+
+// Unbuffered I/O on the three standard streams.
+namespace norikv::cli {
+
+/// Reserves descriptors 0 to 2 if they are closed, so that no socket gets their numbers; using them still fails.
+/// Ignores SIGPIPE, so that a write to a closed pipe returns an error. Disables gRPC's log unless GRPC_VERBOSITY is
+/// set.
+void prepare_streams();
+
+/// Fails with the system's error message. A stop signal may interrupt the write.
+[[nodiscard]] Outcome<void> write_stdout(std::string_view bytes);
+/// One line. A failure is ignored.
+void write_stderr(std::string_view line);
+
+/// Replaces the progress line on stderr; an empty `line` clears it. Does nothing unless stderr is a terminal.
+void show_progress(std::string_view line);
+
+[[nodiscard]] bool stdout_is_terminal();
+
+/// All of stdin, which must not be more than `limit` bytes.
+[[nodiscard]] Outcome<std::string> read_stdin(std::size_t limit);
+
+}  // namespace norikv::cli

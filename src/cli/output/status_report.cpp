@@ -1,0 +1,64 @@
+#include "cli/output/status_report.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cli/arguments/parse.hpp"
+#include "cli/output/json.hpp"
+#include "cli/output/load_report.hpp"
+
+namespace norikv::cli {
+namespace {
+
+std::string to_json(const ClusterStatus::Node& node) {
+  const auto microseconds = [](Duration time) { return std::chrono::round<std::chrono::microseconds>(time).count(); };
+  return JsonObject{}
+      .text("address", node.address)
+      .text("health", to_string(node.health))
+      .raw("round_trip_us", node.round_trip ? fmt::to_string(microseconds(*node.round_trip)) : "null")
+      .raw("leads", node.leads ? fmt::format("[{}]", fmt::join(*node.leads, ",")) : "null")
+      .str();
+}
+
+}  // namespace
+
+std::string to_text(const ClusterStatus& status) {
+  std::size_t width = std::string_view{"no leader"}.size();
+  for (const ClusterStatus::Node& node : status.nodes) width = std::max(width, node.address.size());
+  std::string text;
+  const auto add_row = [&](std::string_view node, std::string_view health, std::string_view round_trip,
+                           std::string_view shards) {
+    text += fmt::format("{:<{}}  {:<7}  {:>10}  {:>6}\n", node, width, health, round_trip, shards);
+  };
+  add_row("node", "health", "round trip", "shards");
+  for (const ClusterStatus::Node& node : status.nodes) {
+    add_row(node.address, to_string(node.health), node.round_trip ? to_short_text(*node.round_trip) : "-",
+            node.leads ? fmt::to_string(node.leads->size()) : "-");
+  }
+  if (!status.without_leader.empty()) add_row("no leader", "", "", fmt::to_string(status.without_leader.size()));
+  if (status.unused > 0) add_row("unused", "", "", fmt::to_string(status.unused));
+  text += status.healthy() ? "\nThe cluster is healthy.\n" : "\nThe cluster is not healthy:\n";
+  for (const std::string& problem : status.problems) text += fmt::format("- {}\n", one_line(problem));
+  return text;
+}
+
+std::string to_json(const ClusterStatus& status) {
+  std::vector<std::string> nodes, problems;
+  for (const ClusterStatus::Node& node : status.nodes) nodes.push_back(to_json(node));
+  for (const std::string& problem : status.problems) problems.push_back(json_string(one_line(problem)));
+  return JsonObject{}
+      .boolean("well", status.healthy())
+      .raw("nodes", fmt::format("[{}]", fmt::join(nodes, ",")))
+      .raw("without_leader", fmt::format("[{}]", fmt::join(status.without_leader, ",")))
+      .number("unused", status.unused)
+      .raw("problems", fmt::format("[{}]", fmt::join(problems, ",")))
+      .str();
+}
+
+}  // namespace norikv::cli

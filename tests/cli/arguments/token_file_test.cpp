@@ -1,0 +1,118 @@
+#include "cli/arguments/token_file.hpp"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <future>
+#include <string>
+#include <thread>
+
+#include "support/catch.hpp"
+
+namespace norikv::token_file_test {
+
+using namespace norikv::cli;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// A file that is gone when the test has ended.
+class Scratch {
+ public:
+  Scratch() {
+    std::string folder = "/tmp/norikv-token-XXXXXX";
+    REQUIRE(::mkdtemp(folder.data()) != nullptr);
+    folder_ = folder;
+    path = folder + "/token";
+  }
+  ~Scratch() {
+    (void)::unlink(path.c_str());
+    (void)::rmdir(folder_.c_str());
+  }
+  Scratch(const Scratch&) = delete;
+  Scratch& operator=(const Scratch&) = delete;
+
+  void write(const std::string& text) const { std::ofstream(path, std::ios::binary) << text; }
+
+  std::string path;
+
+ private:
+  std::string folder_;
+};
+
+Failure failure_of(const std::string& path, Duration time_limit = 1s) {
+  const auto read = read_token_file(path, time_limit);
+  REQUIRE_FALSE(read);
+  CHECK(read.error().message.find("--token-file") == 0);
+  return read.error();
+}
+
+}  // namespace
+
+TEST_CASE("a token is the first line of its file that is not blank, without white space around it") {
+  const Scratch file;
+  for (const char* text : {"sesame", "sesame\n", "sesame\r\n", "sesame \n", "\nsesame\n", " sesame\n", "\t\r\n sesame",
+                           "\xef\xbb\xbfsesame\n", "\xef\xbb\xbf\r\nsesame\r\n"}) {
+    CAPTURE(text);
+    file.write(text);
+    const auto read = read_token_file(file.path, 1s);
+    REQUIRE(read);
+    CHECK(read->token == "sesame");
+    CHECK(read->is_regular);
+    CHECK_FALSE(read->has_more_lines);
+  }
+  file.write("open sesame\nand more\n");
+  CHECK(read_token_file(file.path, 1s)->token == "open sesame");
+  CHECK(read_token_file(file.path, 1s)->has_more_lines);
+}
+
+TEST_CASE("the error for a file without a valid token names the file and the reason, but not the content") {
+  const Scratch file;
+  for (const auto& [text, why] : {std::pair{"", "white space"}, std::pair{"\r\n \n", "white space"},
+                                  std::pair{"ses\x01me\n", "character 4 of the token is 0x01"},
+                                  std::pair{"s\xc3\xa9same", "character 2 of the token is 0xc3"}}) {
+    CAPTURE(why);
+    file.write(text);
+    const Failure failure = failure_of(file.path);
+    CHECK(failure.exit_code == ExitCode::usage);
+    CHECK(failure.message.find(file.path) != std::string::npos);
+    CHECK(failure.message.find(why) != std::string::npos);
+    CHECK(failure.message.find("same") == std::string::npos);
+  }
+}
+
+TEST_CASE("the error for an unreadable file gives the reason") {
+  CHECK(failure_of("/nowhere/token").message.find("No such file") != std::string::npos);
+  CHECK(failure_of("/tmp").message.find("directory") != std::string::npos);
+  CHECK(failure_of("/dev/zero").exit_code == ExitCode::usage);
+}
+
+TEST_CASE("a pipe is read up to its first line, and is not reported as a regular file") {
+  const Scratch pipe;
+  REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
+  std::promise<void> done;
+  std::thread writer([&] {
+    std::ofstream out(pipe.path);
+    out << "ses" << std::flush;
+    out << "ame\n" << std::flush;
+    done.get_future().wait();  // the pipe stays open
+  });
+  const auto read = read_token_file(pipe.path, 20s);
+  done.set_value();
+  writer.join();
+  REQUIRE(read);
+  CHECK(read->token == "sesame");
+  CHECK_FALSE(read->is_regular);
+}
+
+TEST_CASE("reading a pipe without a writer times out") {
+  const Scratch pipe;
+  REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
+  const Failure failure = failure_of(pipe.path, 20ms);
+  CHECK(failure.exit_code == ExitCode::unreachable);
+  CHECK(failure.message.find("within 20ms") != std::string::npos);
+}
+
+}  // namespace norikv::token_file_test
