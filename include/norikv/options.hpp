@@ -39,6 +39,10 @@ struct WriteOptions {
   /// because NoriKV 0.1.0 never frees these keys.
   bool automatic_idempotency_keys = false;
   Confirm confirm = Confirm::automatic;
+  /// Repeats a put or remove after an unknown outcome, until its deadline. It may then be applied twice, and overwrite
+  /// what another program has written in between. Never applies to conditional writes, updates, or writes with an
+  /// idempotency key of your own.
+  bool repeatable = false;
 };
 
 /// Preset for high write throughput: `options.writes = norikv::pipelined`. Up to a hundred times the rate of the
@@ -218,6 +222,12 @@ struct PutOptions {
   std::optional<Precondition> precondition{};  ///< `at(version)` or `absent`.
   IdempotencyKey idempotency_key{};            ///< Text or `automatic`.
   ScopeRef scope{};                            ///< Ending this scope cancels the operation.
+  /// Whether an attempt with an unknown outcome is repeated; overrides `WriteOptions::repeatable`, which explains the
+  /// risk. `true` is invalid with a precondition or an idempotency key of your own.
+  std::optional<bool> repeatable{};
+  /// Waits only for earlier writes of its key, as with `pipelined`, even if the client has one write in flight per
+  /// shard.
+  bool ordered_by_key = false;
 };
 
 /// Options of one `get`.
@@ -240,7 +250,9 @@ struct RemoveOptions {
   /// key, compares versions and then removes it; the condition is still sent, for future servers. If another client
   /// writes in between, its value is removed.
   bool unenforced = false;
-  ScopeRef scope{};  ///< Ending this scope cancels the operation.
+  ScopeRef scope{};                  ///< Ending this scope cancels the operation.
+  std::optional<bool> repeatable{};  ///< As `PutOptions::repeatable`.
+  bool ordered_by_key = false;       ///< As `PutOptions::ordered_by_key`.
 };
 
 /// Options of one `update`.
