@@ -150,7 +150,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   enum class Hold : std::uint8_t { while_busy, until_unref, always };
 
   const ClientOptions options_;
-  const util::ProcessMark process_;
+  const util::ProcessMark process_{};
   core::Session session_;  // loop thread only, except for its counters and leader table
 
   // any thread

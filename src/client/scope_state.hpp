@@ -63,7 +63,7 @@ class ScopeState {
 
  private:
   friend class ScopeMember;
-  const util::ProcessMark process_;
+  const util::ProcessMark process_{};
   std::atomic<bool> ended_{false};
   std::atomic<std::size_t> operations_{0};
   std::mutex mutex_;

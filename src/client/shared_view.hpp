@@ -34,7 +34,7 @@ class SharedView {
 
   const core::Session& session_;
   const core::Admission& admission_;
-  const util::ProcessMark process_;
+  const util::ProcessMark process_{};
   mutable std::mutex mutex_;
   Shared shared_;  // guarded by mutex_
 };

@@ -218,10 +218,10 @@ Fault Cluster::drop_writes(std::uint32_t shard) {
 
 Fault Cluster::Impl::falsify_views(const std::shared_ptr<Impl>& self, NodeIndex node, ViewFault fault) {
   if (!self->has(node)) return Impl::fault(self, [](Impl&) {});
-  self->engine.falsify_views(node, [&](ViewFaults& faults) { faults.push_back(fault); });
+  self->engine.falsify_views(node, [&](ViewFaults& active) { active.push_back(fault); });
   return Impl::fault(self, [node, fault](Impl& impl) {
-    impl.engine.falsify_views(node, [&](ViewFaults& faults) {
-      if (const auto found = std::find(faults.begin(), faults.end(), fault); found != faults.end()) faults.erase(found);
+    impl.engine.falsify_views(node, [&](ViewFaults& active) {
+      if (const auto found = std::find(active.begin(), active.end(), fault); found != active.end()) active.erase(found);
     });
   });
 }

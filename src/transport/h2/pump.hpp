@@ -46,7 +46,7 @@ class Pump {
 
   loop::EventLoop& loop_;
   Handler& handler_;
-  const util::ProcessMark process_;
+  const util::ProcessMark process_{};
   Handles* handles_ = nullptr;  // the last of `all_`
   std::vector<Handles*> all_;   // keeps handles that the host closed: we get no close callback for them
   bool requested_ = false;

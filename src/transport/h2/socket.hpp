@@ -85,7 +85,7 @@ class Socket {
   loop::EventLoop& loop_;
   SocketOwner& owner_;
   LostHandles& lost_;
-  const util::ProcessMark process_;  // a forked child does no I/O: the connection belongs to the parent
+  const util::ProcessMark process_{};  // a forked child does no I/O: the connection belongs to the parent
   int fd_ = -1;
   int events_ = 0;
   bool connected_ = false;
