@@ -11,12 +11,12 @@
 namespace norikv::testing {
 namespace {
 
-TimePoint now() { return std::chrono::steady_clock::now(); }
+TimePoint current_time() { return std::chrono::steady_clock::now(); }
 
 /// The timeout for poll, rounded up so that it does not return early.
 int milliseconds_until(TimePoint until) {
   if (until == TimePoint::max()) return -1;
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - now());
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - current_time());
   return static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 60'000));
 }
 
@@ -57,9 +57,9 @@ void ProxyLoop::run_tasks() {
 
 void ProxyLoop::poll_once() {
   std::vector<pollfd> waiting{{wake_[0], POLLIN, 0}};
-  const TimePoint until = relay_.prepare(waiting, now());
+  const TimePoint until = relay_.prepare(waiting, current_time());
   if (::poll(waiting.data(), static_cast<nfds_t>(waiting.size()), milliseconds_until(until)) < 0) return;
-  relay_.turn(waiting.data() + 1, now());
+  relay_.turn(waiting.data() + 1, current_time());
   if (waiting[0].revents != 0) run_tasks();
 }
 
