@@ -2,104 +2,34 @@
 """Measures this client beside generated gRPC stubs and h2load, all against one lean server (docs/performance.md).
 
 usage: bench.py BUILD-DIRECTORY [--quick | --open-loop | --depth | --scale | --micro] [--json FILE] [--op OP] [--in-flight N] [--value-bytes N]
-                [--nodes N] [--rounds N] [--seconds S]
+                [--nodes N] [--rounds N] [--seconds S] [--chart FILE]
+
+To profile one contestant, start `reply_server 100 64 0 1`, which prints its port and serves until its input ends. Then run
+`perf record contestant norikv-grpc get 64 100 64 PORT SERVER-PID 0.3 1 0 0 1`, or the same with `valgrind --tool=callgrind`.
 """
 
 import argparse
-import contextlib
 import json
 import os
 import re
 import shutil
-import statistics
 import subprocess
 import sys
 import tempfile
-import threading
-from dataclasses import dataclass
 from pathlib import Path
+
+import chart
+import scale
+from harness import MIB, Workload, median, number, run, servers
 
 BASELINE = "raw-callback-stub"
 PROGRAMS = ["norikv-grpc", "norikv-h2", BASELINE, "raw-sync-stub"]
-SHARDS = 64
 FIGURES = ["ops_per_s", "cpu_us_per_op", "p50_us", "p99_us", "p999_us", "allocs_per_op", "server_cpu_us_per_op", "server_core"]
 # Limits above which raw-sync-stub (threads) or a whole workload (bytes in flight) is skipped.
 MOST_THREADS = 256
 MOST_BYTES = 64 * 1024 * 1024
-MIB = 1024 * 1024
 FEW, MANY = 64, 10000
 SENT = 1024  # LimitOptions::in_flight_per_node
-
-
-@dataclass(frozen=True)
-class Workload:
-    op: str
-    in_flight: int
-    value_bytes: int
-    rate: float = 0  # arrivals per second of an open loop; 0 = closed
-    shards: int = SHARDS
-    nodes: int = 1
-    sent: int = 0  # this client's limit of requests in flight per node; 0 = no limit
-
-    def __str__(self):
-        size = {100: "100 B", 10 * 1024: "10 KiB", MIB: "1 MiB"}.get(self.value_bytes, f"{self.value_bytes} B")
-        nodes = f", {self.nodes} nodes" if self.nodes > 1 else ""
-        return f"{self.op} {size}{nodes}, " + (f"{self.rate:,.0f} arrivals per second" if self.rate else f"{self.in_flight} in flight")
-
-
-@dataclass(frozen=True)
-class Servers:
-    """The nodes; each leads its part of the shards."""
-    pids: list
-    ports: list
-
-    @property
-    def port_list(self):
-        return ",".join(map(str, self.ports))
-
-    @property
-    def pid_list(self):
-        return ",".join(map(str, self.pids))
-
-
-def run(command, timeout):
-    """Returns the program's stdout and its CPU time in seconds. Kills it after the timeout."""
-    with tempfile.TemporaryFile("w+") as errors:
-        program = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, text=True)
-        alarm = threading.Timer(timeout, program.kill)
-        alarm.start()
-        try:
-            output = program.stdout.read()
-            _, status, usage = os.wait4(program.pid, 0)
-            program.returncode = os.waitstatus_to_exitcode(status)
-        finally:
-            alarm.cancel()
-            program.stdout.close()
-        if program.returncode != 0:
-            errors.seek(0)
-            raise RuntimeError(f"{' '.join(map(str, command))} ended with {program.returncode}: {errors.read()[-2000:]}")
-    return output, usage.ru_utime + usage.ru_stime
-
-
-@contextlib.contextmanager
-def servers(build, value_bytes, shards=SHARDS, nodes=1, mode=""):
-    """Starts the reply servers. They exit when their stdin closes, so they never outlive this program."""
-    programs = []
-    try:
-        for node in range(nodes):
-            command = [build / "reply_server", str(value_bytes), str(shards), str(node), str(nodes)] + ([mode] if mode else [])
-            programs.append(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-        yield Servers([one.pid for one in programs], [int(one.stdout.readline()) for one in programs])
-    finally:
-        for program in programs:
-            program.stdin.close()
-            program.stdout.close()
-        for program in programs:
-            try:
-                program.wait(5)
-            except subprocess.TimeoutExpired:
-                program.kill()
-                program.wait()
 
 
 def processor_time(pid):
@@ -198,8 +128,8 @@ class Bench:
         names = self.contestants(workload)
         rounds = []
         with servers(self.build, workload.value_bytes, workload.shards, workload.nodes) as where:
-            for number in range(self.rounds):
-                turn = number % len(names)
+            for index in range(self.rounds):
+                turn = index % len(names)
                 rounds.append({name: self.measure(name, workload, where) for name in names[turn:] + names[:turn]})
         return [row(name, workload, rounds) for name in names]
 
@@ -219,10 +149,6 @@ class Bench:
             one["cpu_us_per_op_few"] = median([least["cpu_us_per_op"] for least, _ in pairs])
             one["cpu_ratio_to_few"] = median([most["cpu_us_per_op"] / least["cpu_us_per_op"] for least, most in pairs])
         return rows
-
-
-def median(values):
-    return None if any(value is None for value in values) else statistics.median(values)
 
 
 def ratio(name, figure, rounds, to=BASELINE):
@@ -251,10 +177,6 @@ COLUMNS = [("client", 18, lambda r: r["name"]), ("ops/s", 9, lambda r: f"{r['ops
            ("x p50", 6, lambda r: number(r["p50_ratio"], 2)), ("x p99", 6, lambda r: number(r["p99_ratio"], 2))]
 
 
-def number(value, digits):
-    return "-" if value is None else f"{value:,.{digits}f}"
-
-
 def line(texts):
     return "  ".join(text.ljust(width) if i == 0 else text.rjust(width) for i, (text, (_, width, _)) in enumerate(zip(texts, COLUMNS)))
 
@@ -265,6 +187,16 @@ def show(workload, rows):
     print(line([name for name, _, _ in COLUMNS]))
     for one in rows:
         print(line([show_in(one) for _, _, show_in in COLUMNS]), flush=True)
+
+
+def show_summary(compared: dict[Workload, list[dict]]) -> None:
+    """One line for each workload, in Markdown."""
+    print("\n| workload | stub ops/s | stub CPU µs | `grpc` x ops | `grpc` x CPU | `h2` x ops | `h2` x CPU |\n" + "|---" * 7 + "|")
+    for workload, rows in compared.items():
+        named = {one["name"]: one for one in rows}
+        cells = [str(workload), number(named[BASELINE]["ops_per_s"], 0), number(named[BASELINE]["cpu_us_per_op"], 0),
+                 *(number(named[name][figure], 2) for name in ("norikv-grpc", "norikv-h2") for figure in ("ops_ratio", "cpu_ratio"))]
+        print(f"| {' | '.join(cells)} |")
 
 
 def show_depth(rows):
@@ -292,10 +224,12 @@ def arguments(words):
     parser.add_argument("--rate", type=float, metavar="N", help="of an open loop, per second (default: half of what the baseline does)")
     parser.add_argument("--depth", action="store_true", help=f"only {MANY} operations in flight against {FEW}")
     parser.add_argument("--scale", action="store_true", help="only the cost as the work grows: operations, shards, nodes, subscribers, views, memory")
+    parser.add_argument("--sweep", choices=scale.SWEEPS, action="append", help="only this table of --scale")
     parser.add_argument("--nodes", type=int, default=1, metavar="N", help="servers, among which the shards are dealt out (default 1)")
     parser.add_argument("--connections", type=int, action="append", default=[], metavar="N", help="this client with N connections to each node, too")
     parser.add_argument("--micro", action="store_true", help="single functions: hash, jump, shard_of, the session; callbacks beside co_await")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the rows to FILE")
+    parser.add_argument("--chart", type=Path, metavar="FILE", help="also draw the first workload to FILE, as SVG")
     parser.add_argument("--op", choices=["get", "put"], action="append")
     parser.add_argument("--in-flight", type=int, action="append", metavar="N")
     parser.add_argument("--value-bytes", type=int, action="append", metavar="N")
@@ -303,7 +237,11 @@ def arguments(words):
     parser.add_argument("--seconds", type=float, default=1.0, metavar="S", help="that are measured of each contestant in each round")
     parser.add_argument("--small", action="store_true", help=argparse.SUPPRESS)  # --scale, in a test
     parser.add_argument("--warm-up", type=float, default=0.3, metavar="S")
-    return parser.parse_args(words)
+    options = parser.parse_args(words)
+    options.scale |= bool(options.sweep)
+    if options.chart and (options.micro or options.scale or options.depth):
+        parser.error("--chart does not work with --micro, --scale or --depth")
+    return options
 
 
 def micro(build, seconds, rounds, file):
@@ -324,20 +262,25 @@ def main(words):
     if options.micro:
         return micro(options.build, options.seconds, options.rounds, options.json)
     print(f"medians of {options.rounds} interleaved rounds of {options.seconds:g} s, {os.cpu_count()} processors; x = ratio to {BASELINE}")
-    rows = []
+    rows, compared = [], {}
     with tempfile.TemporaryDirectory() as folder:
         bench = Bench(options.build, folder, options.seconds, options.warm_up, options.rounds, options.connections)
         if bench.h2load is None:
             print("skipped: h2load is not installed (package nghttp2-client)")
         if options.scale:
-            import scale  # it uses this module
-            rows = scale.Scale(bench, options.small).run()
+            rows = scale.Scale(bench, options.small).run(options.sweep or scale.SWEEPS)
         for workload in [] if options.scale or options.depth else workloads(options, bench):
             if workload.in_flight > MOST_THREADS:
                 print(f"\nskipped: raw-sync-stub would need {workload.in_flight} threads")
             found = bench.compare(workload)
             rows += found
             show(workload, found)
+            if options.chart and not compared:
+                bars = [chart.Contestant(one["name"], one["ops_per_s"], one["cpu_us_per_op"]) for one in found]
+                options.chart.write_text(chart.draw(str(workload), bars), encoding="utf-8")
+            compared[workload] = found
+        if len(compared) > 1:
+            show_summary(compared)
         if options.depth or not (options.quick or options.open_loop or options.rate or options.scale or options.op or options.in_flight or options.value_bytes):
             found = bench.depth()
             rows += found

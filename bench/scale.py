@@ -2,13 +2,14 @@
 
 import json
 
-from bench import Workload, median, number, run, servers
+from harness import Workload, median, number, run, servers
 
 SHARDS = [4, 64, 1024, 16384, 65536]
 NODES = [1, 3, 16, 64]
 IN_FLIGHT = [1, 10, 100, 1000, 10000]
 SUBSCRIBERS = [1, 10, 100, 1000, 10000]
 MANY_SHARDS = 65536
+SWEEPS = ["in_flight", "shards", "nodes", "changes", "subscribers", "views", "memory", "idle"]  # methods of Scale
 
 
 def least(runs):
@@ -106,7 +107,7 @@ class Scale:
 
     def watched(self, transport, mode, shards):
         with servers(self.bench.build, 100, shards, 1, mode) as where:
-            return self.program("views", transport, shards, 1.2 if self.small else 5, where.port_list)
+            return self.program("views", transport, shards, 1.2 if self.small else max(1.2, 5 * self.bench.seconds), where.port_list)
 
     def memory(self):
         nodes, operations = (3, 100) if self.small else (17, 10000)
@@ -124,12 +125,12 @@ class Scale:
         rows = []
         for transport in ("h2", "grpc"):
             with servers(self.bench.build, 100, 1024, 1) as where:
-                rows.append({"transport": transport, **self.program("idle", transport, 1 if self.small else 20, where.port_list)})
+                rows.append({"transport": transport, **self.program("idle", transport, 1 if self.small else max(1, 20 * self.bench.seconds), where.port_list)})
         columns = [("transport", lambda r: r["transport"]), ("wakes", lambda r: number(r["wakes"], 1)),
                    ("CPU ms", lambda r: number(r["cpu_ms"], 2))]
         self.table("a client with nothing to do, per second: its threads wake up, processor time", columns, ["h2", "grpc"], rows)
 
-    def run(self):
-        for sweep in (self.in_flight, self.shards, self.nodes, self.changes, self.subscribers, self.views, self.memory, self.idle):
-            sweep()
+    def run(self, sweeps):
+        for sweep in sweeps:
+            getattr(self, sweep)()
         return self.rows

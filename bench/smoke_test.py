@@ -12,10 +12,13 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from xml.etree import ElementTree
 
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT / "tests" / "support"), str(ROOT / "bench")]
 import bench  # noqa: E402
+import chart  # noqa: E402
+import harness  # noqa: E402
 import report  # noqa: E402
 
 COLUMNS = ["name", "op", "in_flight", "value_bytes", "ops_per_s", "cpu_us_per_op", "p50_us", "p99_us", "p999_us", "allocs_per_op"]
@@ -55,6 +58,20 @@ class Smoke(unittest.TestCase):
         self.check(rows)
         self.assertIn("write lanes lifted", text)
 
+    def test_summary(self):
+        """several workloads end with a summary, and the chart shows the first"""
+        with tempfile.NamedTemporaryFile() as file:
+            text, rows = run("--quick", "--in-flight", "4", "--in-flight", "1", "--chart", file.name)
+            labels = list(ElementTree.parse(file.name).getroot().itertext())
+        self.assertIn("get 100 B, 4 in flight", labels)
+        self.assertIn(f"{rows[0]['ops_per_s']:,.0f}", labels)
+        self.assertEqual(text.count("\n| get 100 B, "), 2)
+
+    def test_chart(self):
+        """the bars of the chart are proportional to their figures, and the fastest contestant is first"""
+        picture = ElementTree.fromstring(chart.draw("a < b", [chart.Contestant("slow", 100, 8), chart.Contestant("fast", 400, 4)]))
+        self.assertEqual([float(bar.get("width")) / chart.BAR for bar in picture.findall("{*}g/{*}rect")], [1, 0.5, 0.25, 1])
+
     def test_connections(self):
         """this client runs with more connections too, in rows of their own"""
         _, rows = run("--quick", "--connections", "2")
@@ -86,6 +103,11 @@ class Smoke(unittest.TestCase):
             for figure in ("session_ns", "cpu_ns", "event_us", "cpu_ms", "client"):
                 self.assertGreater(row.get(figure, 1), 0, row)
 
+    def test_sweep(self):
+        """one sweep can run alone"""
+        _, rows = run("--sweep", "subscribers", "--small")
+        self.assertEqual({row["name"] for row in rows}, {"an event, by subscribers"})
+
     def test_open_loop(self):
         """arrivals come at the rate that was asked for"""
         text, rows = run("--open-loop", "--rate", "500", "--seconds", "0.5")
@@ -104,15 +126,15 @@ class Smoke(unittest.TestCase):
     def test_left_out(self):
         """workloads and contestants above the limits are skipped"""
         self.assertEqual([str(one) for one in bench.workloads(bench.arguments(["x", "--in-flight", "4096", "--value-bytes", "1048576"]))], [])
-        names = bench.Bench(Path(build), "x", 1, 1, 1).contestants(bench.Workload("get", 4096, 100))
+        names = bench.Bench(Path(build), "x", 1, 1, 1).contestants(harness.Workload("get", 4096, 100))
         self.assertNotIn("raw-sync-stub", names)
         self.assertEqual("h2load" in names, shutil.which("h2load") is not None)
 
     def test_failure(self):
         """a contestant that fails ends the benchmark with its error message"""
-        nobody = bench.Servers(pids=[1], ports=[1])
+        nobody = harness.Servers(pids=[1], ports=[1])
         with self.assertRaisesRegex(RuntimeError, "an operation failed"):
-            bench.Bench(Path(build), "x", 0.1, 0.1, 1).measure(bench.BASELINE, bench.Workload("get", 1, 100), nobody)
+            bench.Bench(Path(build), "x", 0.1, 0.1, 1).measure(bench.BASELINE, harness.Workload("get", 1, 100), nobody)
 
 
 if __name__ == "__main__":
