@@ -17,7 +17,7 @@ README = ROOT / "README.md"
 DOCS = ROOT / "docs"
 INCLUDE = ROOT / "include" / "norikv"
 GUARANTEES = 9
-POINTS = 37
+POINTS = 36  # that can run against any server
 README_LINES = 150
 PUT_STEPS = 20
 PUT_FILES = 8
@@ -253,22 +253,13 @@ class Architecture(unittest.TestCase):
 class Conformance(unittest.TestCase):
     maxDiff = None
 
-    def points(self):
-        """What the document names for each point of the list."""
-        items = re.split(r"^(\d+)\. ", section(DOCS / "conformance.md", "## The list"), flags=re.MULTILINE)[1:]
-        return {int(number): named_tests(item) for number, item in zip(items[::2], items[1::2])}
-
     def test_points(self):
-        """each point of the conformance list has a test"""
-        self.assertEqual([number for number, tests in self.points().items() if tests], list(range(1, POINTS + 1)))
-
-    def test_cases(self):
-        """each case of tests/conformance is named under its point"""
-        named = {(path, name): number for number, tests in self.points().items() for path, name in tests}
-        cases = [(path.relative_to(ROOT).as_posix(), name) for path in (ROOT / "tests" / "conformance").glob("*_test.cpp")
-                 for name in test_names(path)]
+        """each point of the conformance list has a case, and each case a point"""
+        listed = re.findall(r"\(\d+\)", section(DOCS / "conformance.md", "## The list").split("|", 1)[1])
+        self.assertEqual(listed, [f"({point})" for point in range(1, POINTS + 1)])
+        cases = [name for path in (ROOT / "tests" / "conformance").glob("*_test.cpp") for name in test_names(path)]
         self.assertGreater(len(cases), 50)
-        self.assertEqual([case for case in cases if not case[1].startswith(f"({named.get(case)}) ")], [])
+        self.assertEqual({name.split()[0] for name in cases}, set(listed))
 
 
 class Form(unittest.TestCase):
@@ -277,7 +268,7 @@ class Form(unittest.TestCase):
     def test_links(self):
         """every link between documents leads to a file that is there, and to a heading in it"""
         broken = []
-        for document in documents():
+        for document in [*documents(), ROOT / "node" / "README.md"]:
             text = "\n".join(line for _, line in prose(read(document)))
             for target, anchor in re.findall(r"\]\(([^)#:]*)(?:#([^):]*))?\)", text):
                 file = document.parent / target if target else document
