@@ -89,6 +89,13 @@ void Drafts::set_idempotency(Draft& draft, std::string_view field, const Idempot
   draft.check(check_text(field, key.text()));
 }
 
+void Drafts::set_repeatable(Draft& draft, std::string_view field, std::optional<bool> repeatable) const {
+  if (draft.request.is_plain_write())
+    draft.request.may_apply_twice = repeatable.value_or(client_.writes.repeatable);
+  else if (repeatable.value_or(false))
+    draft.check(invalid(std::string{field} + " can't be combined with a precondition or your own idempotency key"));
+}
+
 // --- keys ---
 
 Draft Drafts::of_key(wire::Method method, std::string_view key) const {
@@ -120,6 +127,8 @@ Draft Drafts::put(std::string_view key, std::string_view value, const PutOptions
   finish(draft, options);
   if (draft.invalid) return draft;
   if (precondition.is_absent) draft.request.conditional = read_first(core::Conditional::Kind::absent, key);
+  set_repeatable(draft, "PutOptions::repeatable", options.repeatable);
+  draft.request.ordered_by_key = options.ordered_by_key;
   draft.message = wire::PutRequest{key, value, wire::ttl_in_milliseconds(options.ttl), options.idempotency_key.text(),
                                    precondition.version};
   return draft;
@@ -133,6 +142,8 @@ Draft Drafts::remove(std::string_view key, const RemoveOptions& options) const {
     draft.request.expected = options.precondition->version;
     if (!draft.invalid) draft.request.conditional = read_first(core::Conditional::Kind::unchanged, key);
   }
+  set_repeatable(draft, "RemoveOptions::repeatable", options.repeatable);
+  draft.request.ordered_by_key = options.ordered_by_key;
   draft.message = wire::RemoveRequest{key, options.idempotency_key.text(), draft.request.expected};
   finish(draft, options);
   return draft;

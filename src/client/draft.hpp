@@ -68,6 +68,8 @@ class Drafts {
  private:
   [[nodiscard]] Draft of_key(wire::Method method, std::string_view key) const;
   void set_idempotency(Draft& draft, std::string_view field, const IdempotencyKey& key) const;
+  /// Call it after the condition and the idempotency key are set.
+  void set_repeatable(Draft& draft, std::string_view field, std::optional<bool> repeatable) const;
   /// Sets what all operations have: scope and deadline.
   template <class Options>
   void finish(Draft& draft, const Options& options) const;

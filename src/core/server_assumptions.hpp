@@ -48,6 +48,8 @@ inline constexpr double highest_write_rate = 1000;
 /// So many losses in a row are unlikely to be collisions, which need two repetitions within about 5 ms of the
 /// `contention_jitter`. Observed: a shard that is restarted after about 74 MB of writes drops every write.
 inline constexpr std::uint32_t losses_of_a_dropping_shard = 3;
+/// After so many the client warns, and advises against a retry.
+inline constexpr std::uint32_t losses_beyond_doubt = 2 * losses_of_a_dropping_shard;
 
 // --- restarts and elections ---
 

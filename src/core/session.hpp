@@ -98,6 +98,7 @@ class Session {
   [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
   [[nodiscard]] const ClusterState& cluster_state() const { return topology_.cluster(); }
   [[nodiscard]] const LeaderTable& leader_table() const { return topology_.cluster().leader_table(); }
+  [[nodiscard]] WriteBacklog::Depth write_depth() const { return writes_.depth(env_.options.timeout); }
   [[nodiscard]] const Counters& counters() const { return env_.counters; }
   [[nodiscard]] NodeCounterList node_counters() const;
   /// The state of each topology stream, for a new subscriber.

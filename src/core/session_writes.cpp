@@ -8,7 +8,8 @@ namespace norikv::core {
 namespace {
 
 std::string advice(const WriteOptions& options) {
-  return options.in_flight_per_shard == 1 ? "; norikv::pipelined is faster" : "";
+  return options.in_flight_per_shard == 1 ? "; put_many takes any number of entries, and norikv::pipelined is faster"
+                                          : "; put_many takes any number of entries";
 }
 
 }  // namespace

@@ -37,7 +37,9 @@ struct Request {
   std::optional<Version> expected;  ///< The precondition of a put.
   bool has_idempotency_key = false;
   bool user_idempotency_key = false;  ///< The user chose the key, so it may have been used before.
-  Ticket ticket;                      ///< Its reserved capacity.
+  bool may_apply_twice = false;       ///< The option `repeatable`. Never with a condition or a user's key.
+  bool ordered_by_key = false;
+  Ticket ticket;  ///< Its reserved capacity.
   TimePoint submitted{};
   TimePoint deadline{};
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
@@ -45,13 +47,17 @@ struct Request {
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
   /// Whether it may be sent again after an attempt with an unknown outcome.
-  [[nodiscard]] bool repeatable() const { return effect() == Effect::read || has_idempotency_key; }
+  [[nodiscard]] bool repeatable() const { return effect() == Effect::read || has_idempotency_key || may_apply_twice; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
-  [[nodiscard]] Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key}; }
+  [[nodiscard]] Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key, ordered_by_key}; }
+  /// Whether the option `repeatable` can apply.
+  [[nodiscard]] bool is_plain_write() const {
+    return (method == wire::Method::put || method == wire::Method::remove) && !has_condition() && !user_idempotency_key;
+  }
   /// Administration needs its lane exclusively, because it can lose writes that are in flight.
   [[nodiscard]] WritePipeline::Share share() const {
     return wire::is_admin(method) ? WritePipeline::Share::all : WritePipeline::Share::one;

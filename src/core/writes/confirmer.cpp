@@ -48,9 +48,17 @@ bool Confirmer::proves_reliable(std::size_t node, Version acknowledged) {
 
 Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
                                            TimePoint now) const {
-  // The reply may have been waiting since the oldest overdue timer, if the loop was blocked.
-  const TimePoint at = std::min(now, env_.timers.next_deadline().value_or(now));
-  return {version, call.node, std::max(at, call.started), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
+  return {version, call.node, earliest_arrival(call, now), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
+}
+
+/// The reply may have been waiting since the oldest overdue timer, if the loop was blocked.
+TimePoint Confirmer::earliest_arrival(const CallRecord& call, TimePoint now) const {
+  return std::max(call.started, std::min(now, env_.timers.next_deadline().value_or(now)));
+}
+
+bool Confirmer::was_slow(const CallRecord& read, TimePoint now) const {
+  const Duration round_trip = nodes_[read.node].round_trip.value_or(Duration{0});
+  return earliest_arrival(read, now) - read.started - round_trip > server::read_back_window / 2;
 }
 
 void Confirmer::on_read(const CallRecord& call, TimePoint now) {
@@ -103,7 +111,6 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
-  finding.late = write.answered && now - write.at - write.round_trip > server::read_back_window / 2;
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
   // Any change of the key shows that the shard stores writes.
   if (write.before && write.before->version != version_of(found)) losses_.erase(request.shard);
@@ -123,7 +130,7 @@ std::uint32_t Confirmer::count_loss(std::uint32_t shard, const std::string& node
   Losses& losses = losses_[shard];
   if (sent < losses.last) return losses.in_a_row;
   losses.last = now;
-  if (++losses.in_a_row >= 2 * server::losses_of_a_dropping_shard) warn_dropped(shard, node);
+  if (++losses.in_a_row >= server::losses_beyond_doubt) warn_dropped(shard, node);
   return losses.in_a_row;
 }
 

@@ -71,10 +71,11 @@ class Confirmer {
   // What the read-back shows.
   /// Whether a read took so long that the server may have been frozen, and may apply an unanswered write after it.
   [[nodiscard]] bool detect_stall(const CallRecord& read, TimePoint now);
+  /// Whether the server, not a blocked loop, has delayed a read-back so that a loss would hardly be recognised.
+  [[nodiscard]] bool was_slow(const CallRecord& read, TimePoint now) const;
   struct Finding {
     Fate fate{};
     Version version{};  ///< For the user, if the write has succeeded.
-    bool late = false;  ///< The read came so late that a lost write would hardly have been recognised.
   };
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
                               TimePoint now);
@@ -103,6 +104,7 @@ class Confirmer {
     bool warned = false;
   };
 
+  [[nodiscard]] TimePoint earliest_arrival(const CallRecord& call, TimePoint now) const;
   [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
   void warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
                          const CollisionDetector::Write& other);

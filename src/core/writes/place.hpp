@@ -13,6 +13,7 @@ inline constexpr std::uint32_t vector_lane = 0xffffffff;
 struct Place {
   std::uint32_t lane = 0;
   std::uint64_t key = 0;  ///< The hash of the key.
+  bool by_key = false;    ///< Its write is ordered by key only, whatever the client's options.
   friend bool operator==(const Place&, const Place&) = default;
 };
 

@@ -73,13 +73,23 @@ WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string
 // --- 3. the write request ---
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
+  const std::uint32_t lane = request_.place().lane;
+  // A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown.
+  const Duration left = request_.deadline - context.now;
+  const bool has_waited = left < context.now - request_.submitted;
+  if (has_waited && !may_be_applied() && context.pipeline.is_too_late(lane, left)) return {request_.deadline};
+
   // The writes of a shard keep an interval. One that has used its interval to read again is next, even if another has
   // been sent since, because the read-back detects a loss.
-  const std::uint32_t lane = request_.place().lane;
   const TimePoint earliest = context.pipeline.next_send(lane);
   const bool is_next =
       reserved_until_ && (context.env.options.writes.confirm != Confirm::never || earliest == reserved_until_);
-  if (context.now < earliest && !is_next) return {earliest};
+  if (context.now < earliest && !is_next) {
+    if (!delayed_since_) delayed_since_ = context.now;
+    context.pipeline.on_send_delayed(lane, earliest - *delayed_since_);
+    return {earliest};
+  }
+  delayed_since_.reset();
 
   // A key that only this client compares may have changed while the write waited. It is not read again after a wait
   // that would only follow again: for a slot at a busy node, or for a second interval.
@@ -123,7 +133,7 @@ std::optional<step::Fail> WriteFsm::on_leader_change(const WriteContext& context
   const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
   if (history_.acknowledged) {
     if (leader != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
-  } else if (lost_by_ && leader != lost_by_) {
+  } else if (lost_by_ && leader != lost_by_ && !request_.may_apply_twice) {
     return fail_with(ErrorCode::aborted,
                      "the leader has changed after it lost this write, which its successor may have");
   }
@@ -147,7 +157,7 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
   switch (finding.fate) {
     case Fate::kept:
     case Fate::replaced:
-      context.pipeline.on_kept(request_.place(), finding.late);
+      context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(call, context.now), cost_of_loss());
       return succeed(finding.version);
     case Fate::lost:
       if (history_.acknowledged) return on_lost(context);
@@ -177,9 +187,8 @@ WriteStep WriteFsm::on_lost(const WriteContext& context) {
   const std::string& node = context.cluster.address(history_.acknowledged->node);
   losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
   discard_acknowledgement(context);
-  context.pipeline.on_lost(request_.place(), context.now);
-  // The server would skip it under its old key.
-  if (request_.has_idempotency_key) idempotency_key_ = context.env.random.token();
+  context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
+  renew_idempotency_key(context);
   WriteStep again = start(context);
 
   // On a shard that drops writes, one that the deadline interrupts would turn "not applied" into "unknown".
@@ -196,10 +205,13 @@ WriteStep WriteFsm::on_lost(const WriteContext& context) {
 /// The write is not visible, but may have taken effect.
 WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found) {
   if (!history_.acknowledged) return step::Fail{*history_.unknown_outcome};
-  if (history_.acknowledged->leader_changed)
+  if (history_.acknowledged->leader_changed) {
+    if (request_.may_apply_twice) return repeat(context);
     return fail_with(ErrorCode::aborted, "the leader has changed, and the key does not show this write yet");
+  }
   // Either the write is lost or the server is overloaded: both call for a lower rate.
-  if (server::may_lose_writes(history_.acknowledged->version)) context.pipeline.on_lost(request_.place(), context.now);
+  if (server::may_lose_writes(history_.acknowledged->version))
+    context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
   step::Fail failure = request_.has_condition() ? fail_condition(found) : fail_with(ErrorCode::aborted, {});
   failure.why.detail = "the key does not show this write";
   if (request_.user_idempotency_key) {
@@ -210,7 +222,22 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
     const std::string& node = context.cluster.address(history_.acknowledged->node);
     losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
   }
+  if (request_.may_apply_twice) return repeat(context);
   return failure;
+}
+
+/// A repeatable write starts over after an unknown outcome, as if its user had submitted it again.
+step::Send WriteFsm::repeat(const WriteContext& context) {
+  repeated_ = true;
+  if (history_.acknowledged) renew_idempotency_key(context);
+  history_ = {};
+  const std::optional<TimePoint> backed_off = std::get<step::Send>(start(context)).not_before;
+  return {backed_off ? *backed_off : context.now + context.env.random.jitter(server::contention_jitter)};
+}
+
+/// The server would skip a write under a key that it has acknowledged.
+void WriteFsm::renew_idempotency_key(const WriteContext& context) {
+  if (request_.has_idempotency_key) idempotency_key_ = context.env.random.token();
 }
 
 // --- 5. failed requests ---
@@ -251,7 +278,7 @@ Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdic
   return {Decision::Kind::start_over};
 }
 
-/// The attempt may have taken effect, or may still do so. Only an idempotency key permits a retry.
+/// The attempt may have taken effect, or may still do so. Only an idempotency key or `repeatable` permits a retry.
 Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry) {
   history_.unknown_outcome = verdict;
   applies_until_ = context.now + context.env.options.writes.lane_settle;
@@ -260,11 +287,13 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
   // NoriKV 0.1.0 records an idempotency key only when it answers, so it would apply the retry too, over what others
   // have written since. Unless the server compares versions, the key is read first.
   const bool server_checks = request_.conditional && !request_.only_client_checks();
-  const bool reads = history_.before && !server_checks && !unreadable_ && !trusts_leader(context);
-  if (!reads && context.pipeline.unlimited()) return retry;
+  const bool reads =
+      !request_.may_apply_twice && history_.before && !server_checks && !unreadable_ && !trusts_leader(context);
+  if (!reads && !request_.may_apply_twice && context.pipeline.unlimited()) return retry;
   const TimePoint until = std::max(retry.until, applies_until_);
   if (until >= request_.deadline) return {Decision::Kind::finish};
   if (reads) enter(Stage::read_back);
+  if (request_.may_apply_twice) repeat(context);
   return {Decision::Kind::wait, until, reads ? AttemptReason::confirm : retry.reason};
 }
 
@@ -307,12 +336,15 @@ step::Fail WriteFsm::fail_condition(const std::optional<Entry>& found) const {
 void WriteFsm::explain(Error& error) const {
   // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
   const bool may_be_repetition = error.code == ErrorCode::precondition_failed && request_.user_idempotency_key;
-  if (history_.unknown_outcome || history_.acknowledged || lost_by_ || may_be_repetition) error.maybe_applied = true;
-  if (losses_ >= 2 * server::losses_of_a_dropping_shard) error.permanent = true;  // not even a restart cures the shard
+  if (may_be_applied() || may_be_repetition) error.maybe_applied = true;
+  if (losses_ >= server::losses_beyond_doubt) error.permanent = true;  // not even a restart cures the shard
   if (losses_ >= server::losses_of_a_dropping_shard)
     error.message += "; " + never_stored(losses_);
   else if (history_.acknowledged)
     error.message += "; the write was acknowledged, but could not be confirmed";
+  if (error.code == ErrorCode::aborted && error.maybe_applied && losses_ < server::losses_of_a_dropping_shard &&
+      request_.is_plain_write() && !request_.may_apply_twice)
+    error.message += "; with the option `repeatable` it would be sent again";
 }
 
 // --- used by all stages ---

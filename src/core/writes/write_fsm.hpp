@@ -51,7 +51,7 @@ struct WriteContext {
 ///
 ///     start ──► first read ──► (update function) ──► request ──► read-back ──► result
 ///       ▲                                               │            │
-///       └────────────── version mismatch ───────────────┴── lost, or conflict
+///       └────────────── version mismatch ───────────────┴── lost, conflict, or repeatable
 class WriteFsm {
  public:
   /// An update stores the put of each round in `request`.
@@ -100,11 +100,19 @@ class WriteFsm {
   void discard_acknowledgement(const WriteContext& context);
   [[nodiscard]] WriteStep on_lost(const WriteContext& context);
   [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
+  step::Send repeat(const WriteContext& context);
+  void renew_idempotency_key(const WriteContext& context);
   [[nodiscard]] Decision on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry);
   [[nodiscard]] Decision on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry);
 
   step::Send enter(Stage stage);
   [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
+  [[nodiscard]] bool may_be_applied() const {
+    return history_.unknown_outcome || history_.acknowledged || lost_by_ || repeated_;
+  }
+  [[nodiscard]] WritePace::Loss cost_of_loss() const {
+    return request_.may_apply_twice ? WritePace::Loss::cheap : WritePace::Loss::costly;
+  }
   [[nodiscard]] bool may_decide_again() const;
   [[nodiscard]] WriteStep succeed(Version version) const;
   [[nodiscard]] step::Fail fail_condition(const std::optional<Entry>& found) const;
@@ -112,6 +120,7 @@ class WriteFsm {
   Request& request_;
   Stage stage_ = Stage::request;
   bool has_place_ = false;
+  bool repeated_ = false;               // it has started over after an unknown outcome
   bool unreadable_ = false;             // the server forbids reading the key, so an acknowledgement must be trusted
   std::uint32_t losses_ = 0;            // of its shard in a row, up to this write's last one
   std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
@@ -120,6 +129,7 @@ class WriteFsm {
   WriteHistory history_;
   TimePoint read_at_{};                      // when the key was last seen as in `history_.before`
   TimePoint applies_until_{};                // see `may_still_apply`
+  std::optional<TimePoint> delayed_since_;   // while it waits for a send interval
   std::optional<TimePoint> reserved_until_;  // the end of the send interval in which it has read the key again
 };
 

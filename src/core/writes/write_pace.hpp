@@ -18,14 +18,22 @@ class WritePace {
     return std::chrono::duration_cast<Duration>(std::chrono::duration<double>{1 / per_second_});
   }
 
+  /// A loss can end an ordinary write with an unknown outcome. It only delays a repeatable one.
+  enum class Loss : std::uint8_t { costly, cheap };
+
   /// A write took effect.
-  void on_kept() { per_second_ = std::min(per_second_ + increase, server::highest_write_rate); }
-  /// A write took effect, but its read-back was almost too late to detect a loss.
-  void on_late() { per_second_ = std::max(per_second_ * decrease, least); }
+  void on_kept(Loss loss = Loss::costly) {
+    const double step = loss == Loss::cheap ? std::max(increase, per_second_ * cheap_increase) : increase;
+    per_second_ = std::min(per_second_ + step, server::highest_write_rate);
+  }
+  /// A write took effect, but the server answered its read-back almost too late to detect a loss.
+  void on_late(Loss loss) {
+    per_second_ = std::max(per_second_ * (loss == Loss::cheap ? cheap_decrease : decrease), least);
+  }
   /// A write was acknowledged and lost.
-  void on_lost() {
+  void on_lost(Loss loss = Loss::costly) {
     limited_ = true;
-    on_late();
+    on_late(loss);
   }
   /// Removes the limit, for a server that loses no writes.
   void lift() { limited_ = false; }
@@ -33,6 +41,8 @@ class WritePace {
  private:
   // Writes per second and shard. At 500 per second, `increase` and `decrease` balance when one write in 30 is lost.
   static constexpr double least = 20, increase = 0.6, decrease = 0.965;
+  // These balance when one write in 7 is lost, near the rate at which the server stores most.
+  static constexpr double cheap_increase = 0.002, cheap_decrease = 0.988;
 
   bool limited_ = true;
   double per_second_ = server::safe_write_rate;

@@ -6,46 +6,51 @@
 namespace norikv::core {
 
 WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
-  const Place place = effective_place(write.place);
+  const Place& place = write.place;
   Lane& lane = lanes_[place.lane];
-  settle(place.lane, lane, now);
-  const auto [taken, was_free] = places_.try_emplace(place);
-  const bool starts = was_free && lane.ready.empty() && may_start(lane, write.share, now);
-  // Pipelined writes that wait for their key do not count against the lane's queue limit.
-  const bool by_shard = options_.in_flight_per_shard == 1;
-  const std::size_t in_line = by_shard ? lane.queued : lane.ready.size();
-  const bool full = !starts && !unlimited() && (by_shard || was_free) && in_line >= options_.queued_per_shard;
-  if (full || misses_deadline(lane, taken->second, write.deadline, now)) {
-    if (was_free) places_.erase(taken);
+  lane.pipelined = lane.pipelined || place.by_key;
+  settle(lane, now);
+  const bool is_free = !places_.contains(key_place(place)) && !places_.contains(widest_place(place));
+  const bool starts = is_free && lane.ready.empty() && may_start(lane, write, now);
+  const bool full = !starts && is_full(lane, place, is_free);
+  if (full || misses_deadline(lane, write, now)) {
     drop_if_idle(place.lane, now);
     return full ? Entry::full : Entry::misses_deadline;
   }
+  for_places(place, [&](const Place& needed) {
+    const auto [taken, was_free] = places_.try_emplace(needed, Taken{write.id});
+    if (!was_free) taken->second.waiting.push_back(write);
+  });
   if (starts) {
     begin(place.lane, lane, write.share, now);
     return Entry::started;
   }
-  (was_free ? lane.ready : taken->second.waiting).push_back({write.id, place.key, write.deadline, write.share});
+  if (is_free) lane.ready.push_back(write);
   ++lane.queued;
+  if (place.by_key) ++lane.queued_by_key;
   changed_.push_back(place.lane);
   return Entry::queued;
 }
 
-void WritePipeline::abandon(const Place& written, OpId write, TimePoint now) {
-  const Place place = effective_place(written);
-  const auto lane = lanes_.find(place.lane);
-  const auto taken = places_.find(place);
-  if (lane == lanes_.end() || taken == places_.end()) return;
+void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
+  const auto found = lanes_.find(place.lane);
+  if (found == lanes_.end()) return;
+  Lane& lane = found->second;
   changed_.push_back(place.lane);  // its timer may no longer be needed
-  if (!erase_waiter(taken->second.waiting, write, &Waiting::id)) {
-    if (!erase_waiter(lane->second.ready, write, &Waiting::id)) return;
-    free(lane->second, place);
-  }
-  --lane->second.queued;
+  bool was_queued = holds_places({write, place}) && erase_waiter(lane.ready, write, &Write::id);
+  for_places(place, [&](const Place& needed) {
+    const auto taken = places_.find(needed);
+    if (taken == places_.end()) return;
+    if (taken->second.holder == write)
+      pass_on(lane, needed);
+    else if (erase_waiter(taken->second.waiting, write, &Write::id))
+      was_queued = true;
+  });
+  if (was_queued) dequeue(lane, place);
   drop_if_idle(place.lane, now);
 }
 
-void WritePipeline::leave(const Place& left, Leave how, TimePoint now) {
-  const Place place = effective_place(left);
+void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
   changed_.push_back(place.lane);
   Lane& lane = lanes_[place.lane];
   if (lane.in_flight > 0) --lane.in_flight;
@@ -53,8 +58,8 @@ void WritePipeline::leave(const Place& left, Leave how, TimePoint now) {
   if (how == Leave::settle) {
     lane.quiet = now + options_.lane_settle;
     if (exclusive) lane.closed_until = lane.quiet;
-    places_[place].settles = lane.quiet;
-    lane.settling.push_back(place.key);
+    for_places(place, [&](const Place& held) { places_[held].settles = lane.quiet; });
+    lane.settling.push_back(place);
   } else {
     free(lane, place);
   }
@@ -74,15 +79,15 @@ WritePipeline::Turns WritePipeline::take_ready(std::uint32_t id, TimePoint now) 
 }
 
 void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Turns& turns, TimePoint now) {
-  settle(id, lane, now);
-  while (!lane.ready.empty() && may_start(lane, lane.ready.front().share, now)) {
-    const Waiting next = lane.ready.front();
+  settle(lane, now);
+  while (!lane.ready.empty() && may_start(lane, lane.ready.front(), now)) {
+    const Write next = lane.ready.front();
     lane.ready.pop_front();
-    --lane.queued;
-    // Require 1.5 times the typical latency, as a margin. A write past its deadline is ended by its own timer.
-    if (now < next.deadline && next.deadline - now < lane.typical_write * 3 / 2) {
+    dequeue(lane, next.place);
+    // A write past its deadline is ended by its own timer.
+    if (now < next.deadline && is_too_late(id, next.deadline - now)) {
       turns.late.push_back(next.id);
-      free(lane, {id, next.key});
+      free(lane, next.place);
     } else {
       turns.started.push_back(next.id);
       begin(id, lane, next.share, now);
@@ -103,9 +108,9 @@ std::optional<TimePoint> WritePipeline::next_ready(std::uint32_t id) const {
   if (found == lanes_.end()) return std::nullopt;
   const Lane& lane = found->second;
   std::optional<TimePoint> next;
-  if (!lane.ready.empty()) next = free_at(lane, lane.ready.front().share);
+  if (!lane.ready.empty()) next = free_at(lane, lane.ready.front());
   if (lane.settling.empty() || lane.queued == lane.ready.size()) return next;
-  const TimePoint settled = *places_.at({id, lane.settling.front()}).settles;
+  const TimePoint settled = *places_.at(key_place(lane.settling.front())).settles;
   return next ? std::min(*next, settled) : settled;
 }
 
@@ -115,6 +120,31 @@ void WritePipeline::observe(std::uint32_t lane, Duration latency) {
   // An exponential moving average over about eight writes.
   Duration& typical = found->second.typical_write;
   typical = typical == Duration{0} ? latency : (typical * 7 + latency) / 8;
+  typical_write_ = (typical_write_ * 7 + latency) / 8;
+}
+
+bool WritePipeline::is_too_late(std::uint32_t lane, Duration left) const {
+  const auto found = lanes_.find(lane);
+  return found != lanes_.end() && left < found->second.typical_write * 3 / 2;  // half as a margin
+}
+
+WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
+  // At least one write can wait behind the one in flight.
+  const auto within = [](Duration time, Duration each) {
+    return static_cast<std::size_t>(std::clamp<Duration::rep>(time / std::max(each, Duration{1}), 2, INT32_MAX));
+  };
+  // A third of the time, which leaves the rest for repetitions.
+  const std::size_t of_key = within(timeout / 3, std::max(typical_write_, options_.spacing));
+  std::size_t of_shard = within(timeout / 3, options_.spacing);
+  if (!unlimited()) {
+    // Writes that are spaced may all be queued, with none in flight.
+    of_shard = std::min(
+        {of_shard, of_key * options_.in_flight_per_shard, std::max<std::size_t>(options_.queued_per_shard, 1)});
+  }
+  // The pace can fall to a tenth while they wait.
+  if (options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never)
+    of_shard = std::min(of_shard, within(server::commit_interval + timeout / 24, pace_.distance()));
+  return {of_shard, of_key};
 }
 
 TimePoint WritePipeline::next_send(std::uint32_t lane) const {
@@ -126,22 +156,29 @@ void WritePipeline::sent(std::uint32_t lane, TimePoint now) {
   if (const Duration apart = distance(lane); apart > Duration{0}) lanes_[lane].next_send = now + apart;
 }
 
-void WritePipeline::on_lost(const Place& place, TimePoint now) {
-  pace_.on_lost();
-  on_conflict(place, now);
-  // It may have collided with a write of another key, so the whole shard backs off, with a lower cap.
-  if (const Place shared = effective_place(place); shared != place)
-    contention_.on_conflict(shared, now, Contention::max_commits / 4);
+void WritePipeline::on_send_delayed(std::uint32_t id, Duration waited) {
+  // Repetitions take intervals too. Shorter waits come from timers and from the first read.
+  constexpr Duration usual = std::chrono::milliseconds{20};
+  const Duration apart = distance(id);
+  Lane& lane = lanes_[id];
+  if (waited > usual + apart) lane.next_start = std::max(lane.next_start, lane.next_send + apart);
 }
 
-void WritePipeline::on_kept(const Place& place, bool late) {
-  late ? pace_.on_late() : pace_.on_kept();
-  contention_.on_success(place);
-  if (const Place shared = effective_place(place); shared != place) contention_.on_success(shared);
+void WritePipeline::on_lost(const Place& place, TimePoint now, WritePace::Loss loss) {
+  pace_.on_lost(loss);
+  // It may have collided with a write of another key, so the whole shard backs off, with a lower cap.
+  if (in_shard_order(place)) contention_.on_conflict(widest_place(place), now, Contention::max_commits / 4);
+  // At a pace that accepts losses they are no sign of a busy key, and growing pauses would use up the write's time.
+  contention_.on_conflict(key_place(place), now, loss == WritePace::Loss::cheap ? 1 : Contention::max_commits);
+}
+
+void WritePipeline::on_kept(const Place& place, bool late, WritePace::Loss loss) {
+  late ? pace_.on_late(loss) : pace_.on_kept(loss);
+  for_places(place, [this](const Place& held) { contention_.on_success(held); });
 }
 
 std::uint32_t WritePipeline::contention(const Place& place, TimePoint now) const {
-  return std::max(contention_.commits(place, now), contention_.commits(effective_place(place), now));
+  return std::max(contention_.commits(key_place(place), now), contention_.commits(widest_place(place), now));
 }
 
 std::size_t WritePipeline::queued(std::uint32_t lane) const {
@@ -154,44 +191,72 @@ std::size_t WritePipeline::taken(std::uint32_t lane) const {
   return found == lanes_.end() ? 0 : found->second.in_flight + found->second.settling.size();
 }
 
-// With one write in flight per shard its writes share one place.
-Place WritePipeline::effective_place(const Place& place) const {
-  return options_.in_flight_per_shard == 1 ? Place{place.lane, 0} : place;
+bool WritePipeline::holds_places(const Write& write) const {
+  const auto holds = [&](const Place& needed) {
+    const auto taken = places_.find(needed);
+    return taken != places_.end() && taken->second.holder == write.id;
+  };
+  return holds(key_place(write.place)) && holds(widest_place(write.place));
 }
 
-void WritePipeline::settle(std::uint32_t id, Lane& lane, TimePoint now) {
-  while (!lane.settling.empty()) {
-    const Place place{id, lane.settling.front()};
-    if (*places_.at(place).settles > now) return;
+bool WritePipeline::is_full(const Lane& lane, const Place& place, bool key_is_free) const {
+  const std::size_t ordinary = lane.queued - lane.queued_by_key;
+  if (in_shard_order(place)) return ordinary >= options_.queued_per_shard;
+  // Pipelined writes that wait for their key do not count against the lane's queue limit.
+  if (unlimited() || !key_is_free) return false;
+  if (place.by_key) return lane.ready.size() >= std::max(options_.queued_per_shard, pipelined.queued_per_shard);
+  return std::min(lane.ready.size(), ordinary) >= options_.queued_per_shard;
+}
+
+// The place of the shard, not this limit, keeps writes in shard order apart.
+std::uint32_t WritePipeline::most_in_flight(const Place& place) const {
+  const std::uint32_t configured = options_.in_flight_per_shard;
+  return configured == 1 || (place.by_key && !unlimited()) ? std::max(configured, pipelined.in_flight_per_shard)
+                                                           : configured;
+}
+
+void WritePipeline::dequeue(Lane& lane, const Place& place) {
+  --lane.queued;
+  if (place.by_key) --lane.queued_by_key;
+}
+
+void WritePipeline::settle(Lane& lane, TimePoint now) {
+  while (!lane.settling.empty() && *places_.at(key_place(lane.settling.front())).settles <= now) {
+    free(lane, lane.settling.front());
     lane.settling.pop_front();
-    free(lane, place);
   }
 }
 
-// Passes the place to its next waiter, which then queues for the lane in the order of submission.
 void WritePipeline::free(Lane& lane, const Place& place) {
-  const auto taken = places_.find(place);
+  for_places(place, [&](const Place& held) { pass_on(lane, held); });
+}
+
+// Passes the place to its next waiter. One that has all its places queues for the lane, in the order of submission.
+void WritePipeline::pass_on(Lane& lane, const Place& held) {
+  const auto taken = places_.find(held);
   if (taken == places_.end()) return;
-  std::list<Waiting>& waiting = taken->second.waiting;
+  std::list<Write>& waiting = taken->second.waiting;
   if (waiting.empty()) {
     places_.erase(taken);
     return;
   }
   taken->second.settles.reset();
-  const auto later = [&](const Waiting& each) { return each.id > waiting.front().id; };
+  taken->second.holder = waiting.front().id;
+  if (!holds_places(waiting.front())) return waiting.pop_front();
+  const auto later = [&](const Write& each) { return each.id > waiting.front().id; };
   lane.ready.splice(std::ranges::find_if(lane.ready, later), waiting, waiting.begin());
 }
 
-std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, Share share) const {
+std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& write) const {
   if (lane.exclusive) return std::nullopt;
-  if (share == Share::all)
+  if (write.share == Share::all)
     return lane.in_flight > 0 ? std::nullopt : std::optional{std::max(lane.quiet, lane.closed_until)};
-  if (!unlimited() && lane.in_flight >= options_.in_flight_per_shard) return std::nullopt;
+  if (!unlimited() && lane.in_flight >= most_in_flight(write.place)) return std::nullopt;
   return std::max(lane.closed_until, lane.next_start);
 }
 
-bool WritePipeline::may_start(const Lane& lane, Share share, TimePoint now) const {
-  const std::optional<TimePoint> at = free_at(lane, share);
+bool WritePipeline::may_start(const Lane& lane, const Write& write, TimePoint now) const {
+  const std::optional<TimePoint> at = free_at(lane, write);
   return at && *at <= now;
 }
 
@@ -204,20 +269,28 @@ void WritePipeline::begin(std::uint32_t id, Lane& lane, Share share, TimePoint n
 /// Whether a write would time out behind the queued ones at their typical latency. The write in flight is not counted,
 /// because it may end at any moment. False for an empty queue even if the wait is too long, because a caller would
 /// resubmit the rejected write in a tight loop.
-bool WritePipeline::misses_deadline(const Lane& lane, const Taken& place, TimePoint deadline, TimePoint now) const {
+bool WritePipeline::misses_deadline(const Lane& lane, const Write& write, TimePoint now) const {
+  const Taken nobody;
+  const auto taken = places_.find(widest_place(write.place));
+  const Taken& place = taken == places_.end() ? nobody : taken->second;
   const auto in_place = static_cast<std::int64_t>(place.waiting.size());
   const auto in_lane = static_cast<std::int64_t>(lane.ready.size());
   if (in_place + in_lane == 0) return false;
   Duration wait = lane.typical_write * in_place;
-  if (!unlimited()) wait = std::max(wait, lane.typical_write * in_lane / options_.in_flight_per_shard);
+  if (!unlimited())
+    wait = std::max(wait, lane.typical_write * in_lane /
+                              (lane.pipelined ? most_in_flight({.by_key = true}) : options_.in_flight_per_shard));
   // Only the configured spacing counts, because the adaptive interval may change meanwhile.
   wait = std::max(wait, options_.spacing * (in_place + in_lane));
-  return std::max({now, place.settles.value_or(now), lane.closed_until, lane.next_start}) + wait >= deadline;
+  return std::max({now, place.settles.value_or(now), lane.closed_until, lane.next_start}) + wait >= write.deadline;
 }
 
 Duration WritePipeline::distance(std::uint32_t lane) const {
+  const auto found = lanes_.find(lane);
   // Vector writes are not read back, so there would be no feedback to raise their rate.
-  const bool paced = options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never && lane != vector_lane;
+  const bool adapts = options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never && lane != vector_lane;
+  // Without confirmation, writes that are ordered by key keep the initial rate, at which they do not collide.
+  const bool paced = adapts || (found != lanes_.end() && found->second.pipelined);
   return paced ? std::max(options_.spacing, pace_.distance()) : options_.spacing;
 }
 

@@ -13,15 +13,17 @@
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
 #include "core/writes/contention.hpp"
+#include "core/writes/write_backlog.hpp"
 #include "core/writes/write_pace.hpp"
 
 namespace norikv::core {
 
 /// Controls the order and rate of a client's writes. See place.hpp for the terms lane and place.
 ///
-/// A write waits for its turn, then holds its place until it ends. After an unknown outcome the place "settles": it
-/// stays held for `lane_settle`, because the server may still apply the write. If `in_flight_per_shard` is 1, all
-/// writes of a shard share one place; otherwise those of a key do.
+/// A write waits for the place of its key, then holds it until it ends. If `in_flight_per_shard` is 1, it also needs
+/// the place of its whole shard, unless it is ordered by key only. Every place is granted in the order of submission,
+/// so no two writes wait for each other. After an unknown outcome a place "settles": it stays held for `lane_settle`,
+/// because the server may still apply the write.
 ///
 /// Writes of a shard start at least `spacing` apart. With several in flight, `WritePace` may lengthen the interval.
 ///
@@ -67,19 +69,25 @@ class WritePipeline {
 
   /// Records a write's latency, for estimates of the queueing time.
   void observe(std::uint32_t lane, Duration latency);
+  /// Whether a write that is sent now is unlikely to end within `left`.
+  [[nodiscard]] bool is_too_late(std::uint32_t lane, Duration left) const;
+  /// How many writes may be pending for another one to end well within `timeout`.
+  [[nodiscard]] WriteBacklog::Depth depth(Duration timeout) const;
 
   /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
   /// blocked loop, several started writes would be sent together.
   [[nodiscard]] TimePoint next_send(std::uint32_t lane) const;
   void sent(std::uint32_t lane, TimePoint now);
+  /// A started write has `waited` for `next_send`. No more start while such writes accumulate.
+  void on_send_delayed(std::uint32_t lane, Duration waited);
 
   // Feedback from read-backs.
   /// `late`: the read-back was almost too late to detect a loss.
-  void on_kept(const Place& place, bool late);
-  void on_lost(const Place& place, TimePoint now);
+  void on_kept(const Place& place, bool late, WritePace::Loss loss = WritePace::Loss::costly);
+  void on_lost(const Place& place, TimePoint now, WritePace::Loss loss = WritePace::Loss::costly);
   void on_reliable_server() { pace_.lift(); }
   /// Another client writes to this place too.
-  void on_conflict(const Place& place, TimePoint now) { contention_.on_conflict(place, now); }
+  void on_conflict(const Place& place, TimePoint now) { contention_.on_conflict(key_place(place), now); }
   /// The backoff window in server commits, sized so that about half of the writes avoid a conflict; 0 = no conflict in
   /// the last few seconds.
   [[nodiscard]] std::uint32_t contention(const Place& place, TimePoint now) const;
@@ -94,45 +102,61 @@ class WritePipeline {
   [[nodiscard]] bool unlimited() const { return options_.in_flight_per_shard == 0; }
 
  private:
-  struct Waiting {
-    OpId id{};
-    std::uint64_t key = 0;
-    TimePoint deadline{};
-    Share share{};
-  };
-  // A place that is held by a write that is in flight, is in `Lane::ready`, or is settling.
+  // A place that is held by a write that is in flight, is queued, or is settling.
   struct Taken {
+    OpId holder{};
     std::optional<TimePoint> settles{};
-    std::list<Waiting> waiting{};
+    std::list<Write> waiting{};
   };
   struct Lane {
     std::uint32_t in_flight = 0;
     std::size_t queued = 0;
-    bool exclusive = false;               // an exclusive operation is in flight
-    std::list<Waiting> ready{};           // hold their place and wait for the lane, in the order of submission
-    std::list<std::uint64_t> settling{};  // keys of settling places, earliest first
-    TimePoint quiet{};                    // when the last of them becomes free
-    TimePoint closed_until{};             // while an exclusive operation settles
+    std::size_t queued_by_key = 0;  // of those, with `Place::by_key`
+    bool pipelined = false;         // it has had a write with `Place::by_key`
+    bool exclusive = false;         // an exclusive operation is in flight
+    std::list<Write> ready{};       // hold their places and wait for the lane, in the order of submission
+    std::list<Place> settling{};    // earliest first
+    TimePoint quiet{};              // when the last of them becomes free
+    TimePoint closed_until{};       // while an exclusive operation settles
     TimePoint next_start{};
     TimePoint next_send{};
     Duration typical_write{};  // moving average of the latency; 0 = unknown
   };
 
   void start_ready(std::uint32_t id, Lane& lane, Turns& turns, TimePoint now);
-  [[nodiscard]] Place effective_place(const Place& place) const;
-  void settle(std::uint32_t id, Lane& lane, TimePoint now);
+  // A key of `places_` is one of these two.
+  [[nodiscard]] static Place key_place(const Place& place) { return {place.lane, place.key, true}; }
+  [[nodiscard]] Place widest_place(const Place& place) const {
+    return in_shard_order(place) ? Place{place.lane} : key_place(place);
+  }
+  [[nodiscard]] bool in_shard_order(const Place& place) const {
+    return options_.in_flight_per_shard == 1 && !place.by_key;
+  }
+  template <class Visit>
+  void for_places(const Place& place, Visit visit) {
+    visit(key_place(place));
+    if (in_shard_order(place)) visit(widest_place(place));
+  }
+  [[nodiscard]] bool holds_places(const Write& write) const;
+  [[nodiscard]] bool is_full(const Lane& lane, const Place& place, bool key_is_free) const;
+  /// 0 = unlimited.
+  [[nodiscard]] std::uint32_t most_in_flight(const Place& place) const;
+  static void dequeue(Lane& lane, const Place& place);
+  void pass_on(Lane& lane, const Place& held);
+  void settle(Lane& lane, TimePoint now);
   void free(Lane& lane, const Place& place);
-  /// When the lane can start an operation with this share; none if one in flight has to end first.
-  [[nodiscard]] std::optional<TimePoint> free_at(const Lane& lane, Share share) const;
-  [[nodiscard]] bool may_start(const Lane& lane, Share share, TimePoint now) const;
+  /// When the lane can start this write; none if one in flight has to end first.
+  [[nodiscard]] std::optional<TimePoint> free_at(const Lane& lane, const Write& write) const;
+  [[nodiscard]] bool may_start(const Lane& lane, const Write& write, TimePoint now) const;
   void begin(std::uint32_t id, Lane& lane, Share share, TimePoint now);
-  [[nodiscard]] bool misses_deadline(const Lane& lane, const Taken& place, TimePoint deadline, TimePoint now) const;
+  [[nodiscard]] bool misses_deadline(const Lane& lane, const Write& write, TimePoint now) const;
   [[nodiscard]] Duration distance(std::uint32_t lane) const;
   void drop_if_idle(std::uint32_t id, TimePoint now);
 
   WriteOptions options_;
   TimerQueue& timers_;
   WritePace pace_;
+  Duration typical_write_ = server::commit_interval;  // over all lanes
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;
   std::pmr::unordered_map<Place, Taken, PlaceHash> places_;
   Contention contention_;
