@@ -153,13 +153,16 @@ class Client {
   /// The cluster as this client knows it. Never null.
   [[nodiscard]] NORIKV_EXPORT std::shared_ptr<const ClusterView> cluster() const;
 
-  /// Whether the client has capacity for one more operation. Only a hint: an operation can still fail with `overloaded`
-  /// if another thread takes the capacity or, with several nodes, its node has reached `LimitOptions::queued_per_node`.
-  /// Do not rely on this alone in a submit loop: after `overloaded`, wait with `when_room`.
+  /// Whether the client has capacity for one more operation of any key: also in the longest write queue, with time to
+  /// drain it within `ClientOptions::timeout`. Writes with `ordered_by_key` count only against `LimitOptions`. An
+  /// operation can still fail with `overloaded` if another thread takes the capacity, if the server stalls or, with
+  /// several nodes, its node has reached `LimitOptions::queued_per_node`. After `overloaded`, wait with `when_room`.
   [[nodiscard]] NORIKV_EXPORT bool has_room() const noexcept;
-  /// Calls back once there is capacity for `operations` more operations (capped at the limit). Waiters are served in
-  /// FIFO order. After an `overloaded` rejection it also waits until another operation completes, so a caller that
-  /// resubmits to a full node, or with a value that does not fit yet, retries once per completion instead of spinning.
+  /// Calls back once there is capacity for `operations` more operations, capped at the limit and at half of a write
+  /// queue; then submit while `has_room`. Waiters are served in FIFO order, as many as fit. Room that another thread
+  /// has waited for is not reported to other waiters for 100 ms. After an `overloaded` rejection it also waits until
+  /// another operation completes, so a caller that resubmits to a full node, or with a value that does not fit yet,
+  /// retries once per completion instead of spinning.
   /// Error: `closed` if the client closes first.
   NORIKV_EXPORT void when_room(std::size_t operations, ReadyCallback callback);
 

@@ -105,7 +105,8 @@ struct RetryOptions {
 /// Resource limits, checked on submission. An operation that exceeds a limit fails with `overloaded`, and its data is
 /// not copied. Each rejection holds about 200 bytes for its callback until the next loop turn.
 struct LimitOptions {
-  /// Maximum pending operations (callback not yet run), excluding those counted under `queued_per_node`.
+  /// Maximum pending operations (callback not yet run), excluding those counted under `queued_per_node`. While writes
+  /// fill the client, reads may exceed it by an eighth.
   std::size_t operations = 4096;
   /// Maximum total size of pending keys and values. With several nodes, one node may use at most half. A single
   /// operation above the limit fails with `invalid_argument`. The value of an `update` is counted but not rejected.

@@ -77,7 +77,9 @@ ClientCore::ClientCore(ClientOptions options, LoopKind kind)
       view_(session_, admission_),
       events_(options_),
       observer_(options_.observer.get()),
-      hold_(kind == LoopKind::owned ? Hold::always : Hold::while_busy) {}
+      hold_(kind == LoopKind::owned ? Hold::always : Hold::while_busy) {
+  admission_.set_write_depth(session_.write_depth());
+}
 
 // --- turns ---
 
@@ -87,6 +89,8 @@ void ClientCore::on_turn() noexcept {
   in_turn_ = true;
   if (!std::exchange(started_, true) && !shutdown_.begun()) session_.start(time);
   advance_to(time);
+  reservations_.expire(time);
+  if (admission_.has_waiters()) made_room();
   execute_actions();
   view_.update();
   deliver_some();
@@ -154,8 +158,9 @@ void ClientCore::set_loop_state() {
   if (shutdown_.stage == Shutdown::Stage::closed) return;
   std::optional<TimePoint> next = session_.next_deadline();
   if (transport_ != nullptr) next = util::earlier(next, transport_->next_deadline());
+  if (admission_.has_waiters()) next = util::earlier(next, reservations_.next_expiry());
   loop_->set_timer(next);
-  loop_->hold(session_.busy() || hold_ != Hold::while_busy || shutdown_.begun());
+  loop_->hold(session_.busy() || admission_.has_waiters() || hold_ != Hold::while_busy || shutdown_.begun());
   if (!session_.deliveries().empty()) loop_->wake();
 }
 
@@ -195,6 +200,7 @@ void ClientCore::run_user_code(const std::function<void()>& run) { run_around(op
 void ClientCore::deliver(core::Completion& completion) {
   if (completion.ticket) {
     admission_.release(*completion.ticket);
+    if (completion.ticket->write) admission_.set_write_depth(session_.write_depth());
     made_room();
   }
   core::invoke_callback(completion.callback, std::move(completion.outcome));
@@ -230,36 +236,12 @@ void ClientCore::deliver(core::AskToken& request) {
                          }});
 }
 
-// --- load ---
-
-LoadEvent ClientCore::load(EventKind kind) const {
-  return {kind, !admission_.is_full(), admission_.operations(), admission_.bytes()};
-}
-
-void ClientCore::report_load() {
-  session_.defer([this, event = load(EventKind::change)] { events_.publish(event); });
-}
-
-void ClientCore::filled_up() {
-  if (!admission_.try_mark_full()) return;
-  enter_later([this](Context context) {
-    if (context != Context::on_loop) return;
-    report_load();
-    made_room();  // operations may have completed before the client was marked full
-  });
-}
-
-void ClientCore::made_room() {
-  if (admission_.try_mark_recovered()) report_load();
-  while (ReadyCallback satisfied = admission_.take_satisfied()) {
-    session_.deliveries().emplace_back(core::ReadyResult{std::move(satisfied), {}});
-  }
-}
-
 // --- closing ---
 
 void ClientCore::begin_close(Duration grace) {
   if (!shutdown_.begun()) shutdown_.stage = Shutdown::Stage::closing;
+  while (ReadyCallback waiter = admission_.take_satisfied())
+    session_.deliveries().emplace_back(core::ReadyResult{std::move(waiter), {}});
   while (ReadyCallback waiter = admission_.take_waiter()) {
     session_.deliveries().emplace_back(core::ReadyResult{
         std::move(waiter), tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was closed"))});

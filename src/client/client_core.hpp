@@ -21,6 +21,7 @@
 #include "client/stream_mover.hpp"
 #include "client/tls_files.hpp"
 #include "core/admission.hpp"
+#include "core/reservations.hpp"
 #include "core/session.hpp"
 #include "core/transport.hpp"
 #include "loop/catch_up.hpp"
@@ -137,14 +138,20 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   /// Replaces the watcher of the TLS files; null = none.
   void watch_tls(std::unique_ptr<client::TlsWatcher> watcher);
   void run_user_code(const std::function<void()>& run);
-  [[nodiscard]] LoadEvent load(EventKind kind) const;
-  void report_load();
-  void filled_up();
-  void made_room();
   void set_loop_state();
   void begin_close(Duration grace);
   void continue_close();
   void finish_close();
+
+  // client_core_room.cpp
+  [[nodiscard]] LoadEvent load(EventKind kind) const;
+  void report_load();
+  void filled_up();
+  void made_room();
+  /// [any thread] An operation was admitted.
+  void used_room();
+  [[nodiscard]] ReadyCallback with_reservation(core::Reservations::Caller caller, std::size_t operations,
+                                               ReadyCallback callback);
 
   /// For how long the client keeps its loop alive.
   enum class Hold : std::uint8_t { while_busy, until_unref, always };
@@ -168,6 +175,9 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   ObserverLink observer_;
   Shutdown shutdown_;
   loop::CatchUp catch_up_;
+  core::Reservations reservations_;
+  std::optional<core::Reservations::Caller> woken_;  // whose callback of `when_room` is running
+  bool waking_ = false;                              // a delivery will wake the first waiter
   Hold hold_;
   bool started_ = false;
   bool in_turn_ = false;

@@ -25,18 +25,6 @@ void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
   });
 }
 
-void ClientCore::when_room(std::size_t operations, ReadyCallback callback) {
-  if (forked()) return fail(callback, closed_by_fork());
-  enter([this, operations, callback = std::move(callback)](Context context) mutable {
-    if (context == Context::after_close) return fail(callback, closed());
-    if (!shutdown_.begun()) {
-      admission_.wait(operations, std::move(callback));
-      return made_room();
-    }
-    session_.deliveries().emplace_back(core::ReadyResult{std::move(callback), tl::make_unexpected(closed())});
-  });
-}
-
 void ClientCore::drain(Task callback) {
   if (forked()) {
     if (callback) callback();

@@ -76,13 +76,14 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
 
 tl::expected<void, core::Admission::Full> ClientCore::admit(client::Draft& draft) {
   core::Request& request = draft.request;
-  const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard);
+  const auto write = request.effect() == core::Effect::write ? std::optional{request.place()} : std::nullopt;
+  const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, write);
   if (!ticket) {
     if (ticket.error() == core::Admission::Full::client) filled_up();
     return tl::make_unexpected(ticket.error());
   }
   request.ticket = *ticket;
-  if (!admission_.has_room()) filled_up();
+  used_room();
   request.payload = std::make_shared<const std::string>(draft.encode());
   return {};
 }

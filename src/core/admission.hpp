@@ -14,6 +14,7 @@
 #include <norikv/options.hpp>
 
 #include "core/cluster/leader_table.hpp"
+#include "core/writes/write_backlog.hpp"
 
 namespace norikv::core {
 
@@ -23,12 +24,15 @@ struct Ticket {
   std::int32_t node = -1;  ///< The node that it is counted for; -1 = none.
   bool beyond = false;     ///< It exceeds its node's limit, so it does not count against the client's.
   bool refused = false;    ///< A write queue rejected it after admission.
+  bool spare = false;      ///< A read that was admitted although writes fill the client.
+  std::optional<Place> write{};
 };
 
 /// Admission control: counts pending operations and their bytes against the client's limits.
 ///
 /// An operation is counted for the node that was believed to lead its shard at submission. Operations above a node's
-/// limit are counted separately, up to `queued_per_node`, so that a hung node cannot fill the whole client.
+/// limit are counted separately, up to `queued_per_node`, so that a hung node cannot fill the whole client. While
+/// writes fill it, reads may exceed the limit by an eighth, so that slow writes do not stop them.
 class Admission {
  public:
   Admission(const LimitOptions& limits, const LeaderTable& leaders, std::size_t nodes)
@@ -37,11 +41,18 @@ class Admission {
   /// The limit that was reached: the client's, or one node's share of operations or of bytes.
   enum class Full : std::uint8_t { client, node, node_bytes };
 
-  /// [any thread] Reserves capacity for one operation. Reserves nothing on error.
-  [[nodiscard]] tl::expected<Ticket, Full> try_admit(std::size_t bytes, std::uint32_t shard) {
+  /// [any thread] Reserves capacity for one operation. Reserves nothing on error. `write`: none for a read.
+  [[nodiscard]] tl::expected<Ticket, Full> try_admit(std::size_t bytes, std::uint32_t shard,
+                                                     std::optional<Place> write = {}) {
     // Loaded first, so that a release after a failed attempt is not missed.
     const std::uint64_t released = released_.load(std::memory_order_acquire);
-    const tl::expected<Ticket, Full> ticket = try_take(bytes, shard);
+    tl::expected<Ticket, Full> ticket = try_take(bytes, shard);
+    if (ticket && write) {
+      ticket->write = write;
+      writes_.fetch_add(1, std::memory_order_relaxed);
+      if (!write->by_key) backlog_.add(*write);
+    }
+    if (!ticket && !write && try_take_spare(bytes)) return Ticket{.bytes = bytes, .spare = true};
     if (!ticket) awaited_release_.store(released + 1, std::memory_order_relaxed);
     return ticket;
   }
@@ -51,6 +62,9 @@ class Admission {
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
     bytes_.fetch_sub(ticket.bytes, std::memory_order_relaxed);
     if (ticket.node >= 0) release_share(ticket);
+    if (!ticket.write) return;
+    writes_.fetch_sub(1, std::memory_order_relaxed);
+    if (!ticket.write->by_key) backlog_.remove(*ticket.write);
   }
   /// [loop thread] Returns capacity just before the operation's callback runs, so that the callback can use it. A
   /// `refused` ticket wakes no waiter, because the queue that rejected it is still full.
@@ -73,22 +87,28 @@ class Admission {
   }
 
   /// [loop thread]
+  void set_write_depth(WriteBacklog::Depth depth) { backlog_.set_depth(depth); }
   void set_nodes(std::size_t nodes) { several_nodes_.store(nodes > 1, std::memory_order_relaxed); }
 
   /// [any thread] Operations that were admitted and not yet released.
-  [[nodiscard]] std::size_t operations() const { return counted() + beyond_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::size_t operations() const {
+    return counted() + beyond_.load(std::memory_order_relaxed) + spare_.load(std::memory_order_relaxed);
+  }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  [[nodiscard]] bool has_room(std::size_t operations = 1) const {
+  /// Whether so many operations of any kind and key fit, after `reserved` others.
+  [[nodiscard]] bool has_room(std::size_t operations = 1, std::size_t reserved = 0) const {
+    if (!backlog_.has_room(operations, reserved)) return false;
+    operations += reserved;
     const std::size_t held = bytes();
     // Assumes that the next operations are as large as the largest recent one. An empty client skips this estimate.
     return counted() + operations <= limits_.operations &&
            (held == 0 || held + operations * largest_.load(std::memory_order_relaxed) <= limits_.bytes);
   }
-  /// [any thread] Whether usage has fallen to three quarters of both limits. The hysteresis keeps a producer at the
-  /// limit from flapping.
+  /// [any thread] Whether usage has fallen to three quarters of both limits, and write queues to half. The hysteresis
+  /// keeps a producer at the limit from flapping.
   [[nodiscard]] bool has_recovered() const {
     return counted() <= limits_.operations - (limits_.operations + 3) / 4 &&
-           bytes() <= limits_.bytes - limits_.bytes / 4;
+           bytes() <= limits_.bytes - limits_.bytes / 4 && backlog_.has_room(SIZE_MAX);
   }
 
   /// [any thread] Whether the client has been full, and has not recovered since.
@@ -104,15 +124,19 @@ class Admission {
   void wait(std::size_t operations, ReadyCallback callback) {
     waiters_.push_back({std::min(operations, limits_.operations), std::move(callback)});
   }
-  /// [loop thread] Removes and returns the first waiter if there is room for it and an operation has ended since the
-  /// last rejection; otherwise empty. Without the second condition a producer would spin when the client has room but
+  /// [loop thread] Whether there is room for the first waiter, and an operation has ended since the
+  /// last rejection. Without the second condition a producer would spin when the client has room but
   /// its operation is too large or its node is full.
-  [[nodiscard]] ReadyCallback take_satisfied() {
-    if (waiters_.empty() || !has_room(waiters_.front().operations)) return {};
+  [[nodiscard]] bool has_satisfied(std::size_t reserved) const {
+    if (waiters_.empty() || !has_room(waiters_.front().operations, reserved)) return false;
     const bool released = released_.load(std::memory_order_relaxed) >= awaited_release_.load(std::memory_order_relaxed);
-    if (!released && bytes() > 0) return {};
-    return take_waiter();
+    return released || bytes() == 0;
   }
+  /// [loop thread] Removes and returns that waiter; otherwise empty.
+  [[nodiscard]] ReadyCallback take_satisfied(std::size_t reserved = 0) {
+    return has_satisfied(reserved) ? take_waiter() : ReadyCallback{};
+  }
+  [[nodiscard]] bool has_waiters() const { return !waiters_.empty(); }
   /// [loop thread] Removes and returns the first waiter unconditionally; empty if there is none.
   [[nodiscard]] ReadyCallback take_waiter() {
     if (waiters_.empty()) return {};
@@ -123,7 +147,7 @@ class Admission {
 
  private:
   [[nodiscard]] std::atomic<std::size_t>& counter_of(const Ticket& ticket) {
-    return ticket.beyond ? beyond_ : counted_;
+    return ticket.spare ? spare_ : ticket.beyond ? beyond_ : counted_;
   }
   [[nodiscard]] std::size_t counted() const { return counted_.load(std::memory_order_relaxed); }
   [[nodiscard]] tl::expected<Ticket, Full> try_take(std::size_t bytes, std::uint32_t shard) {
@@ -144,6 +168,18 @@ class Admission {
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
     if (ticket.node >= 0) release_share(ticket);
     return tl::make_unexpected(Full::client);
+  }
+
+  [[nodiscard]] bool try_take_spare(std::size_t bytes) {
+    const std::size_t most = limits_.operations / 8;
+    const std::size_t writes = writes_.load(std::memory_order_relaxed);
+    if (writes == 0 || operations() >= writes + most || bytes > max_key_size) return false;
+    if (spare_.fetch_add(1, std::memory_order_relaxed) >= most) {
+      spare_.fetch_sub(1, std::memory_order_relaxed);
+      return false;
+    }
+    bytes_.fetch_add(bytes, std::memory_order_relaxed);
+    return true;
   }
 
   // Shares are indexed by node index modulo this, so further nodes share their counters.
@@ -184,11 +220,14 @@ class Admission {
   std::array<Share, max_shares> shares_;
   std::atomic<std::size_t> counted_{0};  // operations that count against the client's limit
   std::atomic<std::size_t> beyond_{0};   // operations above their node's limit
+  std::atomic<std::size_t> spare_{0};    // reads above the client's limit
+  std::atomic<std::size_t> writes_{0};
   std::atomic<std::size_t> bytes_{0};
   std::atomic<std::size_t> largest_{0};            // recent maximum size; races are harmless
   std::atomic<std::uint64_t> released_{0};         // number of releases; only the loop writes it
   std::atomic<std::uint64_t> awaited_release_{0};  // the first release after the latest rejection
   std::deque<Waiter> waiters_;
+  WriteBacklog backlog_;  // without writes that are ordered by key, whose callers limit them
 };
 
 }  // namespace norikv::core
