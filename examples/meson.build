@@ -7,6 +7,7 @@ example_programs = {
   'coroutines': [norikv_user_dep, norikv_testing_user_dep],
   'futures': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'blocking': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
+  'many_writes': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'borrowed_loop': [norikv_user_dep, norikv_testing_user_dep],
   'compare_and_swap': [norikv_user_dep, norikv_testing_user_dep],
   'expiry': [norikv_user_dep, norikv_testing_user_dep, threads_dep],

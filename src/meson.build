@@ -5,6 +5,7 @@ layer_args = ['-fvisibility=hidden', '-fvisibility-inlines-hidden', '-Wshadow'] 
 subdir('util')
 subdir('wire')
 subdir('core')
+subdir('batch')
 subdir('loop')
 subdir('transport/tls')
 subdir('transport/tcp')

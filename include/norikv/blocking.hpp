@@ -121,6 +121,12 @@ class Client {
   [[nodiscard]] Result<Removed> remove(std::string_view key, RemoveOptions options = {}) {
     return detail::wait(*client_, [&] { return future::remove(*client_, key, std::move(options)); });
   }
+  [[nodiscard]] BulkResult put_many(EntrySource entries, BulkOptions options = {}) {
+    return detail::wait(*client_, [&] { return future::put_many(*client_, std::move(entries), std::move(options)); });
+  }
+  [[nodiscard]] BulkResult remove_many(KeySource keys, BulkOptions options = {}) {
+    return detail::wait(*client_, [&] { return future::remove_many(*client_, std::move(keys), std::move(options)); });
+  }
   [[nodiscard]] Result<Updated> update(std::string_view key, UpdateOptions options, UpdateFunction function) {
     return detail::wait(*client_,
                         [&] { return future::update(*client_, key, std::move(options), std::move(function)); });

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include <norikv/bulk.hpp>
 #include <norikv/cluster.hpp>
 #include <norikv/error.hpp>
 #include <norikv/export.hpp>
@@ -49,11 +50,9 @@ class Operation {
   friend class Admin;
   friend class Client;
   friend class Vectors;
-  Operation(std::weak_ptr<detail::ClientCore> core, std::uint64_t id, std::uint64_t count = 1) noexcept
-      : core_(std::move(core)), id_(id), count_(count) {}
+  Operation(std::weak_ptr<detail::ClientCore> core, std::uint64_t id) noexcept : core_(std::move(core)), id_(id) {}
   std::weak_ptr<detail::ClientCore> core_;
   std::uint64_t id_ = 0;
-  std::uint64_t count_ = 0;  // number of operations, with consecutive ids
 };
 
 /// A client of one NoriKV cluster, on one libuv loop. In these headers a "turn" is the client's share of one loop
@@ -103,14 +102,35 @@ class Client {
   NORIKV_EXPORT Operation get(std::string_view key, GetCallback callback);
 
   /// Reads several keys and calls back once, with one result per key in the order of `keys`. Each key is an independent
-  /// `get`: the reads are not atomic, each counts against the limits (some may fail with `overloaded`), and a duplicate
-  /// key is read twice. An empty list gives an empty result. The returned handle cancels the reads still pending.
+  /// `get`: the reads are not atomic, and a duplicate key is read twice. The keys are paced and given up like the
+  /// entries of `put_many`, within half of `LimitOptions::operations`; the timeout applies to each key from its start,
+  /// the deadline to all. An empty list gives an empty result. The returned handle cancels the reads still pending.
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetManyCallback callback);
 
   /// Removes `key`. Also succeeds for a missing key: the server does not report whether it existed.
   NORIKV_EXPORT Operation remove(std::string_view key, RemoveOptions options, RemoveCallback callback);
   NORIKV_EXPORT Operation remove(std::string_view key, RemoveCallback callback);
+
+  /// Stores any number of entries, each like an independent `put`, and calls back once. They are pipelined whatever the
+  /// client's default, at the rate that each shard completes them, within a quarter of `LimitOptions::operations`.
+  ///
+  /// Order: the entries of a key keep their order; of those that wait only the last is sent, and they share its
+  /// outcome. Among the writes of other calls an entry takes its place when it starts: to write after it, wait for the
+  /// callback.
+  ///
+  /// Failures: an invalid entry fails alone. If an entry fails after nothing has succeeded for about one timeout, the
+  /// call stops; if that holds only for its shard, the shard's entries are skipped for one more timeout. Beyond
+  /// `LimitOptions::operations` pending bulk calls, further ones stop with `overloaded`.
+  ///
+  /// For `cancel`, scopes, `drain` and `close` the call is one operation, also while it waits for its source. For
+  /// `stats` and observers each started entry is one.
+  NORIKV_EXPORT Operation put_many(EntrySource entries, BulkOptions options, BulkCallback callback);
+  NORIKV_EXPORT Operation put_many(EntrySource entries, BulkCallback callback);
+
+  /// Removes any number of keys; otherwise as `put_many`.
+  NORIKV_EXPORT Operation remove_many(KeySource keys, BulkOptions options, BulkCallback callback);
+  NORIKV_EXPORT Operation remove_many(KeySource keys, BulkCallback callback);
 
   /// Read-modify-write: reads `key`, calls `function` to decide whether to keep or replace the value, and writes on
   /// condition that the key is unchanged. On a conflict it starts over, for at most `UpdateOptions::max_rounds` rounds.

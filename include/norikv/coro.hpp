@@ -94,6 +94,22 @@ template <class Outcome, class Submit>
       });
 }
 
+[[nodiscard]] inline auto put_many(Client& client, detail::GivenSource<KeyValue> entries,
+                                   detail::Given<BulkOptions> options = {}) {
+  return detail::operation<BulkResult>([&client, entries = EntrySource(std::move(entries)),
+                                        options = BulkOptions(std::move(options))](auto callback) mutable {
+    return client.put_many(std::move(entries), std::move(options), std::move(callback));
+  });
+}
+
+[[nodiscard]] inline auto remove_many(Client& client, detail::GivenSource<std::string> keys,
+                                      detail::Given<BulkOptions> options = {}) {
+  return detail::operation<BulkResult>(
+      [&client, keys = KeySource(std::move(keys)), options = BulkOptions(std::move(options))](auto callback) mutable {
+        return client.remove_many(std::move(keys), std::move(options), std::move(callback));
+      });
+}
+
 [[nodiscard]] inline auto update(Client& client, detail::Text key, detail::Given<UpdateOptions> options,
                                  detail::GivenFunction function) {
   return detail::operation<Result<Updated>>([&client, key = std::move(key), options = UpdateOptions(std::move(options)),

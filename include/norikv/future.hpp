@@ -80,6 +80,16 @@ template <class Outcome, class Submit>
       [&](auto callback) { client.remove(key, std::move(options), std::move(callback)); });
 }
 
+[[nodiscard]] inline std::future<BulkResult> put_many(Client& client, EntrySource entries, BulkOptions options = {}) {
+  return detail::of<BulkResult>(
+      [&](auto callback) { client.put_many(std::move(entries), std::move(options), std::move(callback)); });
+}
+
+[[nodiscard]] inline std::future<BulkResult> remove_many(Client& client, KeySource keys, BulkOptions options = {}) {
+  return detail::of<BulkResult>(
+      [&](auto callback) { client.remove_many(std::move(keys), std::move(options), std::move(callback)); });
+}
+
 [[nodiscard]] inline std::future<Result<Updated>> update(Client& client, std::string_view key, UpdateOptions options,
                                                          UpdateFunction function) {
   return detail::of<Result<Updated>>(

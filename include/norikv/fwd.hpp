@@ -22,6 +22,7 @@ struct ClientOptions;
 struct PutOptions;
 struct GetOptions;
 struct RemoveOptions;
+struct BulkOptions;
 struct TlsOptions;
 struct TokenOptions;
 class TokenReply;
@@ -30,6 +31,7 @@ struct Version;
 struct Entry;
 struct Written;
 struct Removed;
+struct BulkResult;
 struct Error;
 enum class ErrorCode : int;
 

@@ -2,6 +2,7 @@
 
 /// The client's umbrella header.
 #include <norikv/admin.hpp>
+#include <norikv/bulk.hpp>
 #include <norikv/client.hpp>
 #include <norikv/cluster.hpp>
 #include <norikv/error.hpp>

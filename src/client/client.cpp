@@ -1,5 +1,6 @@
 #include <norikv/admin.hpp>
 #include <norikv/client.hpp>
+#include <norikv/detail/failed.hpp>
 #include <norikv/vectors.hpp>
 
 #include <utility>
@@ -12,9 +13,10 @@
 namespace norikv {
 namespace {
 
-template <class Callback>
-void fail_closed(Callback& callback) {
-  if (callback) callback(tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was moved from")));
+template <class Outcome>
+void fail_closed(UniqueFunction<void(Outcome)>& callback, std::size_t keys = 1) {
+  if (!callback) return;
+  callback(detail::Failed<Outcome>::with(client::make_error(ErrorCode::closed, "the client was moved from"), keys));
 }
 
 }  // namespace
@@ -92,12 +94,8 @@ Operation Client::get(std::string_view key, GetOptions options, GetCallback call
 Operation Client::get(std::string_view key, GetCallback callback) { return get(key, {}, std::move(callback)); }
 
 Operation Client::get_many(const Keys& keys, GetOptions options, GetManyCallback callback) {
-  if (impl_ == nullptr) {
-    detail::ClientCore::fail_all(callback, keys.size(),
-                                 client::make_error(ErrorCode::closed, "the client was moved from"));
-    return Operation{};
-  }
-  return {impl_->core, impl_->core->get_many(keys, std::move(options), std::move(callback)), keys.size()};
+  if (impl_ == nullptr) return fail_closed(callback, keys.size()), Operation{};
+  return {impl_->core, impl_->core->get_many(keys, std::move(options), std::move(callback))};
 }
 
 Operation Client::get_many(const Keys& keys, GetManyCallback callback) {
@@ -110,6 +108,24 @@ Operation Client::remove(std::string_view key, RemoveOptions options, RemoveCall
 }
 
 Operation Client::remove(std::string_view key, RemoveCallback callback) { return remove(key, {}, std::move(callback)); }
+
+Operation Client::put_many(EntrySource entries, BulkOptions options, BulkCallback callback) {
+  if (impl_ == nullptr) return fail_closed(callback), Operation{};
+  return {impl_->core, impl_->core->put_many(std::move(entries), std::move(options), std::move(callback))};
+}
+
+Operation Client::put_many(EntrySource entries, BulkCallback callback) {
+  return put_many(std::move(entries), {}, std::move(callback));
+}
+
+Operation Client::remove_many(KeySource keys, BulkOptions options, BulkCallback callback) {
+  if (impl_ == nullptr) return fail_closed(callback), Operation{};
+  return {impl_->core, impl_->core->remove_many(std::move(keys), std::move(options), std::move(callback))};
+}
+
+Operation Client::remove_many(KeySource keys, BulkCallback callback) {
+  return remove_many(std::move(keys), {}, std::move(callback));
+}
 
 Operation Client::update(std::string_view key, UpdateOptions options, UpdateFunction function,
                          UpdateCallback callback) {
@@ -189,7 +205,7 @@ void Client::close(Task callback) { close({}, std::move(callback)); }
 std::shared_ptr<detail::ClientCore> Client::core() const { return impl_ == nullptr ? nullptr : impl_->core; }
 
 void Operation::cancel() const noexcept {
-  if (const auto core = core_.lock()) core->cancel(id_, count_);
+  if (const auto core = core_.lock()) core->cancel(id_);
 }
 
 // --- Subscription and Observable ---

@@ -94,6 +94,7 @@ void ClientCore::on_turn() noexcept {
   execute_actions();
   view_.update();
   deliver_some();
+  if (options_.writes.combine) combiner_.run(now());
   execute_actions();
   view_.update();
   in_turn_ = false;
@@ -108,11 +109,16 @@ void ClientCore::after_input() {
   set_loop_state();
 }
 
+std::optional<TimePoint> ClientCore::next_timeout() const {
+  return util::earlier(session_.next_deadline(), combiner_.next_deadline());
+}
+
 void ClientCore::advance_to(TimePoint time) {
   const std::optional<TimePoint> carried = transport_ != nullptr ? transport_->next_deadline() : std::nullopt;
-  if (!catch_up_.may_time_out(util::earlier(session_.next_deadline(), carried), time, loop_->rounds()))
-    return loop_->wake();
+  if (!catch_up_.may_time_out(util::earlier(next_timeout(), carried), time, loop_->rounds())) return loop_->wake();
   session_.advance_to(time);
+  combiner_.advance_to(time);
+  bulk_.advance_to(time);
   if (carried && *carried <= time) transport_->advance_to(time);
 }
 
@@ -156,7 +162,7 @@ void ClientCore::execute_actions() {
 
 void ClientCore::set_loop_state() {
   if (shutdown_.stage == Shutdown::Stage::closed) return;
-  std::optional<TimePoint> next = session_.next_deadline();
+  std::optional<TimePoint> next = util::earlier(next_timeout(), bulk_.next_deadline());
   if (transport_ != nullptr) next = util::earlier(next, transport_->next_deadline());
   if (admission_.has_waiters()) next = util::earlier(next, reservations_.next_expiry());
   loop_->set_timer(next);
@@ -214,15 +220,28 @@ void ClientCore::deliver(core::Deferred& deferred) {
   if (deferred.task) deferred.task();
 }
 
+Result<Change> ClientCore::run_update(core::Decide& decide) const {
+  Change change = decide.update(decide.found);
+  std::optional<Error> wrong = client::check_change(change);
+  if (!wrong && change.value())
+    wrong = client::check_entry(decide.key_size, change.value()->size(), options_.limits.entry_bytes);
+  if (wrong) return tl::make_unexpected(std::move(*wrong));
+  return change;
+}
+
 void ClientCore::deliver(core::Decide& decide) {
   if (session_.undecided(decide.operation) == nullptr) return;
-  Result<Change> change = decide.update(decide.found);
-  core::Ticket* ticket = session_.undecided(decide.operation);  // the function may have cancelled the operation
-  if (ticket != nullptr && change->value()) admission_.grow(*ticket, change->value()->size());
-  std::optional<Error> wrong = client::check_change(*change);
-  if (!wrong && change->value())
-    wrong = client::check_entry(decide.key_size, change->value()->size(), options_.limits.entry_bytes);
-  if (wrong) change = tl::make_unexpected(std::move(*wrong));
+  const bool is_group = combiner_.is_group(decide.operation);
+  if (std::optional<core::Decide> member = is_group ? combiner_.next_update(decide, now()) : std::nullopt) {
+    Result<Change> change = run_update(*member);
+    combiner_.on_updated(std::move(*member), std::move(change), now());
+    session_.deliveries().emplace_front(std::move(decide));  // so each function counts against the turn's limit
+    return;
+  }
+  Result<Change> change = is_group ? combiner_.take_change(decide.operation) : run_update(decide);
+  // Null if the function has cancelled the operation.
+  core::Ticket* ticket = is_group ? combiner_.ticket_of(decide.operation) : session_.undecided(decide.operation);
+  if (ticket != nullptr && change && change->value()) admission_.grow(*ticket, change->value()->size());
   const std::string key = decide.wants_idempotency_key ? util::random_token() : std::string{};
   session_.on_decided(std::move(decide), std::move(change), key, now());
 }
@@ -248,6 +267,7 @@ void ClientCore::begin_close(Duration grace) {
   }
   watch_tls(nullptr);
   session_.close(grace, now());
+  bulk_.close(now() + grace);
   // The close continues at the end of a turn, so request one even if there is nothing to deliver.
   loop_->wake();
 }

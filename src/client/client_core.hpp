@@ -12,6 +12,8 @@
 #include <norikv/client.hpp>
 #include <norikv/vectors.hpp>
 
+#include "batch/combiner.hpp"
+#include "client/bulk_calls.hpp"
 #include "client/draft.hpp"
 #include "client/events.hpp"
 #include "client/observer_link.hpp"
@@ -55,9 +57,10 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
                        UpdateCallback callback);
   /// Returns the operation id of the first key; 0 if there are no keys.
   std::uint64_t get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
-  static void fail_all(GetManyCallback& callback, std::size_t keys, const Error& error);
-  void cancel(std::uint64_t first, std::uint64_t count);
-  /// Cancels in the given order, which must be newest first.
+  std::uint64_t put_many(EntrySource source, BulkOptions options, BulkCallback callback);
+  std::uint64_t remove_many(KeySource source, BulkOptions options, BulkCallback callback);
+  void cancel(std::uint64_t id);
+  /// Cancels in the given order, which must be newest first, so that none is sent when an older one leaves its queue.
   void cancel(std::vector<Tied> tied);
   void wait_ready(ReadyOptions options, ReadyCallback callback);
   void when_room(std::size_t operations, ReadyCallback callback);
@@ -81,6 +84,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   [[nodiscard]] bool forked() const noexcept { return process_.forked(); }
 
  private:
+  friend class BulkCalls;
   ClientCore(ClientOptions options, LoopKind kind);
 
   // loop::TurnHandler and core::TransportSink
@@ -112,15 +116,19 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   [[nodiscard]] bool join(ScopeMember* member, Tied tied);
   /// Ends an operation whose scope ended before the operation reached the session. [loop thread]
   void reject_for_ended_scope(const core::Request& request, core::Callback callback);
-  /// Builds one request per key of a `get_many`, or an error for a rejected key.
-  [[nodiscard]] std::vector<Result<core::Request>> requests_of(const Keys& keys, const GetOptions& options,
-                                                               std::uint64_t first);
-  void submit_many(std::uint64_t first, std::vector<Result<core::Request>> requests, ScopeMember* member,
-                   GetManyCallback callback);
+  /// Gives an admitted operation to the combiner or the session. [loop thread]
+  void pass_on(core::Request&& request, core::Callback&& callback);
+  void cancel_single(core::OpId id);
+  [[nodiscard]] static Error full(core::Admission::Full what);
+  [[nodiscard]] std::shared_ptr<const TraceContext> trace() const noexcept;
+
+  // client_core_bulk.cpp
+  std::uint64_t write_many(std::unique_ptr<BulkCall> call, BulkOptions options, BulkCallback callback);
 
   // client_core.cpp: turns, deliveries and closing
   void after_input();
   void advance_to(TimePoint time);
+  [[nodiscard]] std::optional<TimePoint> next_timeout() const;
   void execute_actions();
   void deliver_some();
   void start_observer();
@@ -129,6 +137,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void deliver(core::ReadyResult& ready);
   void deliver(core::Deferred& deferred);
   void deliver(core::Decide& decide);
+  [[nodiscard]] Result<Change> run_update(core::Decide& decide) const;
   void deliver(TopologyEvent& event) { events_.publish(std::move(event)); }
   void deliver(ConnectionEvent& event) { events_.publish(event); }
   void deliver(WarningEvent& event) { events_.publish(event); }
@@ -171,6 +180,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   std::optional<client::StreamMover> streams_;  // as long as `transport_`
   std::shared_ptr<client::TlsWatcher> tls_watcher_;
   std::optional<core::TlsMaterial> renewed_tls_;  // while connections with older files may be open
+  batch::Combiner combiner_{session_};
+  BulkCalls bulk_{*this};
   Events events_;
   ObserverLink observer_;
   Shutdown shutdown_;

@@ -8,6 +8,8 @@ namespace norikv::detail {
 
 inline Error closed() { return client::make_error(ErrorCode::closed, "the client is closed"); }
 
+inline Error scope_ended() { return client::make_error(ErrorCode::cancelled, "the operation's scope has ended"); }
+
 inline Error closed_by_fork() {
   return client::make_error(ErrorCode::closed,
                             "the process was forked after the client was created; create one in the child");

@@ -17,12 +17,11 @@ namespace norikv::detail {
 
 class ScopeState;
 
-/// What is tied to a scope: one operation, a range of them (`get_many`), or a wait for readiness.
+/// What is tied to a scope: an operation, or a wait for readiness.
 struct Tied {
-  enum class Kind : std::uint8_t { operations, readiness };
-  Kind kind = Kind::operations;
-  std::uint64_t first = 0;
-  std::uint64_t count = 1;
+  enum class Kind : std::uint8_t { operation, readiness };
+  Kind kind = Kind::operation;
+  std::uint64_t id = 0;
 };
 
 /// A callback's node in its scope's intrusive list. The callback owns it, so a completed operation unlinks itself. It

@@ -15,7 +15,8 @@ void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   const OpId id = request.id;
   Operation& op = operations_.add(std::move(request), std::move(callback));
   observer_.on_start(op, now);
-  if (closing_.begun) return fail(id, ErrorCode::closed, "the client is closed; the operation ended", now);
+  if (closing_.begun && (op.request().origin == Request::Origin::user || now >= closing_.grace_ends))
+    return fail(id, ErrorCode::closed, "the client is closed; the operation ended", now);
   env_.counters.operations.submitted.add();
   if (op.request().deadline <= now) return fail(id, ErrorCode::deadline_exceeded, "out of time", now);
   op.timers.deadline =
@@ -203,7 +204,8 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
     writes_.abandon(op.request().place(), id, now);
   if (op.is_probe()) return;
 
-  env_.out.deliveries.emplace_back(Completion{op.take_callback(), std::move(outcome), op.request().ticket});
+  const auto ticket = op.request().origin == Request::Origin::group ? std::nullopt : std::optional{op.request().ticket};
+  env_.out.deliveries.emplace_back(Completion{op.take_callback(), std::move(outcome), ticket});
   operations_.leave_generation(op);
 }
 

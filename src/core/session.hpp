@@ -54,6 +54,9 @@ class Session {
   void reopen_streams(TimePoint now);
   /// Delivers `callback` after the results of all operations submitted so far.
   void drain(Task callback) { operations_.drain(std::move(callback)); }
+  /// Until it is released, `drain`, `busy` and `closed` treat a hold like a pending operation.
+  [[nodiscard]] Operations::Hold hold() { return operations_.hold(); }
+  void release(Operations::Hold hold) { operations_.release(hold); }
   /// Delivers the error of an operation that was rejected before `submit`.
   void refuse(Callback callback, Error error, OperationKind kind, TimePoint now);
   /// Delivers `task` after all pending deliveries.
@@ -78,14 +81,14 @@ class Session {
 
   /// The ticket of an operation that waits for its update function; null if the operation has ended.
   [[nodiscard]] Ticket* undecided(OpId id);
+  /// The error that the operation would have if it ended now; none if it has ended.
+  [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why);
   /// Whether any callback is outstanding.
   [[nodiscard]] bool busy() const;
   /// Whether this token request is still needed.
-  [[nodiscard]] bool awaits(AskId id) const {
-    return tokens_.asking(id) && !(closing_.begun && operations_.size() == 0);
-  }
+  [[nodiscard]] bool awaits(AskId id) const { return tokens_.asking(id) && !(closing_.begun && operations_.idle()); }
   /// Whether `close` was called and no operation or waiter is left, so that the transport can be closed.
-  [[nodiscard]] bool closed() const { return closing_.begun && operations_.size() == 0 && readiness_.empty(); }
+  [[nodiscard]] bool closed() const { return closing_.begun && operations_.idle() && readiness_.empty(); }
 
   /// Table sizes, for leak checks. Without topology streams all are 0 once every request has completed.
   struct Held {

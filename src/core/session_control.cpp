@@ -117,8 +117,17 @@ Ticket* Session::undecided(OpId id) {
   return op == nullptr ? nullptr : &op->ticket();
 }
 
+std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_view why) {
+  const Operation* const op = operations_.find(id);
+  if (op == nullptr) return std::nullopt;
+  Error error = op->error(code, why);
+  if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
+  op->write.explain(error);
+  return error;
+}
+
 bool Session::busy() const {
-  return operations_.size() > 0 || !readiness_.empty() || !env_.out.deliveries.empty() || operations_.draining();
+  return !operations_.idle() || !readiness_.empty() || !env_.out.deliveries.empty() || operations_.draining();
 }
 
 Session::Held Session::held() const {

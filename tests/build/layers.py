@@ -17,13 +17,15 @@ LAYERS = {
     "src/util": ([], ["xxhash.h", "fmt/"]),
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
+    "src/batch": (["src/util", "src/wire", "src/core"], []),
     "src/loop": (["src/util"], ["uv.h"]),
     "src/transport/tls": (["src/util"], ["openssl/"]),
     "src/transport/tcp": (["src/util"], ["linux/tcp.h"]),
     "src/transport/grpc": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"], ["grpc/", "grpcpp/"]),
     "src/transport/h2": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"],
                          ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
-    "src/client": (["src/util", "src/wire", "src/core", "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
+    "src/client": (["src/util", "src/wire", "src/core", "src/batch",
+                    "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
     "src/testing": (["src/util", "src/wire", "src/transport/tls"],
                     ["grpc/", "grpcpp/", "norikv.pb.h", "norikv.grpc.pb.h", "uv.h", "google/protobuf/", "linux/filter.h"]),
     "src/prometheus": ([], ["prometheus/"]),
@@ -36,7 +38,7 @@ USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.
 POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "spawn.h", "sys/",
          "termios.h", "unistd.h"}
-PURE = {"src/wire", "src/core"}
+PURE = {"src/wire", "src/core", "src/batch"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 

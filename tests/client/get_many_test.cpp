@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <list>
 #include <thread>
@@ -134,21 +135,28 @@ TEST_CASE("An invalid key of a get_many fails only its own result") {
   CHECK(guest->stats().operations == 0);
 }
 
-TEST_CASE("The keys of a get_many count one by one against the limits") {
+TEST_CASE("A get_many reads more keys than the client admits, and leaves room for other operations") {
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
-  options.limits.operations = 2;
+  options.limits.operations = 8;
   Guest guest{options};
-  Many many, next;
-  guest->get_many({"a", "b", "c", "d"}, many.callback());
-  CHECK(guest->stats().operations == 2);
-  CHECK_FALSE(guest->has_room());
+  REQUIRE(ended(guest.ready()) == "ok");
+  Many many;
+  guest->get_many(Words(600, "key"), many.callback());
+  CHECK(ended(guest.get("other")) == "ok");
   REQUIRE(wait(guest, many));
-  CHECK(many.endings() == Words{"ok", "ok", "overloaded", "overloaded"});
-  CHECK(guest->has_room());
-  guest->get_many({"c", "d"}, next.callback());
-  REQUIRE(wait(guest, next));
-  CHECK(next.endings() == Words{"ok", "ok"});
+  CHECK(many.endings() == Words(600, "ok"));
+}
+
+TEST_CASE("A get_many that gives up has an error for each key that it has not tried") {
+  Cluster cluster = start();
+  Guest guest{cluster};
+  cluster.stop(0);
+  Many many;
+  guest->get_many(Words(5000, "key"), {.timeout = 200ms}, many.callback());
+  REQUIRE(wait(guest, many));
+  CHECK(std::ranges::count_if(many.results, [](const auto& result) { return !result; }) == 5000);
+  CHECK(many.results.back().error().message.starts_with("not tried: "));
 }
 
 TEST_CASE("The token of a get_many cancels the keys that have not ended") {

@@ -22,9 +22,10 @@ client_fault_tests = executable('client_fault_tests', files('faults_test.cpp', '
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('client faults', client_fault_tests, suite: 'client', timeout: 180)
 
-# Coroutines, futures and blocking calls. It counts allocations.
+# Bulk calls, combined writes, coroutines, futures and blocking calls. It counts allocations.
 adapter_tests = executable('adapter_tests',
-  files('blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_lifetime_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
+  files('bulk_test.cpp', 'combine_test.cpp',
+        'blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_lifetime_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
         '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])

@@ -63,6 +63,10 @@ class Examples(unittest.TestCase):
         self.assertGreaterEqual(len(sizes), 9)
         self.assertEqual({name: size for name, size in sizes.items() if size >= 60 and name != "demo.cpp"}, {})
 
+    def test_many_writes(self):
+        """the example of many writes stores all valid entries, and counts to 1,000"""
+        self.check("many_writes", "199 of 200 entries stored", "entry 7: invalid_argument: .*", "visits = 1000")
+
     def test_faults(self):
         """the example of faults gets its value through each of them"""
         self.check("faults", "value after 3 refusals", "value after 1 broken connection", "value with a token", "value over a slow line")

@@ -1,8 +1,9 @@
 // One client for the scripts of this folder, with default options unless the arguments NAME VALUE ... change them.
 //
 // Each line of input starts an operation: `ID get KEY`, `ID put KEY VALUE`, `ID remove KEY`, `ID append KEY TEXT`,
-// `ID breaker_opens`, `ID warnings`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if a write may have been
-// applied, `ID unknown ERROR`.
+// `ID put_many PREFIX COUNT`, `ID remove_many PREFIX COUNT`, `ID count_stored PREFIX COUNT`, `ID breaker_opens`, `ID
+// warnings`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if a write may have been applied, `ID unknown
+// ERROR`.
 #include <algorithm>
 #include <iostream>
 #include <map>
@@ -19,6 +20,7 @@ norikv::ClientOptions options_from(std::map<std::string, std::string> given) {
   if (given["transport"] == "h2") options.connection.transport = norikv::TransportKind::h2;
   if (given.contains("seconds")) options.timeout = std::chrono::seconds{std::stoi(given["seconds"])};
   if (given["writes"] == "pipelined") options.writes = norikv::pipelined;
+  if (given["writes"] == "combined") options.writes.combine = true;
   if (given["idempotency"] == "automatic") options.writes.automatic_idempotency_keys = true;
   if (given["confirm"] == "never") options.writes.confirm = norikv::Confirm::never;
   if (given.contains("ca")) {
@@ -43,6 +45,31 @@ void fail(const std::string& id, const norikv::Error& error) {
 
 std::string value_of(const std::optional<norikv::Entry>& entry) { return entry ? entry->value : ""; }
 
+/// The keys are the prefix and a number; each is its own value.
+void start_many(norikv::Client& client, const std::string& id, const std::string& verb, const std::string& prefix,
+                int count) {
+  std::vector<std::string> keys;
+  std::vector<norikv::KeyValue> entries;
+  for (int i = 0; i < count; ++i) {
+    keys.push_back(prefix + std::to_string(i));
+    entries.emplace_back(keys.back(), keys.back());
+  }
+  const auto on_end = [id](const norikv::BulkResult& result) {
+    result ? succeed(id, std::to_string(result.succeeded)) : fail(id, result.error());
+  };
+  if (verb == "put_many") client.put_many(entries, on_end);
+  if (verb == "remove_many") client.remove_many(keys, on_end);
+  if (verb != "count_stored") return;
+  client.get_many(keys, [id, keys](const auto& found) {
+    int stored = 0;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (!found[i]) return fail(id, found[i].error());
+      stored += value_of(*found[i]) == keys[i] ? 1 : 0;
+    }
+    succeed(id, std::to_string(stored));
+  });
+}
+
 void start(norikv::Client& client, const std::string& line, const std::string& warnings) {
   std::string id, verb, key, value;
   std::istringstream{line} >> id >> verb >> key >> value;
@@ -53,6 +80,7 @@ void start(norikv::Client& client, const std::string& line, const std::string& w
   if (verb == "put") client.put(key, value, on_write);
   if (verb == "remove") client.remove(key, on_write);
   if (verb == "append") client.update(key, append, on_write);
+  if (verb.ends_with("_many") || verb == "count_stored") start_many(client, id, verb, key, std::stoi(value));
   if (verb == "breaker_opens") succeed(id, std::to_string(client.stats().breaker_opens));
   if (verb == "warnings") succeed(id, warnings);
 }

@@ -3,7 +3,7 @@
 from concurrent.futures import ThreadPoolExecutor
 
 from ledger import Ledger, unique
-from programs import Case, client, main, real_server
+from programs import PATIENCE, Case, client, main, real_server
 
 
 class Writers(Case):
@@ -31,6 +31,35 @@ class Writers(Case):
     def test_unconfirmed(self):
         """without confirmation the same load loses writes"""
         self.assertIn("lost", self.audit_load(1500, users=16, writes="pipelined", confirm="never"))
+
+    def test_bulk(self):
+        """put_many stores all entries, and remove_many removes them"""
+        writers = self.writers(seconds=30)
+        for verb, stored in (("put_many", "500"), ("remove_many", "0")):
+            calls = [writer.start(verb, f"{n}/", 500) for n, writer in enumerate(writers)]
+            self.assertEqual([call.result(PATIENCE) for call in calls], [("ok", "500")] * 3)
+            self.assertEqual([writers[0].call("count_stored", f"{n}/", 5000) for n in range(3)], [("ok", stored)] * 3)
+
+    def test_combined_burst(self):
+        """a thousand combined updates of one key are applied once each, in order"""
+        writer = self.use(client(self.server, writes="combined"))
+        self.expect(writer.call("put", "busy", ","), "ok")
+        calls = [writer.start("append", "busy", f"{n},") for n in range(1000)]
+        self.assertEqual({call.result(PATIENCE) for call in calls}, {("ok", "")})
+        self.assertEqual(writer.call("get", "busy").text.strip(",").split(","), [str(n) for n in range(1000)])
+
+    def test_combined_writers(self):
+        """no combined update of a shared key is applied twice or denied"""
+        def update(writer):
+            return [self.ledger.write(writer, "append", "shared", unique()).verdict for _ in range(10)].count("ok")
+
+        with ThreadPoolExecutor(30) as pool:
+            succeeded = sum(pool.map(update, self.writers(writes="combined") * 10))
+        found = self.ledger.audit(self.server)
+        self.assertGreater(succeeded, 150)
+        # As many lost writes as test_one_key permits, each with up to 10 updates.
+        self.assertLessEqual(found.pop("lost", 0), 50)
+        self.assertEqual(found, {})
 
     def test_one_key(self):
         """no update of a shared key is applied twice or denied, and few are lost"""

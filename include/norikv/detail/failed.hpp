@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <norikv/bulk.hpp>
 #include <norikv/error.hpp>
 #include <norikv/types.hpp>
 #include <norikv/vectors.hpp>
@@ -19,7 +20,7 @@ inline constexpr bool is_read =
     std::is_void_v<T> || std::is_same_v<T, std::optional<Entry>> || std::is_same_v<T, VectorMatches> ||
     std::is_same_v<T, std::optional<std::vector<float>>>;
 
-/// An outcome is a `Result` or, for `get_many`, a vector with one `Result` per key.
+/// An outcome is a `Result`, a `BulkResult` or, for `get_many`, a vector with one `Result` per key.
 template <class Outcome>
 struct Failed {
   [[nodiscard]] static Outcome with(Error error, std::size_t /*keys*/) { return tl::make_unexpected(std::move(error)); }
@@ -32,6 +33,16 @@ struct Failed<std::vector<Result<T>>> {
     return std::vector<Result<T>>(keys, tl::make_unexpected(error));
   }
   static constexpr bool is_write = false;
+};
+
+template <>
+struct Failed<BulkResult> {
+  [[nodiscard]] static BulkResult with(Error error, std::size_t /*keys*/) {
+    BulkResult result;
+    result.stopped = std::move(error);
+    return result;
+  }
+  static constexpr bool is_write = true;
 };
 
 /// The outcome of an invalid call. Nothing was sent.

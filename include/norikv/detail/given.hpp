@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <norikv/bulk.hpp>
 #include <norikv/update.hpp>
 
 // How coro.hpp takes options and functions. Before version 13 g++ destroys the members of a temporary object twice if
@@ -37,11 +38,22 @@ class GivenFunction {
   UpdateFunction function_;
 };
 
+template <class T>
+class GivenSource : public Source<T> {
+ public:
+  template <class S>
+  requires(std::is_lvalue_reference_v<S> || std::is_trivially_copyable_v<S> || std::same_as<S, Source<T>> ||
+           std::same_as<S, std::vector<T>>) GivenSource(S&& source)  // NOLINT(google-explicit-constructor)
+      : Source<T>(std::forward<S>(source)) {}
+};
+
 #else
 
 template <class Options>
 using Given = Options;
 using GivenFunction = UpdateFunction;
+template <class T>
+using GivenSource = Source<T>;
 
 #endif
 

@@ -15,8 +15,7 @@ Operation& Operations::add(Request&& request, Callback&& callback) {
   op.links_.older = std::exchange(latest, &op);
   if (op.links_.older != nullptr) op.links_.older->links_.newer = &op;
   if (op.is_probe()) return op;
-  op.links_.generation = first_generation_ + generations_.size() - 1;
-  ++generations_.back().live;
+  op.links_.generation = join();
   return op;
 }
 
@@ -66,8 +65,13 @@ void Operations::drain(Task callback) {
   generations_.emplace_back();
 }
 
-void Operations::leave_generation(const Operation& operation) {
-  --generations_[operation.links_.generation - first_generation_].live;
+std::uint64_t Operations::join() {
+  ++generations_.back().live;
+  return first_generation_ + generations_.size() - 1;
+}
+
+void Operations::leave(std::uint64_t generation) {
+  --generations_[generation - first_generation_].live;
   while (generations_.size() > 1 && generations_.front().live == 0) {
     for (Task& barrier : generations_.front().barriers) out_.deliveries.emplace_back(Deferred{std::move(barrier)});
     generations_.pop_front();

@@ -33,7 +33,12 @@ class Operations {
   /// Delivers `callback` when all operations submitted so far have ended. Probes do not count.
   void drain(Task callback);
   /// Called after an operation's result was queued. Delivers the drain callbacks that waited only for it.
-  void leave_generation(const Operation& operation);
+  void leave_generation(const Operation& operation) { leave(operation.links_.generation); }
+  /// Stands for work that waits outside the session.
+  enum class Hold : std::uint64_t {};
+  [[nodiscard]] Hold hold() { return ++holds_, Hold{join()}; }
+  void release(Hold hold) { --holds_, leave(static_cast<std::uint64_t>(hold)); }
+  [[nodiscard]] bool idle() const { return operations_.empty() && holds_ == 0; }
   [[nodiscard]] bool draining() const { return generations_.size() > 1; }
 
   template <class Visit>
@@ -52,12 +57,16 @@ class Operations {
     std::vector<Task> barriers;
   };
 
+  [[nodiscard]] std::uint64_t join();
+  void leave(std::uint64_t generation);
+
   Output& out_;
   std::pmr::unordered_map<OpId, Operation> operations_;
   std::vector<Operation*> by_shard_;
   std::pmr::deque<OpId> runnable_;
   std::deque<Generation> generations_{1};
   std::uint64_t first_generation_ = 0;
+  std::size_t holds_ = 0;
 };
 
 }  // namespace norikv::core

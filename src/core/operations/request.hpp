@@ -44,6 +44,10 @@ struct Request {
   TimePoint deadline{};
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
+  /// An entry of a bulk call, or a group of combined writes, continues what the client has accepted earlier, so it may
+  /// start during the grace period of a close. A group has no capacity of its own.
+  enum class Origin : std::uint8_t { user, bulk, group };
+  Origin origin = Origin::user;
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
   /// Whether it may be sent again after an attempt with an unknown outcome.

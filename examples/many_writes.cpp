@@ -1,0 +1,39 @@
+// Many entries with one call, and many writes of one key.
+#include <iostream>
+
+#include <norikv/blocking.hpp>
+#include <norikv/testing/cluster.hpp>
+
+int main() {
+  auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
+  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  norikv::ClientOptions options = cluster->client_options();
+  options.writes.combine = true;
+  auto client = norikv::blocking::Client::create(options);
+  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+
+  // The client pulls entries as it needs them. A vector or a map works too.
+  const norikv::BulkResult result = client->put_many([n = -1]() mutable -> std::optional<norikv::KeyValue> {
+    if (++n == 200) return std::nullopt;
+    if (n == 7) return norikv::KeyValue{std::string(2000, 'k'), "this key is too long"};
+    return norikv::KeyValue{"user:" + std::to_string(n), "hello"};
+  });
+  std::cout << result.succeeded << " of " << result.taken << " entries stored\n";
+  for (const auto& failed : result.failed)
+    std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
+  if (result.stopped) return std::cerr << result.stopped->describe() << '\n', 1;
+
+  // With `combine`, these updates need a few commits instead of a thousand.
+  const auto increment = [](const std::optional<norikv::Entry>& entry) {
+    return norikv::Change::store(std::to_string(entry ? std::stoi(entry->value) + 1 : 1));
+  };
+  for (int i = 0; i < 1000; ++i) {
+    client->client().update("visits", increment, [](const norikv::Result<norikv::Updated>& updated) {
+      if (!updated) std::cerr << updated.error().describe() << '\n';
+    });
+  }
+  static_cast<void>(client->drain());
+  const auto visits = client->get("visits");
+  if (!visits) return std::cerr << visits.error().describe() << '\n', 1;
+  std::cout << "visits = " << (*visits ? (*visits)->value : "nothing") << '\n';
+}

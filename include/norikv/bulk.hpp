@@ -1,0 +1,116 @@
+#pragma once
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <norikv/error.hpp>
+#include <norikv/scope.hpp>
+#include <norikv/types.hpp>
+#include <norikv/unique_function.hpp>
+
+// Arguments and results of `Client::put_many` and `Client::remove_many`.
+namespace norikv {
+
+using KeyValue = std::pair<std::string, std::string>;
+
+/// Answers one request to an asynchronous source; call it once, now or later. [any thread] An empty vector ends the
+/// source. So does an error, which becomes `BulkResult::stopped` after the earlier entries have been written.
+/// Destroying it uncalled counts as the error `cancelled`. It may outlive the call and the client.
+template <class T>
+using Supply = UniqueFunction<void(Result<std::vector<T>>)>;
+
+/// The entries of a bulk call: a container, or a function that is asked for more as the call proceeds, a few thousand
+/// entries or a few megabytes ahead. The function is called and destroyed on the loop's thread, like a callback.
+template <class T>
+class Source {
+ public:
+  // NOLINTBEGIN(google-explicit-constructor)
+  Source(std::vector<T> entries) noexcept : entries_(std::move(entries)) {}
+  Source(std::initializer_list<T> entries) : entries_(entries) {}
+
+  /// Copies any other container, such as a map.
+  template <class Container>
+  requires std::constructible_from<T, decltype(*std::begin(std::declval<const Container&>()))> Source(
+      const Container& container) {
+    for (const auto& entry : container) entries_.emplace_back(entry);
+  }
+
+  /// `next()` returns one entry, or `std::nullopt` after the last. It must not block.
+  template <class Next>
+  requires std::is_invocable_r_v<std::optional<T>, Next&> Source(Next next) : next_(std::move(next)) {}
+
+  /// `ask(supply)` requests any number of further entries. It is not called again before it has answered, and may take
+  /// any time to do so.
+  template <std::invocable<Supply<T>> Ask>
+  Source(Ask ask) : ask_(std::move(ask)) {}
+  // NOLINTEND(google-explicit-constructor)
+
+ private:
+  friend class detail::ClientCore;
+  std::vector<T> entries_;
+  UniqueFunction<std::optional<T>()> next_;
+  UniqueFunction<void(Supply<T>)> ask_;
+};
+
+using EntrySource = Source<KeyValue>;
+using KeySource = Source<std::string>;
+
+/// Numbers of entries so far.
+struct BulkProgress {
+  std::uint64_t succeeded = 0;
+  std::uint64_t failed = 0;
+};
+
+/// Options of one `put_many` or `remove_many`. Fields are only ever appended.
+struct BulkOptions {
+  std::optional<Duration> timeout{};  ///< For each entry, from its start. Overrides ClientOptions::timeout.
+  std::optional<Duration> ttl{};      ///< As `PutOptions::ttl`, for all entries; `remove_many` ignores it.
+  bool repeatable = true;             ///< As `WriteOptions::repeatable`, which explains the risk.
+  /// The call stops when so many entries have failed or were skipped, which bounds its result. At least 1.
+  std::size_t max_failures = 10'000;
+  /// Called on the loop's thread when the numbers have changed, and with the final ones before the callback.
+  std::function<void(const BulkProgress&)> progress{};
+  ScopeRef scope{};  ///< Ending this scope cancels the call; source and `progress` are not called again.
+};
+
+/// Each entry has succeeded, has failed, or was not tried. An index is a position in the source, from 0; both lists are
+/// sorted by it.
+struct BulkResult {
+  struct Failed {
+    std::uint64_t index = 0;
+    std::string key;
+    Error error;  ///< `maybe_applied` says whether it may have taken effect.
+  };
+  struct NotTried {
+    std::uint64_t index = 0;
+    std::string key;
+  };
+
+  std::uint64_t succeeded = 0;
+  std::vector<Failed> failed;
+  /// Entries below `taken` that were skipped, without effect: the call stopped, or their shard was not answering.
+  std::vector<NotTried> not_tried;
+  /// The sum of the three above. If the call has stopped, the entries from this index on were not tried either.
+  std::uint64_t taken = 0;
+  /// Why the call ended early: `cancelled`, `closed`, invalid options, the source's error, or that of the entry at
+  /// which it gave up. A future or coroutine whose scope has ended gets only this field, with `maybe_applied`.
+  std::optional<Error> stopped;
+
+  /// Whether all entries have succeeded.
+  [[nodiscard]] explicit operator bool() const noexcept { return !stopped && failed.empty(); }
+  /// `stopped`, or else the error of the first failed entry. Requires that not all have succeeded.
+  [[nodiscard]] const Error& error() const noexcept { return stopped ? *stopped : failed.front().error; }
+};
+
+using BulkCallback = UniqueFunction<void(BulkResult)>;
+
+}  // namespace norikv

@@ -1,0 +1,272 @@
+#include "batch/combiner.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace norikv::batch {
+namespace {
+
+using core::Request;
+
+/// Whether one write can stand for both. They must agree on what follows an unknown outcome.
+bool combines(const Request& one, const Request& other) {
+  if (one.has_idempotency_key != other.has_idempotency_key || one.may_apply_twice != other.may_apply_twice)
+    return false;
+  return (one.is_update() && other.is_update()) || (one.is_plain_write() && other.is_plain_write());
+}
+
+std::uint32_t rounds_left(const Request& request) {
+  return request.is_update() ? request.conditional->max_rounds - request.conditional->rounds : 0;
+}
+
+/// The request of a group whose last member this is. The member keeps its own, in case it has to start over.
+Request request_for(const Request& last) {
+  Request request;
+  request.method = last.method;
+  request.shard = last.shard;
+  request.key = last.key;
+  request.payload = last.payload;
+  request.expected = last.expected;
+  request.has_idempotency_key = last.has_idempotency_key;
+  request.user_idempotency_key = last.user_idempotency_key;
+  request.may_apply_twice = last.may_apply_twice;
+  request.ordered_by_key = last.ordered_by_key;
+  request.trace = last.trace;
+  request.origin = Request::Origin::group;
+  if (last.conditional) request.conditional = core::Conditional{last.conditional->kind, last.conditional->key, {}};
+  return request;
+}
+
+std::string_view reason_for(ErrorCode leaving) { return leaving == ErrorCode::cancelled ? "cancelled" : "out of time"; }
+
+}  // namespace
+
+// --- 1. wait, and form a group ---
+
+bool Combiner::takes(const Request& request) {
+  return request.method == wire::Method::put || request.method == wire::Method::remove;
+}
+
+void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint now) {
+  if (request.deadline <= now) return session_.submit(std::move(request), std::move(callback), now);  // fails it
+  // By its bytes: two keys with the same hash must not be combined.
+  const auto [found, is_new] = keys_.try_emplace(request.conditional ? wire::encode_get(request.conditional->key)
+                                                                     : wire::encode_get_of(*request.payload));
+  Key& key = found->second;
+  const core::OpId id = request.id;
+  deadlines_.emplace(request.deadline, id);
+  key.members.push_back({std::move(request), std::move(callback), session_.hold()});
+  members_.emplace(id, Position{&key, std::prev(key.members.end())});
+  if (!is_new) return;
+  key.name = found->first;
+  start_group(key, now);
+}
+
+void Combiner::start_group(Key& key, TimePoint now) {
+  const Request& first = key.members.front().request;
+  const Request* last = &first;
+  TimePoint deadline = first.deadline;
+  std::uint32_t rounds = 0;
+  for (Member& member : key.members) {
+    if (&member.request != &first && !combines(first, member.request)) break;
+    member.grouped = true;
+    last = &member.request;
+    deadline = std::max(deadline, last->deadline);
+    rounds = std::max(rounds, rounds_left(*last));
+  }
+  Request request = request_for(*last);
+  request.id = first.id;
+  request.submitted = first.submitted;
+  request.deadline = deadline;
+  if (request.is_update()) request.conditional->max_rounds = rounds;
+  key.group = {first.id, last->id, deadline};
+  groups_.emplace(first.id, &key);
+  session_.submit(std::move(request), callback_of(key, first), now);
+}
+
+core::Callback Combiner::callback_of(Key& key, const Request& request) {
+  if (request.is_update())
+    return UpdateCallback{[this, &key](Result<Updated> result) { ended_.emplace_back(&key, std::move(result)); }};
+  return PutCallback{[this, &key](Result<Written> result) {
+    ended_.emplace_back(&key, result ? core::Outcome{result->version} : tl::make_unexpected(std::move(result.error())));
+  }};
+}
+
+// --- 2. run the functions of updates ---
+
+void Combiner::start_round(Key& key, const std::optional<Entry>& found, TimePoint now) {
+  key.group.round = Round{core::version_of(found), found};
+  key.next = key.members.begin();
+  // Updates that have arrived since the group began join it, unless its deadline would cost them half of their time.
+  for (Member& member : key.members) {
+    const Member& first = key.members.front();
+    const bool has_time = key.group.deadline - now >= (member.request.deadline - now) / 2;
+    if (!first.grouped || !has_time || !combines(first.request, member.request)) break;
+    member.grouped = true;
+    member.stores = false;
+  }
+}
+
+std::optional<core::Decide> Combiner::next_update(const core::Decide& of_group, TimePoint now) {
+  Key& key = *groups_.at(of_group.operation);
+  if (!key.group.round || !key.group.round->running) start_round(key, of_group.found, now);
+  while (key.next != key.members.end() && key.next->grouped) {
+    const auto member = key.next++;
+    member->stores = false;
+    if (rounds_left(member->request) == 0) {
+      fail_alone({&key, member}, ErrorCode::precondition_failed, "the key has another version", now);
+      continue;
+    }
+    core::Conditional& conditional = *member->request.conditional;
+    ++conditional.rounds;
+    return core::Decide{member->request.id, key.group.round->entry, std::move(conditional.update), false,
+                        of_group.key_size};
+  }
+  return std::nullopt;
+}
+
+void Combiner::on_updated(core::Decide updated, Result<Change> change, TimePoint now) {
+  const auto found = members_.find(updated.operation);
+  if (found == members_.end()) return;  // the function has cancelled its own update
+  Member& member = *found->second.member;
+  member.request.conditional->update = std::move(updated.update);
+  if (!change) return fail_alone(found->second, change.error().code, change.error().message, now);
+  Round& round = *found->second.key->group.round;
+  if (change->value()) {
+    member.stores = member.has_stored = true;
+    round.entry = Entry{*change->value(), Version{}};
+    round.ttl = change->ttl();
+    ++round.state;
+  }
+  member.state = round.state;
+}
+
+Change Combiner::take_change(core::OpId group) {
+  Round& round = *groups_.at(group)->group.round;
+  round.running = false;
+  return round.state == 0 ? Change::keep() : Change::store(std::move(round.entry->value), round.ttl);
+}
+
+core::Ticket* Combiner::ticket_of(core::OpId group) {
+  Members& members = groups_.at(group)->members;
+  return members.empty() ? nullptr : &members.front().request.ticket;
+}
+
+// --- 3. give each member its result ---
+
+void Combiner::run(TimePoint now) {
+  for (const auto& [key, outcome] : std::exchange(ended_, {})) finish_group(*key, outcome, now);
+}
+
+void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint now) {
+  for (auto next = key.members.begin(); next != key.members.end() && next->grouped;) {
+    const auto member = next++;
+    if (outcome) {
+      finish({&key, member}, success_of(*member, key.group, *outcome));
+      continue;
+    }
+    Error error = outcome.error();
+    if (member->request.is_update() && !member->has_stored) error.maybe_applied = false;
+    const bool again = starts_over(*member, key.group, outcome.error());
+    if (again && !member->leaving) {
+      member->grouped = member->stores = member->has_stored = false;
+      continue;
+    }
+    if (member->leaving && (again || key.group.withdrawn)) {
+      error.code = *member->leaving;
+      error.message = reason_for(error.code);
+    }
+    member->request.ticket.refused = error.code == ErrorCode::overloaded;
+    finish({&key, member}, tl::make_unexpected(std::move(error)));
+  }
+  groups_.erase(key.group.id);
+  if (key.members.empty())
+    keys_.erase(keys_.find(key.name));
+  else
+    start_group(key, now);
+}
+
+/// A state that was overwritten within the group has no version, so that no condition can be built on it.
+core::Success Combiner::success_of(const Member& member, const Group& group, const core::Success& success) {
+  if (!member.request.is_update()) return member.request.id == group.last ? success : Version{};
+  Updated updated{Version{}, member.stores, member.request.conditional->rounds};
+  if (member.state == 0) updated.version = group.round->found;
+  if (member.state == group.round->state) updated.version = std::get<Updated>(success).version;
+  return updated;
+}
+
+/// Whether the group has failed without effect, for a reason that is not this member's.
+bool Combiner::starts_over(const Member& member, const Group& group, const Error& error) {
+  if (error.maybe_applied || error.code == ErrorCode::closed) return false;
+  if (member.request.is_update()) {
+    const bool conflict = group.round && error.code == ErrorCode::precondition_failed;
+    return rounds_left(member.request) > 0 && (conflict || member.request.deadline > group.deadline);
+  }
+  const bool of_value = error.code == ErrorCode::invalid_argument || error.code == ErrorCode::out_of_range;
+  return member.request.id != group.last && (group.withdrawn || of_value);
+}
+
+void Combiner::finish(Position position, core::Outcome outcome) {
+  const auto [key, member] = position;
+  session_.deliveries().emplace_back(
+      core::Completion{std::move(member->callback), std::move(outcome), member->request.ticket});
+  session_.release(member->hold);
+  deadlines_.erase({member->request.deadline, member->request.id});
+  members_.erase(member->request.id);
+  if (key->next == member) ++key->next;
+  key->members.erase(member);
+}
+
+// --- members that end before their group ---
+
+bool Combiner::try_cancel(core::OpId id, TimePoint now) {
+  const auto found = members_.find(id);
+  if (found == members_.end()) return is_group(id);
+  leave(found->second, ErrorCode::cancelled, now);
+  return true;
+}
+
+void Combiner::advance_to(TimePoint now) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now)
+    leave(members_.at(deadlines_.extract(deadlines_.begin()).value().second), ErrorCode::deadline_exceeded, now);
+}
+
+std::optional<TimePoint> Combiner::next_deadline() const {
+  return deadlines_.empty() ? std::nullopt : std::optional{deadlines_.begin()->first};
+}
+
+void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
+  const auto [key, member] = position;
+  if (member->leaving) return;
+  if (!member->grouped) return fail_alone(position, code, reason_for(code), now);
+  if (const std::optional<Error> so_far = session_.error_so_far(key->group.id, code, {})) {
+    const auto second = std::next(key->members.begin());
+    const bool is_alone = second == key->members.end() || !second->grouped;
+    const bool is_unsent_value =
+        !member->request.is_update() && member->request.id == key->group.last && !so_far->maybe_applied;
+    if (!is_alone && !is_unsent_value) return fail_alone(position, code, reason_for(code), now);
+    key->group.withdrawn = true;
+    session_.cancel(key->group.id, now);
+  }
+  member->leaving = code;
+}
+
+void Combiner::fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now) {
+  const Member& member = *position.member;
+  // The attempts of the group also explain why a write behind it has waited.
+  Error error = session_.error_so_far(position.key->group.id, code, why).value_or(Error{});
+  if (error.message.empty() || !member.grouped) {
+    error.code = code;
+    error.message = why;
+    error.shard = member.request.shard;
+    error.phase = Phase::queued;
+    error.maybe_applied = member.has_stored;
+  } else if (member.request.is_update()) {
+    // Later updates have built on its value, so it can't be taken out of the round.
+    error.maybe_applied = member.stores || (member.has_stored && error.maybe_applied);
+  }
+  session_.refuse({}, error, member.request.kind(), now);  // counts it
+  finish(position, tl::make_unexpected(std::move(error)));
+}
+
+}  // namespace norikv::batch

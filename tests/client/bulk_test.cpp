@@ -1,0 +1,214 @@
+#include <map>
+#include <thread>
+
+#include <norikv/blocking.hpp>
+#include <norikv/coro.hpp>
+
+#include "client/guest.hpp"
+
+namespace norikv::bulk_test {
+
+using namespace norikv::test;
+
+namespace {
+
+std::vector<KeyValue> numbered(int count) {
+  std::vector<KeyValue> entries(count);
+  for (int i = 0; i < count; ++i) entries[i] = {"key-" + std::to_string(i), std::to_string(i)};
+  return entries;
+}
+
+auto endless() {
+  return [n = 0]() mutable { return KeyValue{"key-" + std::to_string(n++), "value"}; };
+}
+
+std::string stopped(const BulkResult& result) {
+  return result.stopped ? std::string{to_string(result.stopped->code)} : "no";
+}
+
+/// A client that admits far fewer operations than the tests have entries.
+struct Loading {
+  Cluster cluster = start({.profile = Profile::replicated, .election = 5ms});
+  Outcome<BulkResult> outcome;
+  Supply<KeyValue> supply;
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 30s, .limits = {.operations = 32}}};
+
+  BulkResult result() {
+    REQUIRE(guest.wait(outcome, 60s));
+    CHECK(outcome.calls() == 1);
+    CHECK(outcome.thread() == std::this_thread::get_id());
+    return *std::exchange(outcome, {}).result();
+  }
+  /// Starts a call, and returns when its source has been asked.
+  Operation start_waiting(BulkOptions options = {}) {
+    Operation call = guest->put_many([this](Supply<KeyValue> it) { supply = std::move(it); }, std::move(options),
+                                     outcome.callback());
+    CHECK_FALSE(supply);
+    await_request();
+    return call;
+  }
+  void await_request() {
+    REQUIRE(guest.loop().run_until([&] { return static_cast<bool>(supply); }));
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Loading, "A put_many stores more than the client admits, and an invalid entry fails alone") {
+  std::vector<KeyValue> entries = numbered(300);
+  entries.emplace_back("key-0", "again");
+  entries.emplace_back("key-0", std::string(max_value_size + 1, 'v'));
+  BulkProgress last;
+  guest->put_many(entries, {.progress = [&](const BulkProgress& it) { last = it; }}, outcome.callback());
+  const BulkResult got = result();
+  CHECK(got.succeeded == 301);
+  REQUIRE(got.failed.size() == 1);
+  CHECK((got.failed[0].index == 301 && got.failed[0].key == "key-0"));
+  CHECK(got.error().code == ErrorCode::invalid_argument);
+  CHECK((last.succeeded == 301 && last.failed == 1));
+  CHECK(cluster.stored("key-0") == "again");
+  CHECK(cluster.stored("key-299") == "299");
+  CHECK(guest->stats().operations == 0);
+}
+
+TEST_CASE_METHOD(Loading, "A put_many repeats a write with an unknown outcome unless told otherwise") {
+  const bool repeatable = GENERATE(true, false);
+  const auto fault =
+      cluster.reply_with(testing::replies::commit_timeout(), {.method = testing::Method::put, .times = 1});
+  guest->put_many({{"key", "value"}}, repeatable ? BulkOptions{} : BulkOptions{.repeatable = false},
+                  outcome.callback());
+  const BulkResult got = result();
+  REQUIRE(static_cast<bool>(got) == repeatable);
+  if (!got) CHECK(got.error().maybe_applied);
+}
+
+TEST_CASE_METHOD(Loading, "A put_many waits while other operations fill the client") {
+  const auto slow = cluster.delay(60s, {.key = "slow"});
+  Scope others;
+  for (int i = 0; i < 32; ++i) guest->get("slow", {.scope = others}, {});
+  guest->put_many(numbered(3), outcome.callback());
+  guest.loop().run_for(5ms);
+  CHECK_FALSE(outcome.came());
+  others.end();
+  CHECK(result().succeeded == 3);
+}
+
+TEST_CASE_METHOD(Loading, "Other operations go on beside an endless put_many, which can be cancelled") {
+  const Operation call = guest->put_many(endless(), outcome.callback());
+  REQUIRE(guest.loop().run_until([&] { return cluster.counters().puts > 50; }));
+  CHECK(ended(guest.put("other", "value")) == "ok");
+  call.cancel();
+  CHECK_FALSE(outcome.came());
+  const BulkResult got = result();
+  CHECK(stopped(got) == "cancelled");
+  REQUIRE_FALSE(got.not_tried.empty());
+  CHECK_FALSE(cluster.stored(got.not_tried.front().key));
+}
+
+TEST_CASE_METHOD(Loading, "An endless put_many ends if the cluster is dead") {
+  cluster.stop(0);
+  guest->put_many(endless(), {.timeout = 200ms}, outcome.callback());
+  const BulkResult got = result();
+  CHECK(got.stopped);
+  CHECK(got.not_tried.size() > got.failed.size());
+}
+
+TEST_CASE_METHOD(Loading, "An endless source of invalid keys is read over many turns, up to max_failures") {
+  int pulled = 0, in_first_turn = 0;
+  const auto source = [&] {
+    if (++pulled == 1) guest->post([&] { in_first_turn = pulled; });
+    return std::string(2000, 'k');
+  };
+  guest->remove_many(source, {.max_failures = 1000}, outcome.callback());
+  CHECK(result().failed.size() == 1000);
+  CHECK(in_first_turn == 256);
+}
+
+TEST_CASE_METHOD(Loading, "A source may answer later and from another thread, and a drain waits for it") {
+  start_waiting();
+  int calls_before_drain = -1;
+  guest->drain([&, watched = outcome] { calls_before_drain = watched.calls(); });
+  std::thread{[&] { std::exchange(supply, {})(numbered(5)); }}.join();
+  await_request();
+  const bool answers = GENERATE(true, false);
+  if (answers) supply(std::vector<KeyValue>{});
+  supply = {};
+  const BulkResult got = result();
+  CHECK(got.succeeded == 5);
+  CHECK(stopped(got) == (answers ? "no" : "cancelled"));
+  REQUIRE(guest.loop().run_until([&] { return calls_before_drain >= 0; }));
+  CHECK(calls_before_drain == 1);
+}
+
+TEST_CASE_METHOD(Loading, "A put_many goes on during the grace period of a close, and a later one is rejected") {
+  const Outcome<BulkResult> late;
+  guest->put_many(numbered(100), outcome.callback());
+  guest->close({.grace = 60s}, {});
+  guest->put_many(numbered(1), late.callback());
+  CHECK(result().succeeded == 100);
+  CHECK(stopped(*late.result()) == "closed");
+  REQUIRE(guest.loop().run_until_idle());
+  guest->remove_many({"a", "b"}, outcome.callback());
+  CHECK(stopped(*outcome.result()) == "closed");
+}
+
+TEST_CASE_METHOD(Loading, "A close ends a call that waits for its source") {
+  start_waiting();
+  REQUIRE(guest.close({.grace = GENERATE(0ms, 20ms)}));
+  supply(numbered(1));
+  CHECK(stopped(result()) == "closed");
+}
+
+TEST_CASE_METHOD(Loading, "A source that ends its scope is not called again, and the callback is discarded") {
+  Scope scope;
+  int calls = 0;
+  const auto source = [&] {
+    if (++calls == 3) scope.end();
+    return KeyValue{"key", "value"};
+  };
+  guest->put_many(source, {.scope = scope}, outcome.callback());
+  REQUIRE(guest.loop().run_until([&] { return scope.operations() == 0; }));
+  CHECK(calls == 3);
+  CHECK_FALSE(outcome.came());
+}
+
+TEST_CASE_METHOD(Loading, "Invalid options and too many calls stop a bulk call before its first entry") {
+  for (const BulkOptions& options : {BulkOptions{.timeout = 0s}, {.ttl = -1s}, {.max_failures = 0}}) {
+    guest->put_many(endless(), options, outcome.callback());
+    const BulkResult got = result();
+    CHECK((stopped(got) == "invalid_argument" && got.taken == 0));
+  }
+  for (int i = 0; i < 32; ++i) guest->put_many(numbered(1), {});
+  CHECK(guest->put_many(numbered(1), outcome.callback()).id() == 0);
+  CHECK(stopped(result()) == "overloaded");
+}
+
+TEST_CASE_METHOD(Loading, "Bulk calls can be awaited") {
+  std::vector<std::uint64_t> counts;
+  auto task = [](Client& client, std::vector<std::uint64_t>& to) -> coro::Task<> {
+    to.push_back((co_await coro::put_many(client, numbered(3))).succeeded);
+    const std::vector<std::string_view> keys{"key-0", "key-1"};
+    to.push_back((co_await coro::remove_many(client, keys)).succeeded);
+  }(guest.client(), counts);
+  task.start();
+  REQUIRE(guest.loop().run_until([&] { return task.ended(); }));
+  CHECK(counts == std::vector<std::uint64_t>{3, 2});
+  CHECK((!cluster.stored("key-1") && cluster.stored("key-2") == "2"));
+}
+
+TEST_CASE_METHOD(Loading, "Bulk calls have futures and blocking versions") {
+  Client own = made(Client::create(cluster.client_options()));
+  blocking::Client client{own};
+  CHECK(client.put_many(std::map<std::string, std::string>{{"a", "1"}, {"b", "2"}}).succeeded == 2);
+  const auto keys = [rest = std::vector<std::string>{"a"}](Supply<std::string> it) mutable {
+    it(std::exchange(rest, {}));
+  };
+  CHECK(client.remove_many(keys).succeeded == 1);
+  CHECK((!cluster.stored("a") && cluster.stored("b") == "2"));
+  Scope scope;
+  auto pending = future::put_many(own, endless(), {.scope = scope});
+  scope.end();
+  CHECK(stopped(pending.get()) == "cancelled");
+}
+
+}  // namespace norikv::bulk_test
