@@ -107,12 +107,17 @@ void ClientCore::watch_tls(std::unique_ptr<client::TlsWatcher> watcher) {
   renewed_tls_.reset();
   tls_watcher_ = std::move(watcher);
   if (tls_watcher_ == nullptr) return;
-  tls_watcher_->report_to([this, source = std::weak_ptr{tls_watcher_}](core::TlsMaterial material) {
+  tls_watcher_->report_to([this, source = std::weak_ptr{tls_watcher_}](transport::Checked<core::TlsMaterial> material) {
     (void)loop_->post([this, source, material = std::move(material)]() mutable {
       if (source.expired()) return;  // `set_tls` or `close` came between
+      if (!material) {
+        return run_user_code([&] {
+          events_.warn("the TLS files have become invalid, and the last valid ones stay in use: " + material.error());
+        });
+      }
       // Open connections stay, because the server may not accept the new files yet.
-      transport_->secure_new(material);
-      renewed_tls_ = std::move(material);
+      transport_->secure_new(*material);
+      renewed_tls_ = std::move(*material);
     });
   });
 }

@@ -39,6 +39,10 @@ class Events {
   void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
   /// Called when the set of nodes changes.
   void forget_logged_errors() { stream_errors_.clear(); }
+  /// Logs a warning that has no event.
+  void warn(const std::string& line) const {
+    log(LogLevel::warning, [&] { return line; });
+  }
 
  private:
   static void replay(EventSlot<TopologyEvent>& slot, const State& state);

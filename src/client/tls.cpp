@@ -1,58 +1,32 @@
 #include "client/tls.hpp"
 
-#include <cerrno>
-#include <cstdio>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "client/validation.hpp"
+#include "transport/tls/certificates.hpp"
+#include "transport/tls/lifetime.hpp"
 #include "transport/tls/roots.hpp"
 #include "util/address.hpp"
-#include "util/text.hpp"
 
 namespace norikv::client {
 namespace {
-
-// A bundle of all public CAs is 200 KiB. The limit guards against a wrong file, including an endless one.
-constexpr std::size_t largest_pem = 4 * 1024 * 1024;
 
 tl::unexpected<Error> refused(std::string_view field, std::string_view why) {
   return tl::unexpected(
       make_error(ErrorCode::invalid_argument, "TlsOptions::" + std::string(field) + " " + std::string(why)));
 }
 
-struct CloseFile {
-  void operator()(std::FILE* file) const noexcept { std::fclose(file); }
-};
-
 /// The text of one field; empty = it is not set.
 transport::Checked<std::string> text_of(const Pem& pem) {
   if (!pem.text.empty() && !pem.file.empty()) return tl::unexpected<std::string>("has a text and a file; give one");
-  return pem.file.empty() ? pem.text : read_pem_file(pem.file);
+  return pem.file.empty() ? pem.text : transport::read_pem_file(pem.file);
 }
 
 bool is_set(const Pem& pem) { return !pem.text.empty() || !pem.file.empty(); }
 
 }  // namespace
-
-transport::Checked<std::string> read_pem_file(const std::string& path) {
-  const auto named = [&] { return "\"" + util::one_line(path) + "\""; };
-  const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rbe"));
-  std::string bytes;
-  while (file != nullptr && bytes.size() <= largest_pem) {
-    char block[4096];
-    const std::size_t got = std::fread(block, 1, sizeof block, file.get());
-    if (got == 0) break;
-    bytes.append(block, got);
-  }
-  if (file == nullptr || std::ferror(file.get()) != 0)
-    return tl::unexpected("can't read the file " + named() + ": " + std::generic_category().message(errno));
-  if (bytes.size() > largest_pem) return tl::unexpected("takes a file of at most 4 MiB; " + named() + " is larger");
-  return bytes;
-}
 
 Result<core::TlsMaterial> load(const TlsOptions& options) {
   Result<core::TlsMaterial> material = load_given(options);
@@ -66,6 +40,8 @@ Result<core::TlsMaterial> load(const TlsOptions& options) {
 }
 
 Result<core::TlsMaterial> load_given(const TlsOptions& options) {
+  const transport::OpensslUse openssl;
+  if (!openssl) return tl::unexpected(make_error(ErrorCode::unavailable, transport::openssl_has_ended));
   core::TlsMaterial material;
   if (!options.server_name.empty() && !util::is_host(options.server_name))
     return refused("server_name", "is not the name or address of a host, without a port");
@@ -89,7 +65,6 @@ Result<core::TlsMaterial> load_given(const TlsOptions& options) {
   if (!facts) return refused("certificate", facts.error());
   auto key = text_of(options.key);
   if (!key) return refused("key", key.error());
-  if (auto good = transport::check_key(*key); !good) return refused("key", good.error());
   if (auto good = transport::check_pair(*certificate, *key); !good) return refused("key", good.error());
   material.certificate = std::move(*certificate);
   material.key = std::move(*key);

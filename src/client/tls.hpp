@@ -4,7 +4,6 @@
 #include <norikv/security.hpp>
 
 #include "core/transport.hpp"
-#include "transport/tls/certificates.hpp"
 
 namespace norikv::client {
 
@@ -13,7 +12,5 @@ namespace norikv::client {
 [[nodiscard]] Result<core::TlsMaterial> load(const TlsOptions& options);
 /// The same without `default_ca`, so it does not read the environment.
 [[nodiscard]] Result<core::TlsMaterial> load_given(const TlsOptions& options);
-
-[[nodiscard]] transport::Checked<std::string> read_pem_file(const std::string& path);
 
 }  // namespace norikv::client

@@ -1,8 +1,5 @@
 #include "client/tls_files.hpp"
 
-#include <pthread.h>
-#include <signal.h>
-
 #include <chrono>
 #include <condition_variable>
 #include <filesystem>
@@ -12,12 +9,18 @@
 
 #include "client/tls.hpp"
 #include "client/validation.hpp"
+#include "loop/thread.hpp"
+#include "transport/tls/lifetime.hpp"
 
 namespace norikv::client {
 namespace {
 
 // A renewal needs two reads, so it is in use after a second.
 constexpr auto between_reads = std::chrono::milliseconds{500};
+// A renewal replaces one file after the other, so a problem counts only when it has lasted for two seconds.
+constexpr std::uint64_t lasting_reads = 4;
+
+constexpr std::array fields{"ca", "certificate", "key"};
 
 // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
 std::string path_to_watch(const Pem& pem) {
@@ -40,14 +43,38 @@ std::optional<core::TlsMaterial> TlsFiles::take_renewed() {
   Texts texts = read_;
   for (std::size_t i = 0; i < paths_.size(); ++i) {
     if (paths_[i].empty()) continue;
-    texts[i] = read_pem_file(paths_[i]).value_or("");
-    if (texts[i].empty()) return std::nullopt;  // as a text it would mean "not set"
+    const transport::Checked<std::string> text = transport::read_pem_file(paths_[i]);
+    texts[i] = text.value_or("");
+    if (!texts[i].empty()) continue;  // an empty text would mean "not set"
+    count_problem(std::string("TlsOptions::") + fields[i] + " " + (text ? "names an empty file" : text.error()));
+    return std::nullopt;
   }
-  if (std::exchange(read_, texts) != texts || std::exchange(checked_, texts) == texts) return std::nullopt;
+  if (std::exchange(read_, texts) != texts) return std::nullopt;
+  std::optional<core::TlsMaterial> renewed;
+  if (std::exchange(checked_, texts) != texts) renewed = check(texts);
+  count_problem(checked_problem_);
+  return renewed;
+}
+
+std::optional<core::TlsMaterial> TlsFiles::check(const Texts& texts) {
+  const transport::OpensslUse openssl;
   Result<core::TlsMaterial> material = load_given({{texts[0]}, {texts[1]}, {texts[2]}, server_name_});
+  openssl.release_thread();
+  checked_problem_ = material ? "" : material.error().message;
   if (!material) return std::nullopt;
   material->default_ca = default_ca_;
   return std::move(*material);
+}
+
+void TlsFiles::count_problem(const std::string& text) {
+  if (problem_.text != text) problem_ = {text};
+  ++problem_.reads;
+}
+
+std::optional<std::string> TlsFiles::take_problem() {
+  if (problem_.text.empty() || problem_.reads < lasting_reads || std::exchange(problem_.taken, true))
+    return std::nullopt;
+  return problem_.text;
 }
 
 struct TlsWatcher::Shared {
@@ -62,17 +89,14 @@ TlsWatcher::TlsWatcher() : shared_(std::make_shared<Shared>()) {}
 
 Result<std::unique_ptr<TlsWatcher>> TlsWatcher::start(TlsFiles files) {
   if (!files.any()) return nullptr;
-  Result<std::unique_ptr<TlsWatcher>> watcher{std::unique_ptr<TlsWatcher>(new TlsWatcher)};
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);  // the thread inherits the mask, so it takes no signals
-  try {
-    (*watcher)->thread_ = std::thread(run, (*watcher)->shared_, std::move(files));
-  } catch (const std::system_error& error) {
-    watcher = tl::unexpected(make_error(ErrorCode::unavailable,
-                                        "can't start a thread for the files of TlsOptions: " + error.code().message()));
+  std::unique_ptr<TlsWatcher> watcher{new TlsWatcher};
+  auto thread = loop::start_thread(
+      [shared = watcher->shared_, files = std::move(files)]() mutable { run(shared, std::move(files)); });
+  if (!thread) {
+    return tl::unexpected(make_error(ErrorCode::unavailable,
+                                     "can't start a thread for the files of TlsOptions: " + thread.error().message()));
   }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  watcher->thread_ = std::move(*thread);
   return watcher;
 }
 
@@ -99,7 +123,9 @@ void TlsWatcher::run(const std::shared_ptr<Shared>& shared, TlsFiles files) {
     std::optional<core::TlsMaterial> renewed = files.take_renewed();
     lock.lock();
     shared->reading = false;
-    if (renewed && !shared->stopped) shared->on_renewed(std::move(*renewed));
+    if (shared->stopped) return;
+    if (renewed) shared->on_renewed(std::move(*renewed));
+    if (auto problem = files.take_problem()) shared->on_renewed(tl::unexpected(std::move(*problem)));
   }
 }
 

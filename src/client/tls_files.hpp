@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <norikv/security.hpp>
 
 #include "core/transport.hpp"
+#include "transport/tls/certificates.hpp"
 
 namespace norikv::client {
 
@@ -24,13 +26,25 @@ class TlsFiles {
   /// Reads the files. Returns their content if it is new, valid, and the same as in the previous call: a chain that is
   /// still being written can be valid.
   [[nodiscard]] std::optional<core::TlsMaterial> take_renewed();
+  /// Why the files can't be used, if that has lasted for several reads. Returns it once.
+  [[nodiscard]] std::optional<std::string> take_problem();
 
  private:
   using Texts = std::array<std::string, 3>;  // for ca, certificate and key
+  struct Problem {
+    std::string text;  // empty = none
+    std::uint64_t reads = 0;
+    bool taken = false;
+  };
+
+  [[nodiscard]] std::optional<core::TlsMaterial> check(const Texts& texts);
+  void count_problem(const std::string& text);
 
   Texts paths_;    // empty = not read again
   Texts read_;     // by the previous call
   Texts checked_;  // in use, or found invalid
+  std::string checked_problem_;
+  Problem problem_;
   std::string server_name_;
   std::string default_ca_;
 };
@@ -38,8 +52,9 @@ class TlsFiles {
 /// Polls `TlsFiles` on a thread of its own, because a file system can block. Owned by the client core.
 class TlsWatcher {
  public:
+  /// Gets renewed files, or a lasting problem.
   /// Called on the watcher's thread, never after the watcher's destruction. Must not block.
-  using OnRenewed = std::function<void(core::TlsMaterial)>;
+  using OnRenewed = std::function<void(transport::Checked<core::TlsMaterial>)>;
 
   /// Null if there are no files. Error: `unavailable`, if the thread can't be started.
   [[nodiscard]] static Result<std::unique_ptr<TlsWatcher>> start(TlsFiles files);

@@ -1,25 +1,22 @@
-// exiting_host TRANSPORT ADDRESS CA RUN: calls `exit` while its client connects. RUN selects the moment, what happens
-// to the client before, and whether the program has initialised OpenSSL itself.
-#include <chrono>
-#include <cstdlib>
-#include <string>
-#include <thread>
+// exiting_host PLUGIN TRANSPORT ADDRESS CA RUN: ends while the client of its plug-in connects. RUN selects the moment,
+// what happens to the client, and whether OpenSSL is initialised before the library is loaded or after that.
+#include <dlfcn.h>
+#include <unistd.h>
 
-#include <norikv/blocking.hpp>
+#include <cstdlib>
 
 #include <openssl/ssl.h>
 
 int main(int count, char** arguments) {
-  if (count != 5) return 2;
-  const long run = std::strtol(arguments[4], nullptr, 10);
+  if (count != 6) return 2;
+  static const long run = std::strtol(arguments[5], nullptr, 10);
+  // Runs after OpenSSL's exit handler, and gives other threads time to meet what that has freed. In the first run the
+  // time suffices for two reads of the renewed file.
+  std::atexit([] { usleep(run == 0 ? 1'200'000 : 20'000); });
   if (run % 2 == 0) OPENSSL_init_ssl(0, nullptr);
-  norikv::ClientOptions options{.nodes = {arguments[2]}};
-  options.tls.emplace().ca.file = arguments[3];
-  if (std::string{arguments[1]} == "h2") options.connection.transport = norikv::TransportKind::h2;
-  auto client = norikv::blocking::Client::create(options);
-  if (!client) return 2;
-  std::this_thread::sleep_for(std::chrono::microseconds{run % 23 * 250});
-  if (run % 3 == 0) std::exit(0);  // NOLINT(concurrency-mt-unsafe): leaves the client running
-  if (run % 3 == 1) static_cast<void>(client->close());
-  return 0;
+  void* const plugin = dlopen(arguments[1], RTLD_LAZY);
+  if (plugin == nullptr) return 2;
+  if (run % 4 == 1) OPENSSL_init_ssl(0, nullptr);
+  const auto use_client = reinterpret_cast<int (*)(char**, long)>(dlsym(plugin, "use_client"));
+  return use_client(arguments + 2, run);
 }

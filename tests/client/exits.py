@@ -1,4 +1,4 @@
-"""exits.py NORIKV EXITING_HOST RUNS TRANSPORT...: programs that end during a TLS handshake."""
+"""exits.py NORIKV HOST PLUGIN RUNS TRANSPORT...: programs that end during a TLS handshake."""
 
 import collections
 import subprocess
@@ -24,7 +24,7 @@ class Exits(unittest.TestCase):
             try:
                 node = server.stdout.readline().split()[1]
                 codes = collections.Counter(
-                    (transport, subprocess.call([host, transport, node, pem, str(run)], timeout=30))
+                    (transport, subprocess.call([host, plugin, transport, node, pem, str(run)], timeout=30))
                     for transport in transports
                     for run in range(int(runs))
                 )
@@ -34,6 +34,6 @@ class Exits(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    norikv, host, runs, *transports = sys.argv[1:]
+    norikv, host, plugin, runs, *transports = sys.argv[1:]
     del sys.argv[1:]
     report.main()

@@ -137,6 +137,31 @@ TEST_CASE("ref keeps a program that only watches, until unref") {
   CHECK(guest.loop().run_until_idle());
 }
 
+TEST_CASE("After ref the loop sees what another thread starts, and ends when that destroys the client") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  REQUIRE(guest.get("key"));
+  guest->ref();
+  const PutOutcome written;
+  std::jthread([&] { Client{std::move(guest.client())}.put("key", "value", written.callback()); }).join();
+  uv_run(guest.loop().loop(), UV_RUN_DEFAULT);
+  CHECK(written.came());
+}
+
+// The fixture fails if a handle is left.
+TEST_CASE("A host may close only some of the client's handles") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  REQUIRE(guest.get("key"));
+  uv_walk(
+      guest.loop().loop(),
+      [](uv_handle_t* handle, void*) {
+        if (handle->type == UV_IDLE) uv_close(handle, nullptr);
+      },
+      nullptr);
+  CHECK(guest.get("key"));
+}
+
 TEST_CASE("A host that walks its loop tells the client's handles from its own") {
   const Cluster cluster = start({.election = 50ms});
   Guest guest{cluster};

@@ -13,7 +13,7 @@ test('client at length', client_tests, args: '[slow]', suite: ['client', 'long']
 security_tests = executable('security_tests',
   files('security_options_test.cpp', 'tls_test.cpp', 'tokens_test.cpp', '../support/certificates.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
-  dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
+  dependencies: [norikv_client_dep, norikv_tls_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('security', security_tests, suite: 'client', timeout: 180)
 
 # On their own: small and quickly built.
@@ -43,7 +43,9 @@ endif
 # Not with sanitizers, which report what a running client holds at the exit.
 if cli_enabled and get_option('b_sanitize') == 'none'
   exiting_host = executable('exiting_host', 'exiting_host.cpp', build_by_default: false, override_options: test_options,
-    dependencies: [dependency('norikv'), openssl_dep, threads_dep])
+    dependencies: [openssl_dep, dependency('dl')])
+  exiting_plugin = shared_module('exiting_plugin', 'exiting_plugin.cpp', build_by_default: false,
+    override_options: test_options, dependencies: [dependency('norikv'), threads_dep])
   test('exits', find_program('python3'), suite: 'client', timeout: 180,
-    args: [files('exits.py'), norikv_command, exiting_host, '30', 'grpc'] + (h2_enabled ? ['h2'] : []))
+    args: [files('exits.py'), norikv_command, exiting_host, exiting_plugin, '30', 'grpc'] + (h2_enabled ? ['h2'] : []))
 endif

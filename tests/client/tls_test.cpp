@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <ctime>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -9,6 +11,7 @@
 #include "client/tls_files.hpp"
 #include "support/certificates.hpp"
 #include "support/folder.hpp"
+#include "transport/tls/pem.hpp"
 
 namespace norikv::tls_test {
 
@@ -272,7 +275,7 @@ TEST_CASE("Renewed files are taken once, when two reads agree") {
   CHECK_FALSE(files.take_renewed());
 }
 
-TEST_CASE("Files that are incomplete or do not belong together are not taken") {
+TEST_CASE("Files that are incomplete or do not belong together are not taken, and reported once") {
   const Secret secret(certificates().client);
   client::TlsFiles files(secret.options, client::load(secret.options).value());
   const Identity& renewed = certificates().renewed_client;
@@ -281,10 +284,66 @@ TEST_CASE("Files that are incomplete or do not belong together are not taken") {
   SECTION("empty") { secret.folder.write("ca", ""); }
   SECTION("missing") { std::filesystem::remove(secret.folder.path("ca")); }
   for (int i = 0; i < 3; ++i) CHECK_FALSE(files.take_renewed());
+  CHECK_FALSE(files.take_problem());  // a renewal may be in progress
+  for (int i = 0; i < 2; ++i) CHECK_FALSE(files.take_renewed());
+  CHECK(files.take_problem().value().starts_with("TlsOptions::"));
+  CHECK_FALSE(files.take_renewed());
+  CHECK_FALSE(files.take_problem());
   secret.folder.write("ca", certificates().ca);
   secret.write(renewed);
   CHECK_FALSE(files.take_renewed());
   CHECK(files.take_renewed());
+}
+
+// Takes more than two seconds, because a shorter problem is not logged.
+TEST_CASE("Files that stay invalid are logged, and the last valid ones stay in use") {
+  const Secret secret(certificates().client);
+  Cluster cluster = serving(shown(certificates().server, certificates().ca));
+  Heard heard;
+  Guest guest{options_for(cluster, secret.options, &heard)};
+  secret.folder.write("key", certificates().renewed_client.key);
+  CHECK(guest.loop().run_until([&] { return heard.log.find("TlsOptions::key does not belong") != std::string::npos; },
+                               30s));
+  CHECK(ended(guest.get("key", {.timeout = 20s})) == "ok");
+}
+
+// Compares processor times, which depend little on the load of the machine.
+TEST_CASE("New authorities are parsed on another thread than the loop's") {
+  const auto seconds_of = [](const auto& work) {
+    timespec begin{}, end{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &begin);
+    work();
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end);
+    return static_cast<double>(end.tv_sec - begin.tv_sec) + static_cast<double>(end.tv_nsec - begin.tv_nsec) / 1e9;
+  };
+  std::string bundle = certificates().ca;
+  for (int i = 0; i < 500; ++i) bundle += certificates().other_ca;
+  Cluster cluster = serving(shown(certificates().server));
+  ClientOptions options = options_for(cluster, trusting(certificates().ca));
+  options.retry.attempt_timeout = options.connection.connect_timeout = 30s;
+  Guest guest{options};
+  const auto replace_and_read = [&](const std::string& ca) {
+    // From another thread, so that all work of the loop happens in the measured turns.
+    REQUIRE(std::async(std::launch::async, [&] { return guest->set_tls(trusting(ca)); }).get().has_value());
+    const GetOutcome found;
+    guest->get("key", {.timeout = 60s}, found.callback());
+    double longest_turn = 0;
+    while (!found.came())
+      longest_turn = std::max(longest_turn, seconds_of([&] { uv_run(guest.loop().loop(), UV_RUN_ONCE); }));
+    CHECK(ended(found) == "ok");
+    return longest_turn;
+  };
+  const double usual = replace_and_read(certificates().ca);
+  const double parsing = seconds_of([&] { CHECK(transport::pem::read_certificates(bundle).read.size() == 501); });
+  CHECK(replace_and_read(bundle) < usual + parsing / 2);
+}
+
+TEST_CASE("Of certificates that are set in quick succession the last ones are used") {
+  Cluster cluster = serving(shown(certificates().server));
+  Guest guest{options_for(cluster, std::nullopt)};
+  for (const std::string& ca : {certificates().other_ca, certificates().other_ca, certificates().ca})
+    REQUIRE(guest->set_tls(trusting(ca)).has_value());
+  CHECK(ended(guest.get("key", {.timeout = 20s})) == "ok");
 }
 
 TEST_CASE("Only regular files are read again") {

@@ -5,6 +5,7 @@
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
+#include "transport/tls/pem.hpp"
 
 // PEM texts, good and bad.
 namespace norikv::transport::certificates_test {
@@ -23,6 +24,20 @@ bool holds(const std::string& text, const std::string& words) { return text.find
 std::string damaged(std::string pem) {
   const std::size_t data = pem.find('\n') + 10;
   return pem.replace(data, 2, "!!");
+}
+
+TEST_CASE("A bundle is split into its whole certificates") {
+  const std::string plain = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
+  const std::string trusted = "-----BEGIN TRUSTED CERTIFICATE-----\r\nBBBB\r\n-----END TRUSTED CERTIFICATE-----";
+  const std::string text = "\xEF\xBB\xBF" + trusted + " \r\n\n# " + plain + "\n" + certificates().client.key +
+                           "-----BEGIN CERTIFICATE-----\nCC\n" + plain;
+  CHECK(pem::split_certificates(text) == std::vector<std::string_view>{trusted, plain});
+}
+
+TEST_CASE("An authority with valid base64 and a malformed content is refused") {
+  std::string text = certificates().ca;
+  text.replace(text.find('\n') + 9, 8, "AAAAAAAA");
+  CHECK(holds(why(check_authorities(certificates().other_ca + text)), "can't be read"));
 }
 
 TEST_CASE("Authorities are certificates, one or more") {

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <grpc/grpc.h>
+#include <grpcpp/alarm.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
@@ -15,7 +16,9 @@
 #include <norikv/version.hpp>
 
 #include "transport/grpc/retiring.hpp"
+#include "transport/grpc/tsan.hpp"
 #include "transport/tcp/proxy.hpp"
+#include "transport/tls/lifetime.hpp"
 #include "util/address.hpp"
 
 namespace norikv::transport {
@@ -165,12 +168,32 @@ Link::Link(std::string_view address, const ConnectionOptions& options, std::shar
       security_(std::move(security)),
       // An attempt may last as long as the backoff that would follow it, which has 20 % jitter.
       longest_attempt_(std::max(options.connect_timeout, options.reconnect.cap + options.reconnect.cap / 5)) {
+  if (security_->tls()) sockets_->use_tls();
   grpc::ChannelArguments arguments = channel_arguments(address, options, *security_, lookup_time);
   arguments.SetSocketMutator(ChannelSockets::watcher(sockets_));
   channel_ = grpc::CreateCustomChannel(grpc_target(address), security_->credentials(), arguments);
 }
 
 Link::~Link() { retire(std::move(channel_), longest_attempt_); }
+
+bool Link::try_connect_elsewhere(loop::EventLoop& loop) {
+  if (!security_->tls() || channel_->GetState(false) != GRPC_CHANNEL_IDLE) return false;
+  connect_ = std::make_unique<grpc::Alarm>();
+  into_grpc(this);
+  // The postponed calls keep this link and the loop alive.
+  connect_->Set(gpr_inf_past(GPR_CLOCK_MONOTONIC), [this, &loop](bool) {
+    out_of_grpc(this);
+    if (const OpensslUse openssl; openssl) channel_->GetState(true);
+    (void)loop.post([this] {
+      if (const OpensslUse openssl; !openssl) {
+        // A channel without credentials fails every call.
+        retire(std::exchange(channel_, grpc::CreateChannel("", nullptr)), longest_attempt_);
+      }
+      for (loop::Task& start_call : std::exchange(postponed_, {})) start_call();
+    });
+  });
+  return true;
+}
 
 bool Link::connected() const { return channel_->GetState(false) == GRPC_CHANNEL_READY; }
 

@@ -11,12 +11,14 @@
 #include <norikv/options.hpp>
 
 #include "core/transport.hpp"
+#include "loop/event_loop.hpp"
 #include "transport/grpc/connect_failure.hpp"
 #include "transport/grpc/sockets.hpp"
 #include "transport/tcp/resets.hpp"
 #include "transport/tcp/silence.hpp"
 
 namespace grpc {
+class Alarm;
 class Channel;
 class ChannelCredentials;
 }  // namespace grpc
@@ -38,6 +40,7 @@ class Security {
   explicit Security(const core::TlsMaterial& material);
 
   [[nodiscard]] const std::shared_ptr<grpc::ChannelCredentials>& credentials() const noexcept { return credentials_; }
+  [[nodiscard]] bool tls() const noexcept { return facts_.tls; }
   /// Empty = the dialled host.
   [[nodiscard]] const std::string& server_name() const noexcept { return facts_.server_name; }
   /// The current facts for explaining a connection failure.
@@ -75,6 +78,14 @@ class Link {
   /// Whether its address is a name that has to be looked up.
   [[nodiscard]] bool named() const { return grpc_target(address_).starts_with("dns:"); }
 
+  /// Starts a call that shares ownership of this link. A channel parses its certificates on the thread that ends its
+  /// idle state, in 50 ms for a bundle. So with TLS one of gRPC's threads does that first, and the calls wait in order.
+  template <class Call>
+  void start(Call& call, loop::EventLoop& loop) {
+    if (postponed_.empty() && !try_connect_elsewhere(loop)) return call.start();
+    postponed_.emplace_back([&call] { call.start(); });
+  }
+
   const TimePoint made = std::chrono::steady_clock::now();
   const Duration lookup_time;
   TimePoint looked_up = made;  ///< When its name was last looked up by a new channel.
@@ -84,6 +95,8 @@ class Link {
   std::shared_ptr<Link> replacement;  ///< A working link to the same node, while this one is silent.
 
  private:
+  [[nodiscard]] bool try_connect_elsewhere(loop::EventLoop& loop);
+
   const std::string address_;
   const std::shared_ptr<const Security> security_;
   const std::shared_ptr<ChannelSockets> sockets_ = std::make_shared<ChannelSockets>();
@@ -91,6 +104,8 @@ class Link {
   std::optional<TimePoint> stalled_since_;
   std::uint64_t stalled_sockets_ = 0;  // how many had been opened then
   std::shared_ptr<grpc::Channel> channel_;
+  std::unique_ptr<grpc::Alarm> connect_;
+  std::vector<loop::Task> postponed_;
 };
 
 /// The channels to one node, each with a connection of its own. [loop thread]

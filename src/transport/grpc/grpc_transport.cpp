@@ -48,7 +48,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (call.connect_by < call.deadline && !link->connected()) connect_deadlines_.add(call.connect_by, id, calls_);
     link->silence.on_request(now);
     ++link->waiting;
-    calls_.try_emplace(id, std::move(call), link, loop_, *this).first->second.start();
+    link->start(calls_.try_emplace(id, std::move(call), link, loop_, *this).first->second, loop_);
   }
 
   void watch(core::WatchId id, const std::string& address, const core::Metadata& metadata) override {
@@ -60,7 +60,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     link->silence.on_request(now);
     auto& slot = streams_[id];
     slot = std::make_unique<ViewStream>(id, metadata, link, loop_, *this);
-    slot->start();
+    link->start(*slot, loop_);
   }
 
   void cancel(core::CallId id) override {
@@ -306,7 +306,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void send_health_check(std::shared_ptr<Link> link, const std::shared_ptr<Link>& about) {
     if (closing_) return;
     health_checks_.push_back(std::make_unique<HealthCheck>(std::move(link), about, loop_, *this));
-    health_checks_.back()->start();
+    health_checks_.back()->link()->start(*health_checks_.back(), loop_);
   }
 
   void drop_replacement(const std::shared_ptr<Link>& about) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "transport/grpc/tsan.hpp"
+#include "transport/tls/lifetime.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -55,6 +56,8 @@ class Retirement {
   }
 
   void sweep() {
+    const OpensslUse openssl;
+    if (!openssl) return;
     std::vector<Retired> over;  // destroyed outside of the mutex
     std::unique_ptr<grpc::Alarm> fired;
     const std::lock_guard lock(mutex_);
@@ -76,9 +79,10 @@ class Retirement {
 
 void retire(std::shared_ptr<grpc::Channel> channel, Duration longest_attempt) {
   const auto now = std::chrono::steady_clock::now();
+  const OpensslUse openssl;  // a channel owns objects of OpenSSL
   // The timer that ends an attempt fires slightly late.
   Retired retired{std::move(channel), now + longest_attempt + poll_interval};
-  if (!can_destroy(retired, now)) Retirement::instance().take(std::move(retired));
+  if (!openssl || !can_destroy(retired, now)) Retirement::instance().take(std::move(retired));
 }
 
 }  // namespace norikv::transport

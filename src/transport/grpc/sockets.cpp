@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "transport/grpc/tls_exit.hpp"
 #include "transport/grpc/tsan.hpp"
 
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
@@ -65,6 +66,7 @@ void ChannelSockets::limit(Duration time) {
 }
 
 bool ChannelSockets::add(int descriptor) {
+  if (tls_ && !try_add_tls_socket(descriptor)) return false;
   const TimePoint now = std::chrono::steady_clock::now();
   const std::uint64_t identity = tcp::identity_of(descriptor);
   const std::lock_guard lock(mutex_);

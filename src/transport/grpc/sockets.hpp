@@ -29,6 +29,8 @@ class ChannelSockets {
   /// How many sockets gRPC has opened so far.
   [[nodiscard]] std::uint64_t opened() const;
 
+  /// Call it before the channel is created.
+  void use_tls() noexcept { tls_ = true; }
   /// Rejects sockets that are opened more than `time` after the first one.
   void limit(Duration time);
   /// Records a new socket. Returns whether the channel may connect it.
@@ -40,6 +42,7 @@ class ChannelSockets {
     std::uint64_t identity;
   };
 
+  bool tls_ = false;
   mutable std::mutex mutex_;
   std::vector<Socket> sockets_;  // the newest last
   std::optional<TimePoint> first_;

@@ -30,12 +30,12 @@ std::string error_text(int error) { return std::generic_category().message(error
 }  // namespace
 
 Connection::Connection(Shared& shared, ConnectionOwner& owner, const std::string& name, const util::Address& address,
-                       std::shared_ptr<const Security> security, const Proxy* proxy, const Duration& keepalive)
+                       const Proxy* proxy, const Duration& keepalive)
     : shared_(shared),
       owner_(owner),
       name_(name),
       address_(address),
-      security_(std::move(security)),
+      security_(shared.security),
       proxy_(proxy),
       keepalive_(keepalive),
       authority_(authority_of(address, *security_)),

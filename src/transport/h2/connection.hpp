@@ -24,6 +24,8 @@ class Connection;
 struct Shared {
   loop::EventLoop& events;
   const ConnectionOptions& options;
+  std::shared_ptr<const Security> security;  ///< For new connections.
+  bool awaits_security = false;              ///< A newer one is being loaded, so no line begins to connect.
   LostHandles lost{};
   std::string input{};  ///< Buffer for socket reads.
   std::string plain{};  ///< Decrypted input.
@@ -62,7 +64,7 @@ class ConnectionOwner {
 class Connection final : private SocketOwner, private SessionListener {
  public:
   Connection(Shared& shared, ConnectionOwner& owner, const std::string& name, const util::Address& address,
-             std::shared_ptr<const Security> security, const Proxy* proxy, const Duration& keepalive);
+             const Proxy* proxy, const Duration& keepalive);
 
   /// Starts connecting to the node or its proxy; call once. Returns an error text on immediate failure. Otherwise
   /// returns an empty string, and reports the result to the owner.

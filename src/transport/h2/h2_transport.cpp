@@ -8,6 +8,7 @@
 
 #include "transport/h2/line.hpp"
 #include "transport/h2/pump.hpp"
+#include "transport/h2/security_loader.hpp"
 #include "util/deadlines.hpp"
 #include "util/earlier.hpp"
 
@@ -47,8 +48,9 @@ using Event = std::variant<core::Reply, BufferedViews, core::StreamEnd>;
 /// results to the sink, runs the client's turn, and writes the resulting output, once per connection.
 class H2Transport final : public core::Transport, private LineOwner, private Pump::Handler {
  public:
-  H2Transport(loop::EventLoop& loop, core::TransportSink& sink, const ConnectionOptions& options)
-      : loop_(loop), sink_(sink), options_(options), shared_{loop, options_}, pump_(loop, *this) {
+  H2Transport(loop::EventLoop& loop, core::TransportSink& sink, const ConnectionOptions& options,
+              std::shared_ptr<const Security> security)
+      : loop_(loop), sink_(sink), options_(options), shared_{loop, options_, std::move(security)}, pump_(loop, *this) {
     shared_.input.resize(input_size);
   }
 
@@ -119,7 +121,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   void secure(const core::TlsMaterial& material) override {
     if (closing_) return;
-    security_ = std::make_shared<const Security>(material);
+    secure_new(material);
     for (auto& [address, node] : nodes_) {
       retire(node);
       node = new_node(address);
@@ -127,8 +129,8 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   }
 
   void secure_new(const core::TlsMaterial& material) override {
-    security_ = std::make_shared<const Security>(material);
-    for (const auto& line : lines_) line->secure_new(security_);
+    shared_.awaits_security = true;
+    loader_.load(material);
   }
 
   void close(UniqueFunction<void()> done) override {
@@ -370,10 +372,16 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   Node new_node(const std::string& address) {
     Node node;
     for (std::uint32_t i = 0; i < std::max(options_.per_node, 1U); ++i) {
-      lines_.push_back(std::make_unique<Line>(shared_, line_owner(), address, security_));
+      lines_.push_back(std::make_unique<Line>(shared_, line_owner(), address));
       node.lines.push_back(lines_.back().get());
     }
     return node;
+  }
+
+  void on_security(std::shared_ptr<const Security> security) {
+    shared_.security = std::move(security);
+    shared_.awaits_security = false;
+    for (const auto& line : lines_) line->on_security();
   }
 
   void retire(const Node& node) {
@@ -393,7 +401,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   const ConnectionOptions options_;
   Shared shared_;
   Pump pump_;
-  std::shared_ptr<const Security> security_ = std::make_shared<const Security>();
+  SecurityLoader loader_{loop_, [this](std::shared_ptr<const Security> loaded) { on_security(std::move(loaded)); }};
   const wire::Payload watch_payload_ = std::make_shared<const std::string>(wire::encode_watch());
 
   Calls calls_;
@@ -419,8 +427,9 @@ std::unique_ptr<core::Transport> make_h2_transport(loop::EventLoop& loop, core::
                                                    const ConnectionOptions& options,
                                                    const std::vector<std::string>& addresses,
                                                    const std::optional<core::TlsMaterial>& tls) {
-  auto transport = std::make_unique<H2Transport>(loop, sink, options);
-  if (tls) transport->secure(*tls);
+  // Without a thread: a program may fork right after it has created a client, and would copy OpenSSL's held locks.
+  auto security = tls ? std::make_shared<const Security>(*tls) : std::make_shared<const Security>();
+  auto transport = std::make_unique<H2Transport>(loop, sink, options, std::move(security));
   transport->retain(addresses);
   return transport;
 }

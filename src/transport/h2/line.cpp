@@ -23,12 +23,11 @@ util::Address parsed(const std::string& name) {
 
 }  // namespace
 
-Line::Line(Shared& shared, LineOwner& owner, std::string name, std::shared_ptr<const Security> security)
+Line::Line(Shared& shared, LineOwner& owner, std::string name)
     : shared_(shared),
       owner_(owner),
       name_(std::move(name)),
       address_(parsed(name_)),
-      security_(std::move(security)),
       proxy_(shared.options.use_http_proxy ? proxy_of_environment(address_) : std::nullopt),
       keepalive_(shared.options.keepalive),
       random_(util::system_seed()) {}
@@ -70,7 +69,13 @@ void Line::on_end(Exchange& exchange, Outcome outcome) {
 
 const util::Address& Line::first_hop() const noexcept { return *proxy_ ? (*proxy_)->address : address_; }
 
+void Line::on_security() {
+  if (std::exchange(postponed_, false) && !dialling_ && wanted()) begin();
+}
+
 void Line::begin() {
+  postponed_ = shared_.awaits_security;
+  if (postponed_) return;
   const TimePoint at = now();
   dialling_ = true;
   plan_.restart(at);
@@ -105,8 +110,8 @@ void Line::dial_next() {
   dialling_ = true;
   ConnectionOwner& self = *this;
   const TimePoint at = now();
-  auto attempt = std::make_unique<Connection>(shared_, self, name_, address_, security_, *proxy_ ? &**proxy_ : nullptr,
-                                              keepalive_);
+  auto attempt =
+      std::make_unique<Connection>(shared_, self, name_, address_, *proxy_ ? &**proxy_ : nullptr, keepalive_);
   const std::string error = attempt->start(plan_.take(at), at);
   if (error.empty()) {
     trying_.push_back(std::move(attempt));
@@ -202,7 +207,7 @@ void Line::on_responsive(Connection& connection) {
   if (&connection != current_.get()) return;
   for (auto& attempt : trying_) discard(std::move(attempt));
   trying_.clear();
-  dialling_ = false;
+  dialling_ = postponed_ = false;
 }
 
 void Line::on_down(Connection& connection, const std::string& why) {

@@ -35,14 +35,14 @@ class LineOwner {
 /// when to dial a replacement for a silent connection, and when to switch to it.
 class Line final : private ConnectionOwner, private LookupOwner {
  public:
-  Line(Shared& shared, LineOwner& owner, std::string name, std::shared_ptr<const Security> security);
+  Line(Shared& shared, LineOwner& owner, std::string name);
 
   void submit(Exchange& exchange, TimePoint now);
   /// Removes an exchange that has not ended.
   void take_back(Exchange& exchange);
 
-  /// For connections that are dialled from now on.
-  void secure_new(const std::shared_ptr<const Security>& security) noexcept { security_ = security; }
+  /// `Shared::awaits_security` has become false.
+  void on_security();
   /// Marks the line for removal once its requests have finished. It gets no new ones.
   void retire() noexcept { retired_ = true; }
   /// Whether new requests go to this connection.
@@ -97,12 +97,12 @@ class Line final : private ConnectionOwner, private LookupOwner {
   LineOwner& owner_;
   const std::string name_;
   const util::Address address_;
-  std::shared_ptr<const Security> security_;
   const ProxyChoice proxy_;
   bool retired_ = false;
 
-  bool dialling_ = false;  // from `begin` until a connection is chosen or all attempts have failed
-  DialPlan plan_;          // has the addresses of the last look-up
+  bool postponed_ = false;  // `begin` waits for `on_security`
+  bool dialling_ = false;   // from `begin` until a connection is chosen or all attempts have failed
+  DialPlan plan_;           // has the addresses of the last look-up
   std::unique_ptr<Lookup> lookup_;
   Connections trying_;    // attempts; with a `current_` only while that is silent
   std::string failures_;  // the errors of failed attempts

@@ -1,8 +1,6 @@
 #include "transport/h2/lookup.hpp"
 
 #include <netdb.h>
-#include <pthread.h>
-#include <signal.h>
 
 #include <atomic>
 #include <cerrno>
@@ -12,6 +10,8 @@
 #include <mutex>
 #include <system_error>
 #include <utility>
+
+#include "loop/thread.hpp"
 
 namespace norikv::transport::h2 {
 namespace {
@@ -73,30 +73,20 @@ struct Query {
 };
 
 /// Returns an error number, or 0.
-int start_thread(std::unique_ptr<Query> query) {
+int start_query(Query query) {
   if (++threads > most_threads) {
     --threads;
     return EAGAIN;
   }
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);  // the thread inherits the mask, so it takes no signals
-  pthread_t thread{};
-  const int error = pthread_create(
-      &thread, nullptr,
-      [](void* argument) -> void* {
-        std::unique_ptr<Query>(static_cast<Query*>(argument))->run();
-        --threads;
-        return nullptr;
-      },
-      query.get());
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (error != 0) {
+  auto thread = loop::start_thread([query = std::move(query)] {
+    query.run();
     --threads;
-    return error;
+  });
+  if (!thread) {
+    --threads;
+    return thread.error().value();
   }
-  static_cast<void>(query.release());  // the thread owns it now
-  pthread_detach(thread);
+  thread->detach();
   return 0;
 }
 
@@ -133,7 +123,7 @@ void Lookup::ask(int family) {
     });
   };
   ++pending_;
-  const int error = start_thread(std::unique_ptr<Query>(new Query{host_, port_, family, answer}));
+  const int error = start_query({host_, port_, family, answer});
   if (error != 0) answer({}, "can't start a resolver thread (" + std::generic_category().message(error) + ")");
 }
 

@@ -24,9 +24,10 @@ Pump::~Pump() {
 
 void Pump::open() {
   if (handles_ != nullptr) {
-    loop_.remove_handle(base(handles_->idle));
-    loop_.remove_handle(base(handles_->check));
-    stop();  // the host may have closed only one
+    for (uv_handle_t* handle : {base(handles_->idle), base(handles_->check)}) {
+      loop_.remove_handle(handle);
+      if (uv_is_closing(handle) == 0) uv_close(handle, nullptr);  // the host has closed only the other one
+    }
   }
   handles_ = new Handles;
   all_.push_back(handles_);

@@ -2,13 +2,15 @@
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
-#include <new>
 #include <string>
+#include <vector>
+
+#include "transport/tls/pem.hpp"
 
 namespace norikv::transport::h2 {
 namespace {
@@ -16,52 +18,24 @@ namespace {
 constexpr std::array<unsigned char, 3> alpn{2, 'h', '2'};
 constexpr std::string_view chosen = "h2";
 
-std::string reason() {
-  const unsigned long code = ERR_peek_last_error();
-  const char* const text = ERR_reason_error_string(code);
-  std::string detail = text == nullptr ? "no reason is given" : text;
-  ERR_clear_error();  // the thread's error queue is shared with other users of OpenSSL
-  return detail;
+bool add_authorities(SSL_CTX* context, const std::string& text) {
+  if (text.empty()) return SSL_CTX_set_default_verify_paths(context) == 1;
+  bool added = false;
+  for (const pem::Certificate& authority : pem::read_certificates(text).read)
+    added |= X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get()) == 1;
+  return added;
 }
 
-BIO* reader(const std::string& pem) { return BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())); }
-
-int no_passphrase(char*, int, int, void*) { return -1; }
-
-bool add_authorities(SSL_CTX* context, const std::string& pem) {
-  if (pem.empty()) return SSL_CTX_set_default_verify_paths(context) == 1;
-  BIO* const bio = reader(pem);
-  int added = 0;
-  while (X509* certificate = PEM_read_bio_X509_AUX(bio, nullptr, no_passphrase, nullptr)) {
-    added += X509_STORE_add_cert(SSL_CTX_get_cert_store(context), certificate) == 1 ? 1 : 0;
-    X509_free(certificate);
-  }
-  BIO_free(bio);
-  ERR_clear_error();  // OpenSSL reports the end of the input as an error
-  return added > 0;
+bool use_certificate(SSL_CTX* context, const std::string& text) {
+  const std::vector<pem::Certificate> chain = pem::read_certificates(text).read;
+  if (chain.empty() || SSL_CTX_use_certificate(context, chain.front().get()) != 1) return false;
+  return std::all_of(chain.begin() + 1, chain.end(),
+                     [&](const pem::Certificate& next) { return SSL_CTX_add1_chain_cert(context, next.get()) == 1; });
 }
 
-bool use_certificate(SSL_CTX* context, const std::string& pem) {
-  BIO* const bio = reader(pem);
-  X509* const own = PEM_read_bio_X509_AUX(bio, nullptr, no_passphrase, nullptr);
-  bool good = own != nullptr && SSL_CTX_use_certificate(context, own) == 1;
-  X509_free(own);
-  while (X509* next = good ? PEM_read_bio_X509(bio, nullptr, no_passphrase, nullptr) : nullptr) {
-    good = SSL_CTX_add0_chain_cert(context, next) == 1;
-    if (!good) X509_free(next);
-  }
-  BIO_free(bio);
-  if (good) ERR_clear_error();
-  return good;
-}
-
-bool use_key(SSL_CTX* context, const std::string& pem) {
-  BIO* const bio = reader(pem);
-  EVP_PKEY* const key = PEM_read_bio_PrivateKey(bio, nullptr, no_passphrase, nullptr);
-  const bool good = key != nullptr && SSL_CTX_use_PrivateKey(context, key) == 1;
-  EVP_PKEY_free(key);
-  BIO_free(bio);
-  return good;
+bool use_key(SSL_CTX* context, const std::string& text) {
+  const pem::Key key = pem::read_key(text);
+  return key != nullptr && SSL_CTX_use_PrivateKey(context, key.get()) == 1;
 }
 
 // gRPC's rules for names: a wildcard is a whole label, and the common name counts only without alternative names.
@@ -121,14 +95,21 @@ Security::Security(const core::TlsMaterial& material) : certificate_ends_(materi
   facts_.server_name = material.server_name;
   facts_.certificate =
       material.certificate.empty() ? SecurityFacts::Certificate::none : SecurityFacts::Certificate::valid;
+  const OpensslUse openssl;
+  if (!openssl) {
+    error_ = openssl_has_ended;
+    return;
+  }
   context_ = SSL_CTX_new(TLS_client_method());
   if (context_ != nullptr && set_up(context_, material)) return;
-  error_ = "OpenSSL rejects the TLS options (" + reason() + ")";
+  error_ = "OpenSSL rejects the TLS options (" + pem::take_reason() + ")";
   SSL_CTX_free(context_);
   context_ = nullptr;
 }
 
-Security::~Security() { SSL_CTX_free(context_); }
+Security::~Security() {
+  if (const OpensslUse openssl; openssl) SSL_CTX_free(context_);
+}
 
 SecurityFacts Security::facts() const {
   SecurityFacts facts = facts_;
@@ -139,9 +120,17 @@ SecurityFacts Security::facts() const {
 
 // --- TlsStream ---
 
-TlsStream::TlsStream(const Security& security, const util::Address& address)
-    : security_(security), ssl_(SSL_new(security.context())), in_(BIO_new(BIO_s_mem())), out_(BIO_new(BIO_s_mem())) {
-  if (ssl_ == nullptr || in_ == nullptr || out_ == nullptr) throw std::bad_alloc();
+TlsStream::TlsStream(const Security& security, const util::Address& address) : security_(security) {
+  const OpensslUse openssl;
+  if (!openssl) return;
+  in_ = BIO_new(BIO_s_mem());
+  out_ = BIO_new(BIO_s_mem());
+  if (in_ != nullptr && out_ != nullptr) ssl_ = SSL_new(security.context());
+  if (ssl_ == nullptr) {
+    BIO_free(in_);
+    BIO_free(out_);
+    return;
+  }
   BIO_set_mem_eof_return(in_, -1);  // an empty buffer means retry, not EOF
   SSL_set_bio(ssl_, in_, out_);
   SSL_set_connect_state(ssl_);
@@ -158,7 +147,15 @@ TlsStream::TlsStream(const Security& security, const util::Address& address)
   SSL_set_tlsext_host_name(ssl_, host.c_str());
 }
 
-TlsStream::~TlsStream() { SSL_free(ssl_); }
+TlsStream::~TlsStream() {
+  if (const OpensslUse openssl; openssl) SSL_free(ssl_);
+}
+
+bool TlsStream::check_usable(const OpensslUse& openssl) {
+  if (openssl && ssl_ != nullptr) return true;
+  error_ = openssl ? "OpenSSL failed to create a connection" : openssl_has_ended;
+  return false;
+}
 
 TlsStream::Step TlsStream::handshake() {
   ERR_clear_error();
@@ -175,6 +172,8 @@ TlsStream::Step TlsStream::handshake() {
 }
 
 TlsStream::Step TlsStream::receive(std::string_view bytes, std::string& plain) {
+  const OpensslUse openssl;
+  if (!check_usable(openssl)) return Step::failed;
   if (!bytes.empty()) BIO_write(in_, bytes.data(), static_cast<int>(bytes.size()));
   if (!ready_) {
     if (const Step step = handshake(); step != Step::ok || !ready_) return step;
@@ -191,6 +190,8 @@ TlsStream::Step TlsStream::receive(std::string_view bytes, std::string& plain) {
 }
 
 TlsStream::Step TlsStream::send(std::string_view plain) {
+  const OpensslUse openssl;
+  if (!check_usable(openssl)) return Step::failed;
   while (!plain.empty()) {
     ERR_clear_error();
     const int size = SSL_write(ssl_, plain.data(), static_cast<int>(plain.size()));
@@ -205,6 +206,8 @@ TlsStream::Step TlsStream::send(std::string_view plain) {
 }
 
 void TlsStream::take_output(std::string& out) {
+  const OpensslUse openssl;
+  if (!check_usable(openssl)) return;
   char* data = nullptr;
   const long size = BIO_get_mem_data(out_, &data);
   if (size <= 0) return;

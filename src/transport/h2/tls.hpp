@@ -10,6 +10,7 @@
 
 #include "core/transport.hpp"
 #include "transport/tls/causes.hpp"
+#include "transport/tls/lifetime.hpp"
 #include "util/address.hpp"
 
 namespace norikv::transport::h2 {
@@ -62,6 +63,8 @@ class TlsStream {
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
 
  private:
+  /// Sets `error` if it returns false.
+  [[nodiscard]] bool check_usable(const OpensslUse& openssl);
   [[nodiscard]] Step handshake();
   [[nodiscard]] Step fail(int result);
   [[nodiscard]] std::string explain() const;

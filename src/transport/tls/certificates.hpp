@@ -13,6 +13,8 @@ namespace norikv::transport {
 template <class T>
 using Checked = tl::expected<T, std::string>;
 
+[[nodiscard]] Checked<std::string> read_pem_file(const std::string& path);
+
 /// Checks that there is at least one certificate, and that none is malformed.
 [[nodiscard]] Checked<void> check_authorities(const std::string& pem);
 
@@ -26,7 +28,7 @@ struct CertificateFacts {
 /// Checks for a private key without a passphrase.
 [[nodiscard]] Checked<void> check_key(const std::string& pem);
 
-/// Checks that the key matches the certificate. Both must have passed the checks above.
+/// Like `check_key`, and checks that the key matches the certificate, which must have passed its own check.
 [[nodiscard]] Checked<void> check_pair(const std::string& certificate, const std::string& key);
 
 }  // namespace norikv::transport

@@ -1,7 +1,5 @@
 #include "transport/tls/roots.hpp"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
 
 #include <cstdlib>
@@ -9,6 +7,9 @@
 #include <set>
 #include <sstream>
 #include <string_view>
+
+#include "transport/tls/certificates.hpp"
+#include "transport/tls/pem.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -27,26 +28,10 @@ bool is_default(const std::string& path, const char* standard) {
   return path.empty() || std::filesystem::equivalent(path, standard, missing);
 }
 
-// Rewrites each certificate, so that the copies in a bundle and in a directory are equal.
+// A set, because a bundle and a directory mostly hold the same certificates.
 void add_file(const std::string& path, std::set<std::string>& roots) {
-  BIO* const file = BIO_new_file(path.c_str(), "r");
-  unsigned char* data = nullptr;
-  long size = 0;
-  char* kind = nullptr;
-  while (file != nullptr &&
-         PEM_bytes_read_bio(&data, &size, &kind, PEM_STRING_X509_TRUSTED, file, nullptr, nullptr) == 1) {
-    BIO* const out = BIO_new(BIO_s_mem());
-    if (out != nullptr && PEM_write_bio(out, kind, "", data, size) > 0) {
-      char* text = nullptr;
-      const long length = BIO_get_mem_data(out, &text);
-      roots.emplace(text, static_cast<std::size_t>(length));
-    }
-    BIO_free(out);
-    OPENSSL_free(kind);
-    OPENSSL_free(data);
-  }
-  BIO_free(file);
-  ERR_clear_error();  // OpenSSL reports the end of the file as an error
+  const std::string text = read_pem_file(path).value_or("");
+  for (const std::string_view root : pem::split_certificates(text)) roots.emplace(root);
 }
 
 // OpenSSL trusts only the files that `openssl rehash` has named, such as 1a2b3c4d.0.
@@ -84,7 +69,7 @@ std::optional<std::string> roots_of_environment() {
     add_directories(directories.empty() ? X509_get_default_cert_dir() : directories, roots);
   }
   std::string pem;
-  for (const std::string& root : roots) pem += root;
+  for (const std::string& root : roots) pem.append(root).append("\n");
   return pem;
 }
 

@@ -1,0 +1,66 @@
+#include "transport/grpc/tls_exit.hpp"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <thread>
+
+#include "transport/tcp/traffic.hpp"
+#include "transport/tls/lifetime.hpp"
+#include "util/fork.hpp"
+
+namespace norikv::transport {
+namespace {
+
+struct TlsSockets {
+  const util::ProcessMark process{};
+  std::mutex mutex;
+  std::map<int, std::uint64_t> identities;  // by descriptor, whose reuse bounds the size
+};
+
+TlsSockets& tls_sockets() {
+  static auto* const sockets = new TlsSockets;  // leaked: it is needed after static destructors
+  return *sockets;
+}
+
+/// Returns false if gRPC has closed the socket.
+bool try_shut_down(int descriptor, std::uint64_t identity) {
+  const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);  // the number may be reused at any time
+  if (duplicate < 0) return false;
+  const bool same = tcp::identity_of(duplicate) == identity;
+  if (same) shutdown(duplicate, SHUT_RDWR);
+  close(duplicate);
+  return same;
+}
+
+void end_tls_sockets() {
+  TlsSockets& sockets = tls_sockets();
+  if (sockets.process.forked()) return;  // the connections are the parent's
+  const std::lock_guard lock(sockets.mutex);
+  // Bounded, because gRPC keeps the socket of a stream that a stopped loop has not released.
+  for (int round = 0; round < 10 && !sockets.identities.empty(); ++round) {
+    std::erase_if(sockets.identities, [](const auto& socket) { return !try_shut_down(socket.first, socket.second); });
+    // Also after the last round: gRPC frees the TLS objects after it has closed their socket, and does not report it.
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+  }
+}
+
+}  // namespace
+
+bool try_add_tls_socket(int descriptor) {
+  const OpensslUse openssl;
+  if (!openssl) return false;
+  TlsSockets& sockets = tls_sockets();
+  before_openssl_ends(end_tls_sockets);
+  const std::lock_guard lock(sockets.mutex);
+  if (const std::uint64_t identity = tcp::identity_of(descriptor); identity != 0)
+    sockets.identities[descriptor] = identity;
+  return true;
+}
+
+}  // namespace norikv::transport

@@ -1,0 +1,56 @@
+#include "transport/tls/lifetime.hpp"
+
+#include <openssl/crypto.h>
+
+#include <atomic>
+#include <chrono>
+#include <thread>
+
+// Other TLS libraries have no exit handler.
+#if defined(OPENSSL_INIT_NO_ATEXIT) && !defined(OPENSSL_IS_BORINGSSL) && !defined(LIBRESSL_VERSION_NUMBER) && \
+    OPENSSL_VERSION_NUMBER < 0x40000000L
+#define NORIKV_OPENSSL_ENDS
+#endif
+
+namespace norikv::transport {
+namespace {
+
+std::atomic<int> uses{0};
+std::atomic<bool> cleaning_up{false};
+std::atomic<void (*)()> stop_others{nullptr};
+
+#ifdef NORIKV_OPENSSL_ENDS
+void on_cleanup() {
+  cleaning_up = true;
+  // Bounded, because a use may belong to a thread that a fork has not copied, or that a signal has interrupted.
+  const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds{5};
+  while (uses > 0 && std::chrono::steady_clock::now() < limit)
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+  if (const auto stop = stop_others.load()) stop();
+}
+
+// Only the first initialisation in a process can omit the handler, so this runs before ordinary static constructors.
+[[gnu::constructor(101)]] void keep_openssl_at_exit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+  OPENSSL_atexit(on_cleanup);  // not `atexit`: TLS has to work in static destructors for as long as OpenSSL does
+}
+#endif
+
+}  // namespace
+
+OpensslUse::OpensslUse() noexcept {
+  ++uses;  // before the check, so that the clean-up sees this use or this use sees the clean-up
+  allowed_ = !cleaning_up;
+}
+
+OpensslUse::~OpensslUse() { --uses; }
+
+void OpensslUse::release_thread() const noexcept {
+#ifdef NORIKV_OPENSSL_ENDS
+  if (allowed_) OPENSSL_thread_stop();
+#endif
+}
+
+void before_openssl_ends(void (*stop)()) noexcept { stop_others = stop; }
+
+}  // namespace norikv::transport

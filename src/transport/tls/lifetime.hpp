@@ -1,0 +1,30 @@
+#pragma once
+
+// OpenSSL's exit handler frees memory that other threads may be using. The library disables it when it is loaded, but
+// that has no effect if the host program has initialised OpenSSL earlier. These are for that case. [any thread]
+namespace norikv::transport {
+
+inline constexpr const char* openssl_has_ended = "OpenSSL has been shut down, because the process is exiting";
+
+/// Delays OpenSSL's clean-up while it exists. It never blocks, because a static destructor may still join the thread.
+class OpensslUse {
+ public:
+  OpensslUse() noexcept;
+  ~OpensslUse();
+  OpensslUse(const OpensslUse&) = delete;
+  OpensslUse& operator=(const OpensslUse&) = delete;
+
+  /// False once the clean-up has begun. Then OpenSSL must not be called, not even to free something.
+  [[nodiscard]] explicit operator bool() const noexcept { return allowed_; }
+  /// Frees OpenSSL's data of this thread. Otherwise the end of the thread does, which may be during the clean-up.
+  void release_thread() const noexcept;
+
+ private:
+  bool allowed_;
+};
+
+/// Sets the function that stops threads which use OpenSSL without an `OpensslUse`. The clean-up calls it after the last
+/// use has ended.
+void before_openssl_ends(void (*stop)()) noexcept;
+
+}  // namespace norikv::transport
