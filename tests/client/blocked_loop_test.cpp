@@ -55,16 +55,19 @@ TEST_CASE("A loop that was blocked for longer than attempts may take repeats no 
 
 TEST_CASE("Answers that came while the loop was blocked count, also after the deadline") {
   Cluster cluster = start();
-  const auto scale = static_cast<int>(patience());  // under a sanitizer, sending alone takes longer than 80 ms
+  // Sending and answering must each fit into a third of it on a busy machine.
+  const Duration timeout = 4s * static_cast<int>(patience());
   ClientOptions options = cluster.client_options();
-  options.retry.attempt_timeout *= scale;
+  options.retry.attempt_timeout = timeout;
   Guest guest{std::move(options)};
   REQUIRE(ended(guest.put("key", "value")) == "ok");
-  const Fault slow = cluster.delay(100ms * scale);
+  const Fault slow = cluster.delay(timeout / 3);
+  const TimePoint deadline = std::chrono::steady_clock::now() + timeout;
   std::vector<GetOutcome> reads(600);  // more than one turn can process
-  for (const GetOutcome& read : reads) guest->get("key", {.timeout = 300ms * scale}, read.callback());
-  guest.loop().run_for(80ms * scale);  // they are sent
-  std::this_thread::sleep_for(500ms * scale);
+  for (const GetOutcome& read : reads) guest->get("key", {.timeout = timeout, .deadline = deadline}, read.callback());
+  REQUIRE(guest.loop().run_until([&] { return slow.hits() >= reads.size(); }));
+  REQUIRE_FALSE(reads.back().came());
+  std::this_thread::sleep_until(deadline + 200ms);
   REQUIRE(guest.wait(reads));
   for (const GetOutcome& read : reads) CHECK(ended(read) == "ok");
 }
