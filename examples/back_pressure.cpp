@@ -1,5 +1,5 @@
-// A producer that is faster than the cluster. The client accepts work up to its limits; `has_room` says when to stop
-// and `when_room` when to resume, so nothing is rejected and memory stays bounded.
+// A producer that is faster than the cluster. The client accepts work while its queues can drain in time; `has_room`
+// says when to stop and `when_room` when to resume, so nothing is rejected and memory stays bounded.
 #include <algorithm>
 #include <iostream>
 #include <string>
@@ -29,11 +29,9 @@ struct Producer {
 };
 
 int main() {
-  auto cluster = norikv::testing::Cluster::start({.total_shards = 16});
+  auto cluster = norikv::testing::Cluster::start({.total_shards = 64, .commit_delay = true});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  norikv::ClientOptions options = cluster->client_options();
-  options.limits.operations = 100;
-  auto client = norikv::Client::create(uv_default_loop(), options);
+  auto client = norikv::Client::create(uv_default_loop(), cluster->client_options());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   Producer producer{*client};

@@ -3,6 +3,7 @@
 #include <fstream>
 #include <functional>
 #include <memory>
+#include <thread>
 
 #include "client/guest.hpp"
 
@@ -133,6 +134,31 @@ TEST_CASE("Callers of when_room are served in FIFO order") {
   guest->when_room(1000, [&](Result<void>) { order.push_back(3); });  // capped at the limit
   REQUIRE(guest.loop().run_until([&] { return order.size() == 3; }));
   CHECK(order == std::vector{1, 2, 3});
+}
+
+TEST_CASE("Only as many callers of when_room are woken as fit") {
+  const Cluster cluster = start();
+  ClientOptions options = cluster.client_options();
+  options.limits.operations = 4;
+  Guest guest{options};
+  std::vector<GetOutcome> reads(40);
+  for (const GetOutcome& read : reads)
+    guest->when_room(1, [&](const Result<void>&) { guest->get("key", read.callback()); });
+  REQUIRE(guest.wait(reads));
+  for (const GetOutcome& read : reads) CHECK(ended(read) == "ok");
+}
+
+TEST_CASE("Room that another thread has waited for is kept for it, but not for ever") {
+  const Cluster cluster = start();
+  ClientOptions options = cluster.client_options();
+  options.limits.operations = 1;
+  Guest guest{options};
+  const TimePoint began = std::chrono::steady_clock::now();
+  std::thread{[&] { guest->when_room(1, [](const Result<void>&) {}); }}.join();
+  bool woken = false;
+  guest->when_room(1, [&](const Result<void>&) { woken = true; });
+  REQUIRE(guest.loop().run_until([&] { return woken; }));
+  CHECK(std::chrono::steady_clock::now() - began >= 100ms);
 }
 
 TEST_CASE("A producer that waits for room while one node is full is not called all the time") {

@@ -54,6 +54,25 @@ TEST_CASE("A write that a proxy forwards and then refuses is applied once, and i
   if (status != 0) CHECK(updated.error().describe().find(" " + std::to_string(status)) != std::string::npos);
 }
 
+TEST_CASE("The option repeatable applies to plain writes, and that of a call overrides the client's") {
+  Proxied on;
+  ClientOptions options = on.options();
+  options.writes.repeatable = true;
+  options.writes.lane_settle = 10ms;
+  Guest guest{options};
+  REQUIRE(ended(guest.get("key")) == "ok");
+  const auto unanswered_once = [&](std::string_view key, const PutOptions& put) {
+    const Fault fault = on.proxy.reply_with(502, {.moment = Moment::after_applied, .skip = 1, .times = 1});
+    return ended(guest.put(key, "value", put));
+  };
+  SECTION("by default") { CHECK(unanswered_once("key", {}) == "ok"); }
+  SECTION("turned off") { CHECK(unanswered_once("key", {.repeatable = false}) == "unavailable"); }
+  SECTION("with a condition") {
+    CHECK(unanswered_once("new", {.precondition = absent}) == "unavailable");
+    CHECK(ended(guest.put("new", "value", {.precondition = absent, .repeatable = true})) == "invalid_argument");
+  }
+}
+
 TEST_CASE("A read is retried after a proxy's answer") {
   Proxied on;
   const std::uint16_t status = GENERATE(0, 404, 429, 500);

@@ -3,6 +3,7 @@
 #include <thread>
 #include <vector>
 
+#include "core/reservations.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_admission_test {
@@ -32,6 +33,46 @@ TEST_CASE("Operations are admitted up to the limit") {
   admission.release({1});
   CHECK(admission.has_room());
   CHECK(admission.try_admit(1, 0));
+}
+
+TEST_CASE("Room ends with the longest queue of a shard or key") {
+  Admission admission{limits(100, 1000), nobody, 1};
+  admission.set_write_depth({.of_shard = 4, .of_key = 2});
+  const bool one_key = GENERATE(false, true);
+  for (std::uint32_t shard = 1; shard < 9; ++shard) REQUIRE(admission.try_admit(1, 0, Place{shard, 100 + shard}));
+  std::vector<Ticket> tickets;
+  while (admission.has_room()) tickets.push_back(*admission.try_admit(1, 0, Place{0, one_key ? 0 : tickets.size()}));
+  REQUIRE(tickets.size() == (one_key ? 2 : 4));
+  admission.release(tickets[0]);
+  CHECK(admission.has_room());
+  CHECK(admission.has_room(50) == one_key);  // half of a queue
+  admission.release(tickets[1]);
+  CHECK(admission.has_room(50));
+}
+
+TEST_CASE("A client that is full of writes admits some reads") {
+  Admission admission{limits(16, 1000), nobody, 1};
+  for (std::uint64_t key = 0; key < 16; ++key) REQUIRE(admission.try_admit(1, 0, Place{0, key}));
+  CHECK_FALSE(admission.try_admit(1, 0, Place{}));
+  const auto read = admission.try_admit(1, 0);
+  REQUIRE(read);
+  CHECK(admission.try_admit(1, 0));
+  CHECK_FALSE(admission.try_admit(1, 0));
+  admission.release(*read);
+  CHECK_FALSE(admission.try_admit(1, 0, Place{}));
+  CHECK(admission.try_admit(1, 0));
+}
+
+TEST_CASE("Room is reserved until its thread uses it, waits again, or takes too long") {
+  Reservations reservations;
+  for (Reservations::Caller caller = 1; caller <= 3; ++caller) reservations.add(caller, 2, TimePoint{Duration{caller}});
+  reservations.use(1);
+  reservations.use(4);
+  CHECK(reservations.total() == 5);
+  reservations.cancel(2);
+  CHECK(reservations.total() == 3);
+  reservations.expire(*reservations.next_expiry());
+  CHECK(reservations.total() == 2);
 }
 
 TEST_CASE("Bytes are admitted up to the limit, and a rejection reserves nothing") {

@@ -158,8 +158,8 @@ class Examples(unittest.TestCase):
         self.assertEqual(len(re.findall(r"^127\.0\.0\.1:\d+ is up$", out, re.MULTILINE)), 3, out)
 
     def test_back_pressure(self):
-        """back_pressure stores a thousand values through a client that takes a hundred, and none is refused"""
-        self.check("back_pressure", "1000 stored, 0 failed", "at most 100 in flight, [1-9][0-9]* pauses", "0 refused")
+        """back_pressure stores a thousand values with default limits and slow commits, and none is refused"""
+        self.check("back_pressure", "1000 stored, 0 failed", "at most [1-7]?[0-9]{1,2} in flight, [1-9][0-9]* pauses", "0 refused")
 
     def test_vector_search(self):
         """vector_search finds the two nearest places"""

@@ -153,7 +153,8 @@ std::optional<Access> Histories::write_of(const OperationRecord& operation) cons
     if (!writes_last(operation, attempt)) continue;
     // A write cannot take effect before its first request is sent.
     if (!std::exchange(sent, true)) access.begin = attempt.sent;
-    if (operation.succeeded() && attempt.succeeded()) access.end = std::min(access.end, attempt.answered);
+    if (operation.succeeded() && attempt.succeeded() && !operation.starts_over(attempt))
+      access.end = std::min(access.end, attempt.answered);
   }
   return access;
 }

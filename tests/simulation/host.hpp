@@ -51,6 +51,8 @@ class Host final : private NetworkSink {
     Looks looks = Looks::never;
     std::uint32_t max_rounds = 0;  ///< Of an update ...
     Decision decide{};             ///< ... whose function this is.
+    bool repeatable = false;
+    bool by_key = false;
     bool idempotent = false;
     bool users_key = false;               ///< The user chooses the idempotency key.
     std::optional<std::uint64_t> key_of;  ///< Reuses the idempotency key of this operation.

@@ -44,6 +44,8 @@ std::uint64_t Host::submit(Ask ask) {
   if (ask.ttl) record.ttl = kept_for(*ask.ttl);
   record.consistency = ask.consistency;
   record.has_idempotency_key = ask.idempotent;
+  record.repeatable = ask.repeatable;
+  record.by_key = ask.by_key;
   record.users_key = ask.users_key;
   record.submitted = agenda_.now();
   record.deadline = agenda_.now() + ask.timeout;
@@ -62,8 +64,9 @@ std::uint64_t Host::submit(Ask ask) {
   record.ticket = *ticket;
   encode(ask, record);
   OperationRecord& operation = judge_.submitted(std::move(record));
-  trace_("client {}: operation {}: {} {} (shard {}){}{}{}{}", index_, operation.number, wire::path(operation.method),
-         operation.key, operation.shard, looks_text(operation.looks),
+  trace_("client {}: operation {}: {} {} (shard {}){}{}{}{}{}{}", index_, operation.number,
+         wire::path(operation.method), operation.key, operation.shard, looks_text(operation.looks),
+         operation.repeatable ? " repeatable" : "", operation.by_key ? " by key" : "",
          operation.value == missing ? "" : " " + text_of(operation.value),
          operation.ttl ? " for " + util::to_text(*operation.ttl) : "",
          operation.shares_key            ? " with a key that was used before"
@@ -122,6 +125,8 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
   request.expected = operation.wanted;
   request.has_idempotency_key = operation.has_idempotency_key;
   request.user_idempotency_key = operation.users_key;
+  request.may_apply_twice = operation.repeatable;
+  request.ordered_by_key = operation.by_key;
   request.ticket = ticket;
   request.submitted = operation.submitted;
   request.deadline = operation.deadline;

@@ -54,7 +54,8 @@ void Judge::check_queues() const {
   std::map<std::uint32_t, std::size_t> held;
   for (const std::uint64_t number : pending_) {
     const OperationRecord& operation = operations_[number];
-    if (operation.refused || !operation.is_write() || operation.submitted == agenda_.now()) continue;
+    if (operation.refused || !operation.is_write() || operation.by_key || operation.submitted == agenda_.now())
+      continue;
     if (++held[operation.lane()] > writes.queued_per_shard + 1)
       fail("admission", operation, "more writes wait for its shard than queued_per_shard allows");
   }

@@ -23,7 +23,7 @@ Stage Judge::stage_of(const OperationRecord& operation, wire::Method method) {
   if (writes(method) || !operation.is_write()) return Stage::act;
   const AttemptRecord* const write = operation.written();
   const bool to_be_read = write != nullptr && write->confirmation != Confirmation::none;
-  return to_be_read && !write->refuted() ? Stage::confirm : Stage::look;
+  return to_be_read && !operation.starts_over(*write) ? Stage::confirm : Stage::look;
 }
 
 /// An unanswered write must read its key before a retry, because the real server records an idempotency key only when
@@ -31,7 +31,8 @@ Stage Judge::stage_of(const OperationRecord& operation, wire::Method method) {
 Confirmation Judge::doubt(const OperationRecord& operation) const {
   const Confirm confirm = scenario_.options.writes.confirm;
   if (operation.is_vector() || operation.is_snapshot() || confirm == Confirm::never) return Confirmation::none;
-  if (!operation.has_idempotency_key || operation.unreadable() || operation.look_answered() == nullptr)
+  if (!operation.has_idempotency_key || operation.repeatable || operation.unreadable() ||
+      operation.look_answered() == nullptr)
     return Confirmation::none;
   if (operation.looks == Looks::update && operation.rounds.back().version) return Confirmation::none;
   const bool real = scenario_.cluster.profile != testing::Profile::replicated;
@@ -52,7 +53,7 @@ Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, co
   const std::optional<Version> before = look != nullptr ? look->version : operation.wanted;
   const bool unchanged = (look != nullptr || operation.wanted) && read.version == before;
   const bool gone = read.value == missing;
-  const bool unsure = std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
+  const bool unsure = !operation.repeatable && std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
     return &other != &write && other.is_write() && other.ended && !other.meaning.definite;
   });
   const Duration round_trip = std::min<Duration>(write.round_trip, conclusive_for);
@@ -94,7 +95,7 @@ void Judge::note_leaders(const ClusterView& before, const ClusterView& after) {
     OperationRecord& operation = operations_[number];
     const std::int32_t leader = believed_leader(after, operation.shard);
     if (leader == believed_leader(before, operation.shard)) continue;
-    if (operation.lost_by && leader != static_cast<std::int32_t>(*operation.lost_by) &&
+    if (operation.lost_by && !operation.repeatable && leader != static_cast<std::int32_t>(*operation.lost_by) &&
         operation.written()->confirmation != Confirmation::awaited)
       operation.loser_deposed = true;
     for (AttemptRecord& write : operation.attempts) {
@@ -169,7 +170,7 @@ void Judge::check_read(const OperationRecord& operation, Stage stage) const {
   if (operation.looks != Looks::never) return check_look(operation);
   if (operation.is_vector() || operation.wanted || scenario_.options.writes.confirm == Confirm::never)
     fail("confirm", operation, "it reads its key unnecessarily");
-  if (write != nullptr && !write->refuted())
+  if (write != nullptr && !operation.starts_over(*write))
     fail("confirm", operation, "it reads its key behind a write that was not acknowledged");
 }
 
@@ -186,7 +187,8 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
   const bool reads = std::ranges::any_of(operation.attempts, [&](const auto& each) {
     return each.stage == Stage::look && (earlier == nullptr || &each > earlier);
   });
-  if (confirmed && !operation.wanted && !operation.unreadable() && !reads && (earlier == nullptr || earlier->refuted()))
+  if (confirmed && !operation.wanted && !operation.unreadable() && !reads &&
+      (earlier == nullptr || operation.starts_over(*earlier)))
     fail("confirm", operation, "it writes without having read its key");
   if (earlier != nullptr && earlier->refuted() && operation.looks != Looks::never && look < earlier)
     fail("look", operation, "it was lost, and is sent again without a new first read");
@@ -202,11 +204,11 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
   }
   if (key.empty()) fail("idempotency-key", operation, "it has lost its key");
   const Value value = request.write.value.empty() ? missing : value_of(request.write.value);
-  const bool again = earlier != nullptr && earlier->value == value && !earlier->refuted();
+  const bool again = earlier != nullptr && earlier->value == value && !earlier->succeeded();
   if (again && key != earlier->idempotency_key)
     fail("idempotency-key", operation, "it is repeated after an unknown outcome, under another key");
   const bool used = std::ranges::any_of(
-      operation.attempts, [&](const AttemptRecord& each) { return each.refuted() && each.idempotency_key == key; });
+      operation.attempts, [&](const AttemptRecord& each) { return each.succeeded() && each.idempotency_key == key; });
   if (used) fail("idempotency-key", operation, "it is sent again under a key that the server has already recorded");
 }
 
@@ -239,6 +241,7 @@ bool Judge::judged_by_read(const OperationRecord& operation) const {
 
 void Judge::check_refuted(const OperationRecord& operation) const {
   const Error& error = *operation.error;
+  if (operation.repeatable) fail("gave-up", operation, "it is repeatable, and ends with an unknown outcome");
   if (!operation.written()->succeeded()) {
     const bool met = std::ranges::any_of(
         operation.attempts, [&](const auto& each) { return !each.succeeded() && each.meaning.code == error.code; });

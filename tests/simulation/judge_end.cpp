@@ -151,7 +151,7 @@ void Judge::check_retried(const OperationRecord& operation) const {
   const AttemptRecord& last_attempt = operation.last_answered();
   const Meaning& last = last_attempt.meaning;
   const RetryOptions& retry = scenario_.options.retry;
-  const bool repeatable = !last_attempt.is_write() || operation.has_idempotency_key || last.definite;
+  const bool repeatable = !last_attempt.is_write() || operation.may_repeat() || last.definite;
   if (operation.looks == Looks::update && last_attempt.is_write() &&
       operation.error->code == ErrorCode::precondition_failed && !operation.outcome_unknown() &&
       operation.rounds.back().version && operation.rounds.size() < operation.max_rounds)
@@ -230,8 +230,9 @@ void Judge::check_truth(const OperationRecord& operation, const Effects& effects
     for (const OperationRecord* other : by_key_.at(operation.idempotency_key))
       by_key += other != &operation && other->shard == operation.shard ? other->applied() : 0;
   }
-  if (replicated && by_key > 1) fail("applied-twice", operation, "two writes with its key were applied");
-  if (seen > 1 && (replicated || !operation.has_idempotency_key))
+  if (replicated && by_key > 1 && !operation.repeatable)
+    fail("applied-twice", operation, "two writes with its key were applied");
+  if (seen > 1 && !operation.repeatable && (replicated || !operation.has_idempotency_key))
     fail("applied-twice", operation, "it was applied " + std::to_string(seen) + " times");
   if (operation.succeeded()) {
     if (operation.wrote() && operation.applied() == 0 && scenario_.writes_are_safe() && !answered_by_key(operation) &&

@@ -100,7 +100,8 @@ OperationRecord* Judge::started(const core::Call& call, std::size_t node, const 
   entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.options.total_shards);
   note_leaders(before, after);
   check_opening(entry, call);
-  check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty());
+  check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty() ||
+                          (owner != nullptr && owner->repeatable));
   Belief belief = belief_of(before, after, entry.shard);
   belief.doubted = belief_of(after, after, entry.shard).known() && !state.leader_is_confirmed(entry.shard);
   if (owner == nullptr) {
@@ -253,7 +254,7 @@ void Judge::check_moved(const core::ClusterState& state) {
     if (!entry.moved || entry.given_up || operation == nullptr || !operation->pending()) continue;
     if (operation->attempts[entry.attempt].given_up) continue;
     const auto waits = [](const AttemptRecord& attempt) { return !attempt.ended; };
-    const bool repeatable = !writes(entry.method) || operation->has_idempotency_key;
+    const bool repeatable = !writes(entry.method) || operation->may_repeat();
     if (!repeatable || !needs_leader(*operation) || std::ranges::count_if(operation->attempts, waits) > 1) continue;
     // The new leader may be skipped if it has rejected or failed the operation, or sent a pushback time.
     const auto is_leader = [&entry = entry](const AttemptRecord& each) {
@@ -360,7 +361,7 @@ void Judge::check_budget(const OperationRecord& operation, const core::Call& cal
   if (operation.deadline <= agenda_.now()) fail("budget", operation, "a request starts after its deadline");
   if (entry.runs_on) return;
   if (call.deadline > operation.deadline) fail("budget", operation, "a request may take longer than its operation");
-  const bool repeatable = !writes(call.method) || operation.has_idempotency_key;
+  const bool repeatable = !writes(call.method) || operation.may_repeat();
   if (repeatable && call.deadline > agenda_.now() + scenario_.options.retry.attempt_timeout)
     fail("budget", operation, "attempt_timeout does not bound an attempt");
   if (!repeatable && call.deadline != operation.deadline)
@@ -448,14 +449,14 @@ void Judge::check_hedge(const OperationRecord& operation, std::size_t node) cons
 // A write is not retried while an earlier attempt may still be applied.
 void Judge::check_settled(const OperationRecord& operation) const {
   const WriteOptions& writes = scenario_.options.writes;
-  const Duration settle = writes.in_flight_per_shard == 0 ? Duration{0} : writes.lane_settle;
+  const Duration settle = writes.in_flight_per_shard == 0 && !operation.repeatable ? Duration{0} : writes.lane_settle;
   for (const AttemptRecord& earlier : operation.attempts) {
     if (!earlier.is_write()) continue;
     if (!earlier.ended) fail("repeated-too-early", operation, "it is repeated while it is on the wire");
-    if (earlier.meaning.success() && !earlier.refuted())
+    if (earlier.meaning.success() && !operation.starts_over(earlier))
       fail("repeated-after-success", operation, "it is sent again, and nothing says that it was lost");
     if (earlier.meaning.definite) continue;
-    if (!operation.has_idempotency_key)
+    if (!operation.may_repeat())
       fail("repeated-after-unknown", operation, "a write without idempotency key is repeated after an unknown outcome");
     if (agenda_.now() < *earlier.ended + settle)
       fail("repeated-too-early", operation, "it is repeated before its lane has settled");
@@ -480,6 +481,10 @@ void Judge::check_lane(const OperationRecord& operation) {
     const AttemptRecord& attempt = operations_[write.operation].attempts[write.attempt];
     return attempt.ended && *attempt.ended + options.lane_settle <= agenda_.now();
   });
+  const auto may_overlap = [&](const OperationRecord& other) {
+    return (operation.by_key || other.by_key) && other.key != operation.key && !operation.is_snapshot() &&
+           !other.is_snapshot();
+  };
   std::set<std::uint64_t> others;
   bool alone = operation.is_snapshot() || options.in_flight_per_shard == 1;
   for (const WriteOnServer& write : writes) {
@@ -489,14 +494,15 @@ void Judge::check_lane(const OperationRecord& operation) {
     // retry does not wait, and only the last request counts.
     const bool last = &attempt == other.last_write() || options.in_flight_per_shard > 0;
     const bool over = attempt.ended && (attempt.meaning.definite || !last) && !operation.is_snapshot();
-    if (over || &other == &operation) continue;
+    if (over || &other == &operation || may_overlap(other)) continue;
     alone = alone || other.is_snapshot();
     // A completed request that may still be applied blocks its key, and the whole lane if that is exclusive.
     if (!attempt.ended || alone || other.key == operation.key) others.insert(other.number);
   }
   for (const std::uint64_t number : pending_) {
     const OperationRecord& other = operations_[number];
-    if (&other != &operation && other.lane() == operation.lane() && holds_place(other)) others.insert(number);
+    if (&other != &operation && other.lane() == operation.lane() && holds_place(other) && !may_overlap(other))
+      others.insert(number);
   }
   const std::size_t limit = alone ? 1 : options.in_flight_per_shard == 0 ? SIZE_MAX : options.in_flight_per_shard;
   const auto beside = std::ranges::find_if(
@@ -530,7 +536,9 @@ void Judge::check_order(const OperationRecord& operation) const {
   const bool by_shard = scenario_.options.writes.in_flight_per_shard == 1;
   for (std::uint64_t number = operation.number + 1; number < operations_.size(); ++number) {
     const OperationRecord& later = operations_[number];
-    const bool ordered = later.lane() == operation.lane() && (by_shard || later.key == operation.key);
+    const bool mixed = operation.by_key || later.by_key;
+    const bool same_key = later.key == operation.key && !(mixed && (operation.is_snapshot() || later.is_snapshot()));
+    const bool ordered = later.lane() == operation.lane() && ((by_shard && !mixed) || same_key);
     if (later.is_write() && ordered && !later.attempts.empty())
       fail("order", later, "it has overtaken operation " + std::to_string(operation.number));
   }

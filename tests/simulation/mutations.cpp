@@ -239,6 +239,8 @@ constexpr Mutation all[] = {
      }},
     {"a request that was not sent is treated as sent", "was it sent",
      [](Incoming& answer) { answer.reply.sent = Sent::unknown; }},
+    {"every plain write is repeatable", "retries: unknown outcome", [](core::Request& request) { request.may_apply_twice = request.is_plain_write(); }},
+    {"no write is repeatable", "retries: unknown outcome", [](core::Request& request) { request.may_apply_twice = false; }},
     {"a write without idempotency key is treated like one that has it", "retries: unknown outcome",
      [](core::Request& request) { request.has_idempotency_key = true; }},
     {"a request that was not sent is not repeated", "retries: not sent",

@@ -113,6 +113,8 @@ struct OperationRecord {
   Looks looks = Looks::never;
   std::uint32_t max_rounds = 0;  ///< Of an update.
   std::optional<Duration> ttl;   ///< The time to live, rounded as on the server.
+  bool repeatable = false;       ///< It starts over after an unknown outcome.
+  bool by_key = false;
   bool has_idempotency_key = false;
   std::string idempotency_key;  ///< Of the first request. Not used by updates, where each round has its own.
   bool users_key = false;       ///< Its user chose the key ...
@@ -143,6 +145,13 @@ struct OperationRecord {
   [[nodiscard]] bool pending() const { return told == 0; }
   [[nodiscard]] bool succeeded() const { return told > 0 && !error; }
   [[nodiscard]] bool is_write() const { return writes(method); }
+  /// Whether it may be sent again after an unknown outcome.
+  [[nodiscard]] bool may_repeat() const { return has_idempotency_key || repeatable; }
+  /// Whether it starts over after this write request, with a new first read.
+  [[nodiscard]] bool starts_over(const AttemptRecord& write) const {
+    return write.refuted() ||
+           (repeatable && (write.confirmation == Confirmation::unknown || (write.ended && !write.meaning.definite)));
+  }
   [[nodiscard]] bool is_vector() const { return wire::is_vector(method); }
   /// A unique name for its register: a key and a vector may have the same name.
   [[nodiscard]] std::string register_name() const { return is_vector() ? "vector " + key : key; }
@@ -156,6 +165,7 @@ struct OperationRecord {
   /// The look that counts: the latest one that was answered in time.
   [[nodiscard]] const AttemptRecord* look_answered() const {
     for (auto attempt = attempts.rbegin(); attempt != attempts.rend(); ++attempt) {
+      if (repeatable && attempt->is_write() && !attempt->refuted() && starts_over(*attempt)) break;
       if (attempt->stage == Stage::look && attempt->succeeded() && !attempt->given_up) return &*attempt;
     }
     return nullptr;

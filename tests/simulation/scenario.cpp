@@ -198,6 +198,9 @@ void draw_features(Scenario& scenario) {
   draw_tokens(scenario, Dice{scenario.seed, 6});
   Dice reused{scenario.seed, 8};
   if (scenario.idempotency && reused.chance(1.0 / 3)) scenario.reused = reused.chance(0.3) ? 0.9 : 0.4;
+  Dice properties{scenario.seed, 30};
+  if (properties.chance(0.25)) scenario.repeatable = properties.chance(0.5) ? 1 : 0.4;
+  if (!scenario.loses_writes() && properties.chance(0.15)) scenario.by_key = 0.5;
   Dice crowded{scenario.seed, 9};
   if (crowded.chance(0.2)) scenario.options.limits.queued_per_node = crowded.between(0, 8);
   Dice vectors{scenario.seed, 11};

@@ -102,6 +102,8 @@ struct Scenario {
   std::uint32_t translated = 0;  ///< Bit mask of the nodes that `address_translator` resolves.
   bool conditions = true;        ///< Whether users write with preconditions.
   double looks = 0;              ///< Share of writes that read first: updates, `absent`, conditional removes.
+  double repeatable = 0;         ///< Share of plain writes that are repeatable.
+  double by_key = 0;             ///< Share of puts and removes that are ordered by key only.
   double reused = 0;             ///< Share of idempotency keys that users choose and may reuse.
   double with_ttl = 0;           ///< Share of values with a time to live.
   double snapshots = 0;          ///< How often users ask for a snapshot instead of something else.

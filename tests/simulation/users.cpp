@@ -21,7 +21,8 @@ Users::Users(const Scenario& scenario, Host& host, Agenda& agenda, Values& value
       ttl_dice_(scenario.seed, 300 + host.index()),
       key_dice_(scenario.seed, 500 + host.index()),
       snapshot_dice_(scenario.seed, 600 + host.index()),
-      vector_dice_(scenario.seed, 700 + host.index()) {
+      vector_dice_(scenario.seed, 700 + host.index()),
+      property_dice_(scenario.seed, 1800 + host.index()) {
   for (std::size_t key = 0; key < scenario.keys; ++key) keys_.push_back("k" + std::to_string(key));
 }
 
@@ -51,6 +52,7 @@ void Users::ask(const std::string& key) {
   Host::Ask request = snapshot_dice_.chance(scenario_.snapshots) ? some_snapshot(key)
                       : vector_dice_.chance(scenario_.vectors)   ? some_vector(key)
                                                                  : some_request(key);
+  choose_properties(request);
   request.then = [this](const OperationRecord& ended) { follow_up(ended); };
   const bool users_key = request.users_key;
   const std::uint64_t number = host_.submit(std::move(request));
@@ -163,6 +165,13 @@ void Users::choose_key(Host::Ask& write) {
   if (!write.idempotent || write.looks == Looks::update || !key_dice_.chance(scenario_.reused)) return;
   write.users_key = true;
   if (!keyed_.empty() && key_dice_.chance(0.5)) write.key_of = keyed_[key_dice_.below(keyed_.size())];
+}
+
+void Users::choose_properties(Host::Ask& request) {
+  if (request.method != wire::Method::put && request.method != wire::Method::remove) return;
+  const bool plain = request.looks == Looks::never && !request.version && !request.users_key;
+  request.repeatable = plain && property_dice_.chance(scenario_.repeatable);
+  request.by_key = request.looks != Looks::update && property_dice_.chance(scenario_.by_key);
 }
 
 std::optional<Duration> Users::some_ttl() {

@@ -50,6 +50,7 @@ class Users {
   void look_first(Host::Ask& write);
   std::optional<Host::Stored> decide(const OperationRecord& update);
   std::optional<Duration> some_ttl();
+  void choose_properties(Host::Ask& request);
   void choose_key(Host::Ask& write);
   [[nodiscard]] const std::string& some_key() { return keys_[dice_.below(keys_.size())]; }
   [[nodiscard]] Duration some_timeout();
@@ -63,6 +64,7 @@ class Users {
   Dice key_dice_;
   Dice snapshot_dice_;
   Dice vector_dice_;
+  Dice property_dice_;
   std::vector<std::uint64_t> keyed_;  // operations with keys that may be used again
   std::vector<std::string> keys_;
   std::map<std::string, Seen> seen_;

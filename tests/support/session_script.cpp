@@ -71,6 +71,7 @@ Submitted Script::submit(wire::Method method, std::uint32_t shard, const Write& 
   request.payload =
       std::make_shared<const std::string>(method == a_put ? wire::encode(wire::PutRequest{key, "value", 0, token, {}})
                                                           : wire::encode(wire::RemoveRequest{key, token, {}}));
+  request.may_apply_twice = write.repeatable;
   request.expected = write.expected;
   if (write.look_first) {
     request.conditional.emplace();

@@ -107,6 +107,7 @@ struct Write {
   std::optional<core::Conditional::Kind> look_first{};
   std::optional<Version> expected{};
   std::uint32_t max_rounds = 8;
+  bool repeatable = false;
 };
 struct Read {
   Duration timeout = std::chrono::seconds{5};

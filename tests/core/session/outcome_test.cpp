@@ -98,6 +98,60 @@ TEST_CASE("A write that its leader has lost may be stored on other nodes") {
   CHECK(update.error().maybe_applied);
 }
 
+TEST_CASE("A repeatable write starts over after a lost answer, once the server can no longer apply it") {
+  Led script{confirming(1)};
+  const auto put = script.put(0, {.repeatable = true});
+  script.answer(script.expect(a_get), missing());
+  script.answer(script.expect(a_put), status(13));
+  script.wait(499ms);
+  CHECK(script.quiet());
+  script.wait(1ms);
+  SECTION("and overwrites what it finds") {
+    script.answer(script.expect(a_get), found("other", 2));
+    script.answer(script.expect(a_put), written(3));
+    script.answer(script.expect(a_get), found("value", 3));
+    CHECK(put.version() == Version{0, 3});
+  }
+  SECTION("and may have been applied however it ends") {
+    script.cancel(put);
+    CHECK(put.error().maybe_applied);
+  }
+}
+
+TEST_CASE("An unconfirmed put is sent again if it is repeatable, and otherwise its error names the option") {
+  const bool repeatable = GENERATE(false, true);
+  Led script{confirming(1)};
+  const auto put = script.put(0, {.repeatable = repeatable});
+  script.answer(script.expect(a_get), missing());
+  script.answer(script.expect(a_put), written(1));
+  script.wait(100ms);
+  script.answer(script.expect(a_get), missing());
+  if (repeatable) {
+    script.wait(60ms);
+    script.answer(script.expect(a_get), missing());
+    script.answer(script.expect(a_put), written(2));
+    script.answer(script.expect(a_get), found("value", 2));
+    CHECK(put.succeeded());
+  } else {
+    CHECK(put.error().message.find("repeatable") != std::string::npos);
+  }
+}
+
+TEST_CASE("A write whose first read has taken most of its time ends unsent") {
+  Led script{confirming(1)};
+  static_cast<void>(script.put(0));
+  const auto late = script.put(0, {.timeout = 1s});
+  script.answer(script.expect(a_get), missing());
+  script.wait(150ms);
+  script.answer(script.expect(a_put), written(1));
+  script.answer(script.expect(a_get), found("value", 1));
+  script.wait(750ms);
+  script.answer(script.expect(a_get), missing());
+  script.wait(100ms);
+  CHECK(script.quiet());
+  CHECK_FALSE(late.error().maybe_applied);
+}
+
 TEST_CASE("A proxy's answer leaves a write unknown, and a read is retried") {
   const int http_status = GENERATE(200, 400, 404, 500, 502, 503, 504);
   Led script;

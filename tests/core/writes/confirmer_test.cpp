@@ -32,6 +32,12 @@ TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back
   CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 1s).at == start + 25ms);
 }
 
+TEST_CASE_METHOD(Part, "A read-back that a blocked loop has delayed does not count as slow") {
+  CHECK(confirmer.was_slow(call(start), start + 60ms));
+  confirmer.on_sent(start);  // its timer is overdue below
+  CHECK_FALSE(confirmer.was_slow(call(start), start + 60ms));
+}
+
 TEST_CASE_METHOD(Part, "A slow read proves nothing of a write without an answer") {
   confirmer.on_read(call(start), start + 1ms);
   CHECK_FALSE(confirmer.detect_stall(call(start), start + 2ms));

@@ -97,6 +97,63 @@ TEST_CASE("Writes whose keys are free start in the order of submission, as many 
   CHECK(writes.ready(start) == Started{op(4), op(5)});
 }
 
+TEST_CASE("A write that is ordered by key overtakes those of its shard, but not those of its key") {
+  Writes writes;
+  writes.pipeline.on_reliable_server();  // no pace
+  const auto by_key = [&](std::uint64_t key, std::uint64_t write) {
+    return writes.pipeline.enter({op(write), {1, key, true}}, start);
+  };
+  CHECK(writes.enter_key(7, 1, start) == Enter::started);
+  CHECK(writes.enter_key(8, 2, start) == Enter::queued);
+  CHECK(by_key(8, 3) == Enter::queued);
+  CHECK(by_key(9, 4) == Enter::started);
+  CHECK(writes.enter_key(9, 5, start) == Enter::queued);
+  CHECK(writes.enter_key(6, 6, start) == Enter::queued);
+  writes.leave(7, start);
+  CHECK(writes.ready(start) == Started{op(2)});
+  writes.leave(8, start);
+  CHECK(writes.ready(start) == Started{op(3)});  // 5 waits for 4, and 6 for 5
+  SECTION("until it ends") {
+    writes.pipeline.leave({1, 9, true}, Leave::at_once, start);
+    CHECK(writes.ready(start) == Started{op(5)});
+  }
+  SECTION("or gives up") {
+    writes.pipeline.abandon({1, 9}, op(5), start);
+    CHECK(writes.ready(start) == Started{op(6)});
+    CHECK(writes.pipeline.queued(1) == 0);
+  }
+}
+
+TEST_CASE("Writes that are ordered by key are paced, and leave the queue to the others") {
+  Writes writes{{.queued_per_shard = 1}};
+  for (std::uint64_t i = 0; i < 100; ++i) CHECK(writes.pipeline.enter({op(i), {1, i, true}}, start) != Enter::full);
+  CHECK(writes.pipeline.next_ready(1) == start + 10ms);
+  CHECK(writes.enter(100, start) == Enter::queued);
+  CHECK(writes.enter(101, start) == Enter::full);
+}
+
+TEST_CASE("No write starts while started ones have long waited for their interval") {
+  Writes writes{Writes::Paced{pipelined}};
+  for (std::uint64_t i = 0; i < 2; ++i) static_cast<void>(writes.enter(i, start));
+  writes.pipeline.sent(1, start + 5ms);
+  writes.pipeline.on_send_delayed(1, 10ms);
+  CHECK(writes.pipeline.next_ready(1) == start + 10ms);
+  writes.pipeline.on_send_delayed(1, 40ms);
+  CHECK(writes.pipeline.next_ready(1) == start + 25ms);
+}
+
+TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
+  Writes writes;
+  CHECK(writes.pipeline.depth(4500ms).of_shard == 10);
+  CHECK(writes.pipeline.depth(1h).of_shard == 64);
+  static_cast<void>(writes.enter(1, start));
+  for (int i = 0; i < 100; ++i) writes.pipeline.observe(1, 500ms);
+  CHECK(writes.pipeline.depth(4500ms).of_shard == 3);
+  const WriteBacklog::Depth paced = Writes{Writes::Paced{pipelined}}.pipeline.depth(4500ms);
+  CHECK(paced.of_key == 10);
+  CHECK(paced.of_shard == 33);
+}
+
 TEST_CASE("A place whose write has an unknown outcome stays taken while that may still be carried out") {
   Writes writes;
   static_cast<void>(writes.enter(1, start));
