@@ -16,6 +16,7 @@ if h2_enabled
   subdir('transport/h2')
 endif
 subdir('client')
+subdir('connect')
 if testing_enabled
   subdir('testing')
 endif

@@ -99,6 +99,13 @@ class Client {
     client.client_ = client.owned_.get();
     return client;
   }
+  /// `create` with the number of shards that `norikv::Client::find_total_shards` finds.
+  [[nodiscard]] static Result<Client> connect(ClientOptions options, const ConnectOptions& how = {}) {
+    Result<std::uint32_t> shards = norikv::Client::find_total_shards(options, how);
+    if (!shards) return tl::make_unexpected(std::move(shards.error()));
+    options.total_shards = *shards;
+    return create(std::move(options));
+  }
   /// Wraps `client`, which must outlive this object. Its loop must run on another thread; calls block for as long as
   /// the loop is not running.
   explicit Client(norikv::Client& client) noexcept : client_(&client) {}

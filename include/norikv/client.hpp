@@ -26,6 +26,7 @@ struct uv_handle_s;
 namespace norikv {
 
 class Admin;
+class Client;
 class Vectors;
 
 using PutCallback = UniqueFunction<void(Result<Written>)>;
@@ -33,6 +34,8 @@ using GetCallback = UniqueFunction<void(Result<std::optional<Entry>>)>;
 using GetManyCallback = UniqueFunction<void(std::vector<Result<std::optional<Entry>>>)>;
 using RemoveCallback = UniqueFunction<void(Result<Removed>)>;
 using ReadyCallback = UniqueFunction<void(Result<void>)>;
+using ConnectCallback = UniqueFunction<void(Result<Client>)>;
+using ShardCountCallback = UniqueFunction<void(Result<std::uint32_t>)>;
 using Task = UniqueFunction<void()>;
 
 /// Handle to a submitted operation. Cheap to copy, and safe to use after the operation has completed.
@@ -83,6 +86,26 @@ class Client {
   /// Creates a client with its own loop and thread. Errors: `invalid_argument`, naming the field and its value;
   /// `unavailable` if the loop, a handle or the thread can't be created.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(ClientOptions options);
+
+  /// `find_total_shards`, then `create` with that number in the place of `ClientOptions::total_shards`.
+  static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,
+                                    ConnectCallback callback);
+  static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, ConnectCallback callback);
+
+  /// Finds the server's number of shards: reads a few keys, and sees which shards the topology views list afterwards.
+  /// That takes a few seconds, and can create shards (256 MiB of disk each with NoriKV 0.1.0): at most 4 if the number
+  /// is a power of two up to 65,536. Each address must lead to one node, not to a balancer over several.
+  ///
+  /// [loop thread, or while the loop does not run] The search keeps the loop alive, with handles that the application
+  /// must not close. The callback runs after they are released; inside this call only if `loop` is null. The log and
+  /// the observer in `options` are not used.
+  /// Errors: as `create` and `get`; `invalid_argument` without `ConnectionOptions::watch_topology`; `unavailable` if no
+  /// node sends a view. The result is never a guess.
+  static NORIKV_EXPORT void find_total_shards(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,
+                                              ShardCountCallback callback);
+  /// The same, but blocks: it runs a loop of its own, and the hooks in `options`, on the calling thread.
+  [[nodiscard]] static NORIKV_EXPORT Result<std::uint32_t> find_total_shards(ClientOptions options,
+                                                                             const ConnectOptions& how = {});
 
   NORIKV_EXPORT Client(Client&&) noexcept;
   NORIKV_EXPORT Client& operator=(Client&&) noexcept;
@@ -151,13 +174,22 @@ class Client {
 
   /// Calls back once enough nodes (`ReadyOptions::need`) have responded; in the next loop turn if they already have.
   /// Without topology streams (`ConnectionOptions::watch_topology`) only replies to operations count.
-  /// Errors: `invalid_argument` for an invalid timeout, `deadline_exceeded`, `closed`.
+  /// A node that refuses the token does not count: the timeout then ends with `unauthenticated`.
+  /// Other errors: `invalid_argument` for an invalid timeout, `deadline_exceeded`, `closed`.
   NORIKV_EXPORT void wait_ready(ReadyOptions options, ReadyCallback callback);
 
   /// Changes of nodes and leaders. The first event of a subscription is one replay of the current state.
   [[nodiscard]] NORIKV_EXPORT Observable<TopologyEvent> topology() const;
   /// Leader changes only. The first event of a subscription is one replay of all known leaders.
   [[nodiscard]] NORIKV_EXPORT Observable<LeadershipEvent> leadership() const;
+  /// Changes of the cluster's members, from the topology views of the client's nodes; no member is dialled. A
+  /// subscription starts with one replay per known member. If the nodes disagree:
+  /// - The first node that reports a change raises the event. Those that follow, or stay behind, raise none.
+  /// - A member that keeps sending views to this client is alive. Otherwise the worst of the first reports counts.
+  /// - What a node lists just after its start revives no member that has failed or left.
+  /// - A state that no connected node reports any more gives way to the worst that one does. A member that nobody
+  ///   reports on has failed if it is a node of this client and `NodeHealth::down`.
+  [[nodiscard]] NORIKV_EXPORT Observable<MemberEvent> members() const;
   /// State changes of the topology streams. A subscription starts with one replay per node.
   [[nodiscard]] NORIKV_EXPORT Observable<ConnectionEvent> connections() const;
   /// Whether there is room for more operations. A subscription starts with a replay.

@@ -19,7 +19,7 @@ enum class NodeHealth : std::uint8_t {
   unknown,  ///< No contact yet.
   up,       ///< It answers.
   suspect,  ///< Its topology stream is silent, or just broke.
-  down,     ///< It can't be reached.
+  down,     ///< It can't be reached, or has been silent for twice `ConnectionOptions::silence`. It leads no shard.
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(NodeHealth health) noexcept;
@@ -37,6 +37,24 @@ struct NodeView {
   /// Whether the first view of the node's topology stream is fully applied to `ClusterView::shards`. Applying a large
   /// view takes several loop turns.
   bool shards_complete = false;
+  /// The highest shard that its latest view lists, even beyond `ClientOptions::total_shards`. A change raises no event.
+  std::optional<std::uint32_t> highest_shard{};
+};
+
+/// A member's state, as the cluster's nodes report it; from best to worst.
+enum class MemberState : std::uint8_t { alive, suspected, failed, left };
+
+[[nodiscard]] NORIKV_EXPORT std::string_view to_string(MemberState state) noexcept;
+
+/// A node that the cluster knows through its gossip, whether or not this client is connected to it.
+struct MemberView {
+  std::string id;       ///< Identifies the member. Equals `NodeView::id` if it is one of the client's nodes.
+  std::string address;  ///< As advertised. NoriKV 0.1.0 gives the gossip address of its peers, which can't be dialled.
+  MemberState state = MemberState::alive;
+  /// The `NodeView::address` of each node that reports this state, sorted. Empty if none of them sends views any more.
+  std::vector<std::string> reported_by{};
+
+  friend bool operator==(const MemberView&, const MemberView&) = default;
 };
 
 /// How the client learned who leads a shard.
@@ -62,9 +80,10 @@ struct ShardView {
 /// What this client knows about the cluster at one moment. Immutable; shared between threads. Snapshots share what did
 /// not change between them, so keeping many costs little.
 struct ClusterView {
-  std::uint64_t generation = 0;             ///< Grows by one with every change.
-  PersistentVector<NodeView, 1> nodes;      ///< Unique; in `ClientOptions::nodes` order until the node set changes.
-  PersistentVector<ShardView, 512> shards;  ///< Indexed by shard id; `ClientOptions::total_shards` of them.
+  std::uint64_t generation = 0;               ///< Grows by one with every `TopologyEvent`.
+  PersistentVector<NodeView, 1> nodes;        ///< Unique; in `ClientOptions::nodes` order until the node set changes.
+  PersistentVector<ShardView, 512> shards;    ///< Indexed by shard id; `ClientOptions::total_shards` of them.
+  PersistentVector<MemberView, 1> members{};  ///< Sorted by id, without those that have left. See `Client::members`.
 
   /// The leader of a shard, or null if none is known. Lives as long as the view.
   [[nodiscard]] const NodeView* leader_of(std::uint32_t shard) const noexcept {
@@ -75,6 +94,13 @@ struct ClusterView {
   [[nodiscard]] const NodeView* node(std::string_view address) const noexcept {
     for (const NodeView& candidate : nodes) {
       if (candidate.address == address) return &candidate;
+    }
+    return nullptr;
+  }
+  /// The member with this id, or null.
+  [[nodiscard]] const MemberView* member(std::string_view id) const noexcept {
+    for (const MemberView& candidate : members) {
+      if (candidate.id == id) return &candidate;
     }
     return nullptr;
   }
@@ -108,6 +134,24 @@ struct NORIKV_EXPORT TopologyEvent {
 struct NORIKV_EXPORT LeadershipEvent {
   EventKind kind = EventKind::change;
   std::vector<LeaderChange> changes;
+};
+
+enum class MemberChange : std::uint8_t {
+  joined,     ///< It is alive, and was unknown or had left.
+  suspected,  ///< It has not answered a node's probe.
+  failed,     ///< The suspicion was not refuted in time. It remains a member.
+  recovered,  ///< It is alive, and was suspected or had failed.
+  left,       ///< It is no longer listed, as after a graceful shutdown.
+};
+
+[[nodiscard]] NORIKV_EXPORT std::string_view to_string(MemberChange change) noexcept;
+
+/// A member has a new state. Its first event, also in a replay, is `joined` only if it is alive, otherwise `suspected`
+/// or `failed`.
+struct NORIKV_EXPORT MemberEvent {
+  EventKind kind = EventKind::change;
+  MemberChange change = MemberChange::joined;
+  MemberView member;  ///< After the change.
 };
 
 enum class ConnectionState : std::uint8_t {
@@ -146,6 +190,9 @@ enum class WarningKind : std::uint8_t {
   writes_unconfirmed,    ///< The client lacks read permission, so it can't confirm writes. Reported once.
   /// A shard keeps acknowledging a write without storing it. Reported once, until the shard stores a write again.
   writes_dropped,
+  /// Two nodes have both claimed to lead a shard for 3 s: they are probably separate stores, and a read can miss a
+  /// confirmed write. Reported once per node while it lasts.
+  rival_leaders,
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(WarningKind kind) noexcept;

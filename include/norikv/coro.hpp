@@ -62,6 +62,18 @@ template <class Outcome, class Submit>
 
 }  // namespace detail
 
+/// Await it on the loop's thread, or while the loop does not run. Cancelled like `wait_ready`.
+[[nodiscard]] inline auto connect(uv_loop_s* loop, detail::Given<ClientOptions> options,
+                                  detail::Given<ConnectOptions> how = {}) {
+  return detail::operation<Result<Client>>([loop, options = ClientOptions(std::move(options)),
+                                            how = ConnectOptions(std::move(how)),
+                                            scope = std::optional<Scope>{}](auto callback) mutable {
+    if (!how.scope) how.scope = scope.emplace();
+    Client::connect(loop, std::move(options), how, std::move(callback));
+    return Operation{};
+  });
+}
+
 [[nodiscard]] inline auto put(Client& client, detail::Text key, detail::Text value,
                               detail::Given<PutOptions> options = {}) {
   return detail::operation<Result<Written>>([&client, key = std::move(key), value = std::move(value),
@@ -121,8 +133,8 @@ template <class Outcome, class Submit>
   return update(client, std::move(key), {}, std::move(function));
 }
 
-/// Destroying the coroutine cancels the wait, unless the options name a scope: then only ending that scope does. This
-/// is the only operation that allocates more than its callback version: it needs a scope for cancellation.
+/// Destroying the coroutine cancels the wait, unless the options name a scope: then only ending that scope does. It
+/// allocates more than its callback version, because it needs a scope for cancellation.
 [[nodiscard]] inline auto wait_ready(Client& client, detail::Given<ReadyOptions> options = {}) {
   return detail::operation<Result<void>>(
       [&client, options = ReadyOptions(std::move(options)), scope = std::optional<Scope>{}](auto callback) mutable {

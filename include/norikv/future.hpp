@@ -56,6 +56,17 @@ template <class Outcome, class Submit>
 
 }  // namespace detail
 
+/// `Client::connect` for a client with its own loop and thread. The search runs in `std::async`, so destroying this
+/// future waits for it; end the scope in `how` first.
+[[nodiscard]] inline std::future<Result<Client>> connect(ClientOptions options, ConnectOptions how = {}) {
+  return std::async(std::launch::async, [options = std::move(options), how = std::move(how)]() mutable {
+    return Client::find_total_shards(options, how).and_then([&](std::uint32_t shards) {
+      options.total_shards = shards;
+      return Client::create(std::move(options));
+    });
+  });
+}
+
 [[nodiscard]] inline std::future<Result<Written>> put(Client& client, std::string_view key, std::string_view value,
                                                       PutOptions options = {}) {
   return detail::of<Result<Written>>(

@@ -40,6 +40,8 @@ struct NodeView;
 struct ShardView;
 struct TopologyEvent;
 struct LeadershipEvent;
+struct MemberView;
+struct MemberEvent;
 struct ConnectionEvent;
 struct LoadEvent;
 struct WarningEvent;

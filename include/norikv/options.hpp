@@ -189,7 +189,7 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
 struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
   std::vector<std::string> nodes{};
-  /// The server's number of shards, 1 to 1,048,576. The client can't query it; a wrong number sends requests to the
+  /// The server's number of shards, 1 to 1,048,576. `Client::connect` finds it. A wrong number sends requests to the
   /// wrong nodes and breaks the order and the confirmation of writes.
   std::uint32_t total_shards = 1024;
   /// Default timeout of an operation, including all attempts and queueing.
@@ -283,6 +283,13 @@ struct ReadyOptions {
   std::optional<Duration> timeout{};  ///< Overrides ClientOptions::timeout. Must be positive.
   Need need = Need::any_node;
   ScopeRef scope{};  ///< Ending this scope cancels the wait.
+};
+
+/// Options of `Client::connect` and `Client::find_total_shards`.
+struct ConnectOptions {
+  /// For the whole search. Positive. The first topology view must arrive within `ClientOptions::timeout`.
+  Duration timeout = std::chrono::seconds{60};
+  ScopeRef scope{};  ///< Ending this scope cancels the search.
 };
 
 struct CloseOptions {

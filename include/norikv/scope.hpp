@@ -11,6 +11,7 @@ namespace norikv {
 namespace detail {
 class ClientCore;
 class ScopeState;
+class ShardFinder;
 }  // namespace detail
 
 /// Ties operations to an object's lifetime. Pass the scope in their options (`{.scope = scope}`); when it ends, they
@@ -60,6 +61,7 @@ class ScopeRef {
 
  private:
   friend class detail::ClientCore;
+  friend class detail::ShardFinder;
   [[nodiscard]] static NORIKV_EXPORT std::shared_ptr<detail::ScopeState> state_of(const Scope& scope);
   std::shared_ptr<detail::ScopeState> state_;
 };

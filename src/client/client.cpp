@@ -152,6 +152,7 @@ void Client::wait_ready(ReadyOptions options, ReadyCallback callback) {
 
 Observable<TopologyEvent> Client::topology() const { return Observable<TopologyEvent>{core()}; }
 Observable<LeadershipEvent> Client::leadership() const { return Observable<LeadershipEvent>{core()}; }
+Observable<MemberEvent> Client::members() const { return Observable<MemberEvent>{core()}; }
 Observable<ConnectionEvent> Client::connections() const { return Observable<ConnectionEvent>{core()}; }
 Observable<LoadEvent> Client::load() const { return Observable<LoadEvent>{core()}; }
 Observable<WarningEvent> Client::warnings() const { return Observable<WarningEvent>{core()}; }
@@ -248,6 +249,7 @@ Subscription Observable<Event>::subscribe(UniqueFunction<void(const Event&)> on_
 template class Observable<TopologyEvent>;
 template class Observable<LeadershipEvent>;
 template class Observable<ConnectionEvent>;
+template class Observable<MemberEvent>;
 template class Observable<LoadEvent>;
 template class Observable<WarningEvent>;
 

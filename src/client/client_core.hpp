@@ -140,6 +140,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   [[nodiscard]] Result<Change> run_update(core::Decide& decide) const;
   void deliver(TopologyEvent& event) { events_.publish(std::move(event)); }
   void deliver(ConnectionEvent& event) { events_.publish(event); }
+  void deliver(MemberEvent& event) { events_.publish(event); }
   void deliver(WarningEvent& event) { events_.publish(event); }
   void deliver(core::Observation& observation) { observer_.notify(observation); }
   void deliver(core::AskToken& request);

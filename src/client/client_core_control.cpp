@@ -160,6 +160,7 @@ template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const L
                                                      UniqueFunction<void()>);
 template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const ConnectionEvent&)>,
                                                      UniqueFunction<void()>);
+template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const MemberEvent&)>, UniqueFunction<void()>);
 template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const LoadEvent&)>, UniqueFunction<void()>);
 template std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const WarningEvent&)>, UniqueFunction<void()>);
 

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "util/members.hpp"
+#include "util/text.hpp"
+
 namespace norikv::detail {
 
 namespace {
@@ -32,6 +35,11 @@ void Events::replay(EventSlot<LeadershipEvent>& slot, const State& state) {
 
 void Events::replay(EventSlot<ConnectionEvent>& slot, const State& state) {
   for (const ConnectionEvent& stream : state.streams) slot.deliver(stream);
+}
+
+void Events::replay(EventSlot<MemberEvent>& slot, const State& state) {
+  for (const MemberView& member : state.cluster->members)
+    slot.deliver({EventKind::replay, util::change_between(MemberState::left, member.state), member});
 }
 
 void Events::remove(Slot& slot) {
@@ -69,6 +77,12 @@ void Events::publish(const ConnectionEvent& event) {
            (event.detail.empty() ? "" : " (" + event.detail + ")");
   });
   publisher<ConnectionEvent>().publish(event);
+}
+
+void Events::publish(const MemberEvent& event) {
+  log(LogLevel::debug,
+      [&] { return "member " + util::one_line(event.member.id) + ": " + std::string{to_string(event.change)}; });
+  publisher<MemberEvent>().publish(event);
 }
 
 void Events::publish(const WarningEvent& event) {

@@ -35,6 +35,7 @@ class Events {
 
   void publish(TopologyEvent event);
   void publish(const ConnectionEvent& event);
+  void publish(const MemberEvent& event);
   void publish(const WarningEvent& event);
   void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
   /// Called when the set of nodes changes.
@@ -48,6 +49,7 @@ class Events {
   static void replay(EventSlot<TopologyEvent>& slot, const State& state);
   static void replay(EventSlot<LeadershipEvent>& slot, const State& state);
   static void replay(EventSlot<ConnectionEvent>& slot, const State& state);
+  static void replay(EventSlot<MemberEvent>& slot, const State& state);
   static void replay(EventSlot<LoadEvent>& slot, const State& state) { slot.deliver(state.load); }
   static void replay(EventSlot<WarningEvent>&, const State&) {}
 
@@ -63,7 +65,7 @@ class Events {
 
   const ClientOptions& options_;
   std::tuple<Publisher<TopologyEvent>, Publisher<LeadershipEvent>, Publisher<ConnectionEvent>, Publisher<LoadEvent>,
-             Publisher<WarningEvent>>
+             Publisher<MemberEvent>, Publisher<WarningEvent>>
       publishers_;
   std::map<std::string, std::string> stream_errors_;  // by node: the latest that was logged
 };

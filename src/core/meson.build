@@ -1,6 +1,7 @@
 norikv_core_sources = files(
     'cluster/cluster_state.cpp',
     'cluster/cluster_state_views.cpp',
+    'cluster/members.cpp',
     'cluster/readiness.cpp',
     'cluster/streams.cpp',
     'cluster/topology.cpp',

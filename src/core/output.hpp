@@ -68,7 +68,7 @@ struct AskToken {
   TokenCache::Ask ask;
 };
 using Delivery = std::variant<Completion, ReadyResult, Deferred, Decide, TopologyEvent, ConnectionEvent, WarningEvent,
-                              Observation, AskToken>;
+                              MemberEvent, Observation, AskToken>;
 
 /// The session's outputs. Its parts append to them, and the driver executes them after the input has returned, so the
 /// session is never re-entered.

@@ -68,4 +68,12 @@ inline constexpr Duration longest_opening = std::chrono::seconds{60};
 /// nodes replace a killed leader in 0.35 to 0.8 s.
 inline constexpr std::uint32_t rounds_of_an_election = 16;
 
+/// Two nodes that claim a shard for this long are not in an election: three views, and three times the longest above.
+inline constexpr Duration lasting_rivalry = std::chrono::seconds{3};
+
+// --- gossip ---
+
+/// The time that a change of a member usually needs to reach the other nodes: two of their probes, one a second.
+inline constexpr Duration gossip_delay = std::chrono::seconds{2};
+
 }  // namespace norikv::core::server

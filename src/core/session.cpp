@@ -145,6 +145,8 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
     openings_.end(call->node, call->shard);
     resume_opening_waiters(call->shard);
   }
+  if (reply.status == grpc_status::unauthenticated) readiness_.on_refused(call->node);
+  if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness();
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {

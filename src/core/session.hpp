@@ -176,7 +176,8 @@ class Session {
   void after_view(TimePoint now);
   void on_cluster_change(const Topology::Changes& changes, TimePoint now);
   void forget_nodes(TimePoint now);
-  [[nodiscard]] std::string why_not_ready() const;
+  void update_readiness();
+  void on_ready_deadline(std::uint64_t id);
 
   // session_search.cpp: the search for a leader
   void await_leader(Operation& op, TimePoint now);

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <unordered_set>
 #include <utility>
 
@@ -21,8 +22,11 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   const std::optional<std::size_t> node = streams_.node_of(id);
   if (!node) return;
   tokens_.on_accepted(streams_.token(*node));
+  // Only the first view of a stream shows that the token is still accepted.
+  const bool had_refused = !streams_.is(*node, ConnectionState::connected) && readiness_.on_accepted(*node);
   topology_.on_view(*node, std::move(view), now);
   after_view(now);
+  if (had_refused) update_readiness();
   streams_.on_view(*node, now);
   run(now);
 }
@@ -35,7 +39,8 @@ void Session::after_view(TimePoint now) {
 void Session::on_stream_timer(std::size_t node, TimePoint now) {
   // A stream that stays silent is replaced without an end, as after a power failure of the node.
   if (streams_.is(node, ConnectionState::silent)) topology_.on_possible_restart(node, now);
-  if (const auto report = streams_.on_timer(node, now)) topology_.on_health(node, report->health, report->cause);
+  if (const auto report = streams_.on_timer(node, topology_.cluster().health(node), now))
+    topology_.on_health(node, report->health, report->cause, now);
 }
 
 void Session::on_stream_end(StreamEnd end, TimePoint now) {
@@ -43,9 +48,14 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (!node) return;
   tokens_.redact(end.message);
   if (!streams_.is(*node, ConnectionState::connecting)) topology_.on_possible_restart(*node, now);
-  if (end.status == grpc_status::unauthenticated) tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
+  if (end.status == grpc_status::unauthenticated) {
+    tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
+    readiness_.on_refused(*node);
+  }
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))
-    topology_.on_health(*node, report->health, report->cause);
+    topology_.on_health(*node, report->health, report->cause, now);
+  if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up)
+    topology_.on_no_stream(*node, now);
   streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
 }
@@ -74,6 +84,7 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
   for (const std::size_t node : changes.added) {
     streams_.add(node, cluster.address(node), now);
     calls_.reset_node(node);
+    readiness_.on_accepted(node);
   }
   const std::unordered_set<std::uint32_t> shards{changes.shards.begin(), changes.shards.end()};
   if (!shards.empty()) add(calls_.take_queued(shards));
@@ -101,7 +112,7 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
     operations_.for_each(watch);
   }
   if (!changes.removed.empty()) forget_nodes(now);
-  readiness_.on_nodes(cluster.nodes_up(), cluster.node_count());
+  update_readiness();
 }
 
 /// Frees the indices of the oldest removed nodes. One that is still referenced is tried again at the next removal.
@@ -115,18 +126,29 @@ void Session::forget_nodes(TimePoint now) {
   topology_.reclaim_indices(unused);
 }
 
-std::string Session::why_not_ready() const {
+void Session::update_readiness() {
+  const ClusterState& cluster = topology_.cluster();
+  const auto refusing = std::ranges::count_if(readiness_.refusing(),
+                                              [&](std::size_t node) { return cluster.health(node) == NodeHealth::up; });
+  readiness_.on_nodes(cluster.nodes_up() - static_cast<std::size_t>(refusing), cluster.node_count());
+}
+
+void Session::on_ready_deadline(std::uint64_t id) {
   constexpr std::size_t max_length = 1000;
   const ClusterState& cluster = topology_.cluster();
-  std::string why = "not enough nodes answered in time";
-  if (!tokens_.failure().empty()) why += "; " + tokens_.failure();
+  std::string why = tokens_.failure().empty() ? "" : "; " + tokens_.failure();
+  bool refused = false;
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {
+    const bool is_up = cluster.health(node) == NodeHealth::up;
+    if (is_up && !readiness_.refusing().contains(node)) continue;
+    refused = refused || is_up;
     const std::string error = streams_.last_error(node);
-    if (error.empty() || cluster.health(node) == NodeHealth::up) continue;
-    why += "; " + cluster.address(node) + ": " + error;
-    if (why.size() > max_length) return why + " ...";
+    if (!error.empty() && why.size() <= max_length) why += "; " + cluster.address(node) + ": " + error;
   }
-  return why;
+  if (why.size() > max_length) why += " ...";
+  if (!refused) return readiness_.fail(id, ErrorCode::deadline_exceeded, "not enough nodes answered in time" + why);
+  readiness_.fail(id, ErrorCode::unauthenticated,
+                  (tokens_.enabled() ? "the token was refused" : "a token is required") + why);
 }
 
 }  // namespace norikv::core

@@ -42,7 +42,7 @@ void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoi
 std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback callback) {
   const std::uint64_t id = readiness_.wait(need, deadline, std::move(callback));
   if (closing_.begun) readiness_.fail(id, ErrorCode::closed, "the client is closed");
-  readiness_.on_nodes(topology_.cluster().nodes_up(), topology_.cluster().node_count());
+  update_readiness();
   return id;
 }
 
@@ -78,7 +78,7 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::watch:
       return on_stream_timer(token.subject, now);
     case TimerKind::ready_deadline:
-      return readiness_.fail(token.subject, ErrorCode::deadline_exceeded, why_not_ready());
+      return on_ready_deadline(token.subject);
     case TimerKind::token:
       // Operations for which this token was refused will wait again.
       if (tokens_.use(now) != nullptr) resume_token_waiters(now);

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -10,6 +11,22 @@ namespace {
 
 // A timer that fires this late means that the application has blocked the loop.
 constexpr Duration noticeable_delay = std::chrono::milliseconds{100};
+
+/// With a wrong number of shards, writes of one shard collide, and requests go to the leaders of other shards.
+bool may_come_from_shard_count(ErrorCode code) {
+  return code == ErrorCode::aborted || code == ErrorCode::not_leader || code == ErrorCode::deadline_exceeded;
+}
+
+/// If a search for the leader ran out of time while nodes were refusing, names that, whichever node was asked last.
+void explain_no_leader(Error& error) {
+  const auto is_latest_refusal = [&](const Attempt& attempt) {
+    return attempt.outcome == ErrorCode::not_leader && std::ranges::none_of(error.attempts, [&](const Attempt& later) {
+             return &later > &attempt && later.node == attempt.node && later.outcome == ErrorCode::unavailable;
+           });
+  };
+  if (error.code != ErrorCode::not_leader && std::ranges::any_of(error.attempts, is_latest_refusal))
+    error.message += "; no node that answers leads the shard";
+}
 
 }  // namespace
 
@@ -46,6 +63,10 @@ void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
 
 void Session::fail(const Operation& op, Error error, TimePoint now) {
   op.write.explain(error);
+  if (may_come_from_shard_count(error.code) && topology_.cluster().has_wrong_shard_count()) {
+    error.message += "; the server does not have " + std::to_string(env_.options.total_shards) +
+                     " shards: correct ClientOptions::total_shards, or use Client::connect";
+  }
   finish(op.id(), tl::make_unexpected(std::move(error)), now);
 }
 
@@ -67,6 +88,7 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
   Error error = tried_all ? op->last_error() : op->error(code, why);
   // Adds the attempts of the search. If no node was reachable, a timeout becomes `unavailable`.
   if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
+  if (out_of_time && (op->waits() == Waits::leader || op->route.searching())) explain_no_leader(error);
   if (out_of_time) explain_opening(op->shard(), error);
   const bool answer_is_late = out_of_time && now - noticeable_delay < op->request().deadline;
   fail(*op, std::move(error), now);

@@ -180,7 +180,7 @@ void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
   calls_.on_answer(node, now);
   streams_.on_answer(node, now);
-  topology_.on_answer(node);
+  topology_.on_answer(node, now);
 }
 
 void Session::on_request_timeout(const CallRecord& call, TimePoint now) {

@@ -178,6 +178,10 @@ void Cluster::thaw(std::uint32_t node) {
   if (impl_->has(node)) impl_->engine.thaw(node);
 }
 
+void Cluster::set_member(std::string_view id, MemberState state, std::optional<std::uint32_t> reporter) {
+  impl_->engine.set_member(std::string{id}, state, reporter);
+}
+
 /// Creates a fault that calls `undo` when it is healed, if the cluster still exists.
 template <class Undo>
 Fault Cluster::Impl::fault(const std::shared_ptr<Impl>& self, Undo undo, FaultBook::Hits hits) {

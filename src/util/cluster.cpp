@@ -16,6 +16,36 @@ std::string_view to_string(NodeHealth health) noexcept {
   return "unknown";
 }
 
+std::string_view to_string(MemberState state) noexcept {
+  switch (state) {
+    case MemberState::alive:
+      return "alive";
+    case MemberState::suspected:
+      return "suspected";
+    case MemberState::failed:
+      return "failed";
+    case MemberState::left:
+      return "left";
+  }
+  return "unknown";
+}
+
+std::string_view to_string(MemberChange change) noexcept {
+  switch (change) {
+    case MemberChange::joined:
+      return "joined";
+    case MemberChange::suspected:
+      return "suspected";
+    case MemberChange::failed:
+      return "failed";
+    case MemberChange::recovered:
+      return "recovered";
+    case MemberChange::left:
+      return "left";
+  }
+  return "unknown";
+}
+
 std::string_view to_string(LeaderSource source) noexcept {
   switch (source) {
     case LeaderSource::none:
@@ -58,6 +88,8 @@ std::string_view to_string(WarningKind kind) noexcept {
       return "writes_unconfirmed";
     case WarningKind::writes_dropped:
       return "writes_dropped";
+    case WarningKind::rival_leaders:
+      return "rival_leaders";
   }
   return "unknown";
 }

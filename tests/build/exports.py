@@ -16,7 +16,7 @@ sys.path.insert(0, str(ROOT / "tests" / "support"))
 import report  # noqa: E402
 
 libraries = {}
-EVENTS = ["TopologyEvent", "LeadershipEvent", "ConnectionEvent", "LoadEvent", "WarningEvent"]
+EVENTS = ["TopologyEvent", "LeadershipEvent", "ConnectionEvent", "MemberEvent", "LoadEvent", "WarningEvent"]
 
 
 def declared(text):

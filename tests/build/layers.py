@@ -26,6 +26,7 @@ LAYERS = {
                          ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
     "src/client": (["src/util", "src/wire", "src/core", "src/batch",
                     "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
+    "src/connect": (["src/util", "src/client"], ["uv.h"]),
     "src/testing": (["src/util", "src/wire", "src/transport/tls"],
                     ["grpc/", "grpcpp/", "norikv.pb.h", "norikv.grpc.pb.h", "uv.h", "google/protobuf/", "linux/filter.h"]),
     "src/prometheus": ([], ["prometheus/"]),

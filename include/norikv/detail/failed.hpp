@@ -17,8 +17,8 @@ namespace norikv::detail {
 
 template <class T>
 inline constexpr bool is_read =
-    std::is_void_v<T> || std::is_same_v<T, std::optional<Entry>> || std::is_same_v<T, VectorMatches> ||
-    std::is_same_v<T, std::optional<std::vector<float>>>;
+    std::is_void_v<T> || std::is_same_v<T, Client> || std::is_same_v<T, std::optional<Entry>> ||
+    std::is_same_v<T, VectorMatches> || std::is_same_v<T, std::optional<std::vector<float>>>;
 
 /// An outcome is a `Result`, a `BulkResult` or, for `get_many`, a vector with one `Result` per key.
 template <class Outcome>

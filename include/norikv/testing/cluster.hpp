@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include <norikv/cluster.hpp>
 #include <norikv/error.hpp>
 #include <norikv/export.hpp>
 #include <norikv/options.hpp>
@@ -163,6 +164,11 @@ class Cluster {
   /// as a follower. With newer versions of gRPC it still ends requests at their deadline (docs/compatibility.md).
   NORIKV_EXPORT void freeze(std::uint32_t node);
   NORIKV_EXPORT void thaw(std::uint32_t node);
+
+  /// Makes all nodes, or only `reporter`, report a member in this state from now on, and pushes their views. Any id
+  /// will do; it needs no node. The cluster's own nodes are "node0", "node1" and so on: unless set here, the others
+  /// report them in their next view as suspected while frozen, and as failed while stopped.
+  NORIKV_EXPORT void set_member(std::string_view id, MemberState state, std::optional<std::uint32_t> reporter = {});
 
   // Faults. Each lasts until the returned object is healed or destroyed. Several may be active at once: delays add up,
   // and among faults that determine the reply the oldest matching one wins, so faults with `times` apply in sequence. A

@@ -92,11 +92,14 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
     if (leader(shard) == static_cast<std::int32_t>(index)) set_leader(shard, -1, LeaderSource::none, now, change);
     if (table_.leader(shard) == static_cast<std::int32_t>(index)) table_.set(shard, -1);
   }
+  members_.on_lost(node.view.address, Members::Loss::removed, now);
   std::erase_if(ids_, [index](const auto& entry) { return entry.second == index; });
   const std::uint64_t incarnation = node.view.incarnation;
   node.view = NodeView{std::move(node.view.address), {}, {}, NodeHealth::unknown, incarnation, 0, {}};
   on_possible_restart(index, now);
   node.peers.clear();
+  node.rival.reset();
+  node.range_reported = node.absence_reported = false;
   node.pending.reset();
   node.unlisted_writes.clear();
   std::fill(node.claims.begin(), node.claims.end(), unlisted);
@@ -159,7 +162,7 @@ ClusterState::Change ClusterState::on_hint(std::uint32_t shard, std::size_t lead
                                            TimePoint now) {
   Change change;
   if (leader(shard) == static_cast<std::int32_t>(leader_hint) || asked < shards_[shard].changed) return change;
-  if (!nodes_[leader_hint].present) return change;
+  if (!nodes_[leader_hint].present || health(leader_hint) == NodeHealth::down) return change;
   change.cause = "hint to " + address(leader_hint);
   set_leader(shard, static_cast<std::int32_t>(leader_hint), LeaderSource::hint, now, change);
   return change;
@@ -174,7 +177,7 @@ ClusterState::Change ClusterState::forget_leader(std::uint32_t shard, std::size_
   return change;
 }
 
-ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth health, std::string cause) {
+ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth health, std::string cause, TimePoint now) {
   Change change;
   NodeView& node = nodes_[index].view;
   if (node.health == health || !nodes_[index].present) return change;
@@ -182,6 +185,13 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
   snapshots_.set_node(index, node);
   change.cause = std::move(cause);
   change.nodes.push_back(index);
+  if (health != NodeHealth::down) return change;
+  members_.on_lost(node.address, Members::Loss::down, now);
+  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    if (known_leader(shard) == index) set_leader(shard, -1, LeaderSource::none, now, change);
+  }
+  // Its claims count as new if a silent stream continues.
+  std::ranges::replace(nodes_[index].claims, static_cast<std::int32_t>(index), nobody);
   return change;
 }
 
@@ -199,6 +209,10 @@ std::size_t ClusterState::nodes_up() const {
   return static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const Node& node) {
     return node.present && node.view.health == NodeHealth::up;
   }));
+}
+
+bool ClusterState::has_wrong_shard_count() const {
+  return std::ranges::any_of(nodes_, [](const Node& node) { return node.range_reported || node.absence_reported; });
 }
 
 std::int32_t ClusterState::find(std::string_view address_or_id) const {
@@ -245,6 +259,7 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
 void ClusterState::publish(const Change& change) {
   const bool membership = !change.added.empty() || !change.removed.empty();
   if (membership) snapshots_.rebuild(nodes_, shards_);
+  if (members_.take_changed()) snapshots_.set_members(members_.list());
   snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty());
 }
 

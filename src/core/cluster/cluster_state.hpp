@@ -13,6 +13,7 @@
 #include <norikv/options.hpp>
 
 #include "core/cluster/leader_table.hpp"
+#include "core/cluster/members.hpp"
 #include "core/cluster/snapshots.hpp"
 #include "core/server_assumptions.hpp"
 #include "wire/view.hpp"
@@ -45,6 +46,14 @@ class ClusterState {
   static constexpr std::size_t shards_per_slice = 16'384;
   static constexpr std::size_t changes_per_slice = 1'024;
 
+  /// Another node that claims a shard too.
+  struct Rival {
+    std::size_t node = 0;
+    std::uint32_t shard = 0;
+    TimePoint since{};
+    bool reported = false;
+  };
+
   /// What one input changed; empty most of the time, because servers repeat their views every second.
   struct Change {
     std::string cause;
@@ -58,6 +67,7 @@ class ClusterState {
     /// server's. Reported once per incarnation.
     std::optional<std::uint32_t> shard_not_listed;
     std::vector<std::uint32_t> confirmed;  ///< Shards whose leader is the same and now confirmed.
+    std::optional<Rival> rival;            ///< Of the view's node. Reported once it has lasted.
     [[nodiscard]] bool empty() const {
       return nodes.empty() && leaders.empty() && added.empty() && removed.empty() && confirmed.empty();
     }
@@ -82,7 +92,13 @@ class ClusterState {
   /// The node refused a request that was sent at `asked`, or could not be reached for it.
   [[nodiscard]] Change forget_leader(std::uint32_t shard, std::size_t node, std::string cause, TimePoint asked,
                                      TimePoint now);
-  [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause);
+  /// A node that is down loses its shards.
+  [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause, TimePoint now);
+  /// The node may be up, but no stream to it can be opened.
+  void on_no_stream(std::size_t node, TimePoint now) {
+    members_.on_lost(address(node), Members::Loss::refuses_stream, now);
+  }
+  [[nodiscard]] std::vector<MemberEvent> take_member_events() { return members_.take_events(); }
   /// The node acknowledged a write to this shard: its views have to list it from now on.
   void on_written(std::uint32_t shard, std::size_t node, TimePoint now);
   /// The shard on this node has answered a request sent at `asked`, so it is open.
@@ -131,6 +147,8 @@ class ClusterState {
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
   [[nodiscard]] std::size_t nodes_up() const;
+  /// Whether the current stream of a node has shown that `total_shards` is wrong.
+  [[nodiscard]] bool has_wrong_shard_count() const;
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
@@ -180,6 +198,7 @@ class ClusterState {
     std::vector<bool> answered;        // per shard: since `possible_restart`
     std::vector<std::int32_t> claims;  // per shard
     std::vector<std::size_t> peers;    // the other nodes in its latest view whose addresses can be translated
+    std::optional<Rival> rival;
     std::unique_ptr<PendingView> pending;
     std::unordered_map<std::uint32_t, TimePoint> unlisted_writes;  // acknowledged, and not in a view yet
   };
@@ -199,7 +218,7 @@ class ClusterState {
   void begin_incarnation(Node& node);
   [[nodiscard]] Translations translate(const wire::LeaderView& view) const;
   [[nodiscard]] const wire::Node* self_entry(const Node& node, const wire::LeaderView& view,
-                                             const Translations& addresses) const;
+                                             const Translations& addresses, bool first_of_stream) const;
   void learn_self(std::size_t index, const wire::Node* self, Change& change);
   void learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
                     const Translations& addresses, bool first_of_stream, TimePoint now, Change& change);
@@ -207,6 +226,8 @@ class ClusterState {
   void process_slice(std::size_t index, Change& change);
   void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);
   [[nodiscard]] std::int32_t claim_of(std::size_t index, PendingView& pending, std::uint32_t leader) const;
+  [[nodiscard]] bool claims_to_lead(std::size_t node, std::uint32_t shard) const;
+  void check_rival(std::size_t index, Change& change);
   void check_writes(Node& node, TimePoint previous_view, Change& change);
   void apply_claim(std::size_t node, std::uint32_t shard, std::int32_t claim, TimePoint arrived, Change& change);
   void forget_unconfirmed(std::size_t node, PendingView& pending, std::size_t& left, Change& change);
@@ -222,6 +243,7 @@ class ClusterState {
   std::vector<Shard> shards_;
   LeaderTable table_;
   std::unordered_map<std::string, std::size_t> ids_;
+  Members members_;
   Snapshots snapshots_;
 };
 

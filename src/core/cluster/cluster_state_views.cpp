@@ -11,6 +11,12 @@ namespace {
 // Further nodes in one view are ignored.
 constexpr std::size_t max_peers = 1024;
 
+std::optional<std::uint32_t> highest_shard(const wire::LeaderView& view) {
+  std::uint32_t highest = 0;
+  for (const wire::LeaderView::Shard& shard : view.shards) highest = std::max(highest, shard.id);
+  return view.shards.empty() ? std::nullopt : std::optional{highest};
+}
+
 }  // namespace
 
 void ClusterState::on_stream_opened(std::size_t node, TimePoint now) {
@@ -43,6 +49,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   const bool first = std::exchange(nodes_[index].fresh_stream, false);
   if (first) {
     begin_incarnation(nodes_[index]);
+    members_.on_new_stream(address(index), arrived);
     change.nodes.push_back(index);
   } else if (view.epoch < nodes_[index].view.epoch) {
     // Within one stream epochs only grow, so this view is outdated.
@@ -51,14 +58,16 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   nodes_[index].view.epoch = view.epoch;
   const TimePoint previous_view = std::exchange(nodes_[index].view.last_view, arrived);
   const Translations addresses = translate(view);
-  const wire::Node* self = self_entry(nodes_[index], view, addresses);
+  const wire::Node* self = self_entry(nodes_[index], view, addresses, first);
   learn_self(index, self, change);
+  members_.on_view(address(index), view.nodes, self, arrived);
   if (translator_) learn_others(index, view, self, addresses, first, arrived, change);
   Node& node = nodes_[index];  // only now: adding nodes reallocates. A node's own view can't remove it
   if (node.view.health != NodeHealth::up) {
     node.view.health = NodeHealth::up;
     if (change.nodes.empty()) change.nodes.push_back(index);
   }
+  node.view.highest_shard = highest_shard(view);
   snapshots_.set_node(index, node.view);
   node.pending = std::make_unique<PendingView>();
   node.pending->claims.assign(view.leaders.size(), not_looked_up);
@@ -88,21 +97,19 @@ ClusterState::Translations ClusterState::translate(const wire::LeaderView& view)
   return addresses;
 }
 
-// The entry of the node that answers: its address is the one we dialled, or it is the only entry, or the only one with
-// the role that the 0.1.0 server gives itself.
+// The entry of the node that answers: its address is the one we dialled, or it alone has the role that the 0.1.0
+// server gives itself until it is first suspected, or it is the first one.
 const wire::Node* ClusterState::self_entry(const Node& node, const wire::LeaderView& view,
-                                           const Translations& addresses) const {
+                                           const Translations& addresses, bool first_of_stream) const {
   for (std::size_t i = 0; i < view.nodes.size(); ++i) {
     if (view.nodes[i].address == node.view.address || addresses[i] == node.view.address) return &view.nodes[i];
   }
-  if (view.nodes.size() == 1) return &view.nodes.front();
-  const wire::Node* self = nullptr;
-  for (const wire::Node& entry : view.nodes) {
-    if (entry.role != "unknown") continue;
-    if (self != nullptr) return nullptr;
-    self = &entry;
-  }
-  return self;
+  if (std::ranges::count(view.nodes, "unknown", &wire::Node::role) == 1)
+    return &*std::ranges::find(view.nodes, "unknown", &wire::Node::role);
+  // A node that leaves the cluster removes its own entry, and must not take the next one's id.
+  const bool has_id = !first_of_stream && !node.view.id.empty();
+  const auto self = has_id ? std::ranges::find(view.nodes, node.view.id, &wire::Node::id) : view.nodes.begin();
+  return self == view.nodes.end() ? nullptr : &*self;
 }
 
 void ClusterState::learn_self(std::size_t index, const wire::Node* self, Change& change) {
@@ -149,6 +156,7 @@ void ClusterState::process_slice(std::size_t index, Change& change) {
                    [](const LeaderChange& a, const LeaderChange& b) { return a.shard < b.shard; });
   if (!listed_all || (pending.first_of_stream && pending.next_to_confirm < shards_.size())) return;
   if (!pending.first_of_stream && !pending.view.shards.empty()) check_writes(node, pending.previous_view, change);
+  check_rival(index, change);
   if (!std::exchange(node.view.shards_complete, true)) snapshots_.set_node(index, node.view);
   const std::unique_ptr<PendingView> finished = std::move(node.pending);
   if (finished->successor)
@@ -170,6 +178,10 @@ void ClusterState::process_shards(std::size_t index, PendingView& pending, std::
       if (!std::exchange(nodes_[index].range_reported, true)) change.shard_out_of_range = id;
     } else if (!pending.listed[id]) {
       pending.listed[id] = true;
+      const std::optional<std::size_t> other =
+          claim == static_cast<std::int32_t>(index) ? known_leader(id) : std::nullopt;
+      if (other && other != index && !nodes_[index].rival && claims_to_lead(*other, id))
+        nodes_[index].rival = Rival{*other, id, pending.arrived};
       apply_claim(index, id, claim, pending.arrived, change);
     }
   }
@@ -185,7 +197,8 @@ std::int32_t ClusterState::claim_of(std::size_t index, PendingView& pending, std
     if (id == nodes_[index].view.id) claim = static_cast<std::int32_t>(index);
   }
   // The node may have been removed since its id was looked up.
-  return claim >= 0 && nodes_[static_cast<std::size_t>(claim)].present ? claim : nobody;
+  const auto claimed = static_cast<std::size_t>(claim);
+  return claim >= 0 && present(claimed) && health(claimed) != NodeHealth::down ? claim : nobody;
 }
 
 void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32_t claim, TimePoint arrived,
@@ -214,6 +227,20 @@ void ClusterState::forget_unconfirmed(std::size_t node, PendingView& pending, st
     if (shards_[shard].changed < nodes_[node].stream_opened)
       set_leader(shard, -1, LeaderSource::view, pending.arrived, change);
   }
+}
+
+bool ClusterState::claims_to_lead(std::size_t node, std::uint32_t shard) const {
+  return health(node) == NodeHealth::up && nodes_[node].claims[shard] == static_cast<std::int32_t>(node);
+}
+
+void ClusterState::check_rival(std::size_t index, Change& change) {
+  std::optional<Rival>& rival = nodes_[index].rival;
+  if (!rival) return;
+  if (!claims_to_lead(index, rival->shard) || !claims_to_lead(rival->node, rival->shard)) return rival.reset();
+  const TimePoint both_heard = std::min(nodes_[index].view.last_view, nodes_[rival->node].view.last_view);
+  if (both_heard < rival->since + server::lasting_rivalry || std::exchange(rival->reported, true)) return;
+  const std::optional<Rival>& reverse = nodes_[rival->node].rival;
+  if (!reverse || reverse->node != index || !reverse->reported) change.rival = rival;
 }
 
 // A view that was in transit when the write was acknowledged may lack the shard; the next one must list it.

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string_view>
 
 #include <norikv/client.hpp>
@@ -23,6 +24,11 @@ class Readiness {
   void fail_all(ErrorCode code, std::string_view why);
   /// Completes the waiters that are satisfied when `up` of `all` nodes are up.
   void on_nodes(std::size_t up, std::size_t all);
+  /// A node that has refused the token is not ready until it accepts one.
+  void on_refused(std::size_t node) { refusing_.insert(node); }
+  /// Returns whether the node had refused.
+  bool on_accepted(std::size_t node) { return !refusing_.empty() && refusing_.erase(node) > 0; }
+  [[nodiscard]] const std::set<std::size_t>& refusing() const { return refusing_; }
   [[nodiscard]] bool empty() const { return waiters_.empty(); }
 
  private:
@@ -34,6 +40,7 @@ class Readiness {
 
   Environment& env_;
   std::map<std::uint64_t, Waiter> waiters_;
+  std::set<std::size_t> refusing_;
   std::uint64_t next_ = 1;
 };
 

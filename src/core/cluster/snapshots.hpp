@@ -19,6 +19,9 @@ class Snapshots {
     if (at >= 0) nodes_.set(static_cast<std::size_t>(at), view);
   }
   void set_shard(std::uint32_t shard, const ShardView& view) { shards_.set(shard, translate(view)); }
+  void set_members(const std::vector<MemberView>& members) {
+    members_.assign(members.size(), [&](std::size_t at) { return members[at]; });
+  }
 
   /// Rebuilds everything from the tables of `ClusterState`, after nodes were added or removed.
   template <class Node, class Shard>
@@ -39,6 +42,7 @@ class Snapshots {
     next->generation = latest_ == nullptr ? 0 : latest_->generation + (new_generation ? 1 : 0);
     next->nodes = nodes_.share();
     next->shards = shards_.share();
+    next->members = members_.share();
     latest_ = std::move(next);
   }
   [[nodiscard]] const std::shared_ptr<const ClusterView>& latest() const { return latest_; }
@@ -55,6 +59,7 @@ class Snapshots {
   std::vector<std::int32_t> positions_;  // by node index
   decltype(ClusterView::nodes)::Editor nodes_;
   decltype(ClusterView::shards)::Editor shards_;
+  decltype(ClusterView::members)::Editor members_;
   std::shared_ptr<const ClusterView> latest_;
 };
 

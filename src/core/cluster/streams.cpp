@@ -111,11 +111,16 @@ void Streams::on_view(std::size_t node, TimePoint now) {
   if (has(node)) execute(node, streams_[node]->op.on_view(now));
 }
 
-std::optional<Streams::Report> Streams::on_timer(std::size_t node, TimePoint now) {
-  const WatchOp::Step step = streams_[node]->op.on_timer(now, env_.random.unit());
+std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth health, TimePoint now) {
+  Stream& stream = *streams_[node];
+  const WatchOp::Step step = stream.op.on_timer(now, env_.random.unit());
   execute(node, step);
-  if (step.new_state != ConnectionState::silent) return std::nullopt;
-  return Report{NodeHealth::suspect, "silence of " + streams_[node]->address};
+  if (health == NodeHealth::down || stream.op.state() != ConnectionState::silent) return std::nullopt;
+  if (step.new_state) return Report{NodeHealth::suspect, "silence of " + stream.address};
+  // The replacement has stayed silent too, and the node has answered no request meanwhile.
+  const bool has_answered = stream.answered + 2 * env_.options.connection.silence > now;
+  if (!step.open || stream.op.silences() < 2 || has_answered) return std::nullopt;
+  return Report{NodeHealth::down, "long silence of " + stream.address};
 }
 
 std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd& end, NodeHealth health,

@@ -60,7 +60,7 @@ class Streams {
   void on_answer(std::size_t node, TimePoint now) {
     if (has(node)) streams_[node]->answered = now;
   }
-  [[nodiscard]] std::optional<Report> on_timer(std::size_t node, TimePoint now);
+  [[nodiscard]] std::optional<Report> on_timer(std::size_t node, NodeHealth health, TimePoint now);
   /// `health`: the node's current one. `back_off` follows once the report has been published.
   [[nodiscard]] std::optional<Report> on_end(std::size_t node, const StreamEnd& end, NodeHealth health, TimePoint now);
   void back_off(std::size_t node, const std::string& why, TimePoint now);

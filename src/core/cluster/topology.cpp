@@ -33,12 +33,35 @@ void Topology::apply_slice(std::size_t node, const ClusterState::Change& change,
                         "the server seems to have fewer shards, "
                         "so writes to the same server shard can overlap");
   }
-  if (change.empty()) cluster_.publish(change);  // only the time of the last view is new
+  if (change.rival) warn_of_rival(node, *change.rival);
+  if (change.empty()) cluster_.publish(change);  // the time of the last view is new, and perhaps a member
   apply(change);
+  publish_members();
   // The delay defers the next slice to a later turn of the loop.
   TimerId& timer = slice_timers_[node];
   env_.timers.cancel(timer);
   if (cluster_.has_pending_slices(node)) timer = env_.timers.schedule(now + Duration{1}, {TimerKind::view, node});
+}
+
+void Topology::on_no_stream(std::size_t node, TimePoint now) {
+  cluster_.on_no_stream(node, now);
+  cluster_.publish({});
+  publish_members();
+}
+
+void Topology::publish_members() {
+  for (MemberEvent& event : cluster_.take_member_events()) env_.out.deliveries.emplace_back(std::move(event));
+}
+
+void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival) {
+  WarningEvent event;
+  event.kind = WarningKind::rival_leaders;
+  event.node = cluster_.address(node);
+  event.shard = rival.shard;
+  event.message =
+      event.node + " and " + cluster_.address(rival.node) + " both claim to lead shard " + std::to_string(rival.shard) +
+      ": if they are separate stores, reads miss confirmed writes; name the nodes of one cluster, each once";
+  env_.out.deliveries.emplace_back(std::move(event));
 }
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string_view what) {
@@ -55,9 +78,9 @@ void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::s
 
 // --- answers to requests ---
 
-void Topology::on_answer(std::size_t node) {
+void Topology::on_answer(std::size_t node, TimePoint now) {
   if (cluster_.health(node) == NodeHealth::up) return;  // the common case: avoid building the text
-  on_health(node, NodeHealth::up, "answer of " + cluster_.address(node));
+  on_health(node, NodeHealth::up, "answer of " + cluster_.address(node), now);
 }
 
 void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked,
@@ -98,6 +121,7 @@ void Topology::apply(const ClusterState::Change& change) {
   event.leaders_changed = change.leaders;
   env_.counters.cluster.leader_changes.add(change.leaders.size());
   env_.out.deliveries.emplace_back(std::move(event));
+  publish_members();
   if (!change.added.empty() || !change.removed.empty()) env_.out.actions.emplace_back(Retain{cluster_.addresses()});
   slice_timers_.resize(cluster_.index_count());
   for (const std::size_t node : change.removed) env_.timers.cancel(slice_timers_[node]);

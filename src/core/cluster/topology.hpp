@@ -23,7 +23,7 @@ struct ClusterChanges {
   bool nodes_changed = false;  ///< A node's health, id, role or incarnation has changed.
 };
 
-/// Applies views and replies to `ClusterState`, and publishes every change as a `TopologyEvent`. The session polls
+/// Applies views and replies to `ClusterState`, and publishes every change as an event. The session polls
 /// `take_changes` and updates operations and streams.
 class Topology {
  public:
@@ -43,12 +43,13 @@ class Topology {
   void on_view(std::size_t node, wire::LeaderView view, TimePoint now);
   /// The next slice of a large view is due.
   void on_view_timer(std::size_t node, TimePoint now) { apply_slice(node, cluster_.on_next_slice(node), now); }
-  void on_health(std::size_t node, NodeHealth health, std::string cause) {
-    apply(cluster_.on_health(node, health, std::move(cause)));
+  void on_health(std::size_t node, NodeHealth health, std::string cause, TimePoint now) {
+    apply(cluster_.on_health(node, health, std::move(cause), now));
   }
+  void on_no_stream(std::size_t node, TimePoint now);
 
   // Answers to requests.
-  void on_answer(std::size_t node);
+  void on_answer(std::size_t node, TimePoint now);
   void on_leader_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now,
                         Evidence evidence = Evidence::proven) {
     apply(cluster_.on_leader_answer(shard, node, asked, now, evidence));
@@ -72,6 +73,8 @@ class Topology {
  private:
   void apply(const ClusterState::Change& change);
   void apply_slice(std::size_t node, const ClusterState::Change& change, TimePoint now);
+  void publish_members();
+  void warn_of_rival(std::size_t node, const ClusterState::Rival& rival);
   void warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string_view what);
 
   Environment& env_;

@@ -36,6 +36,8 @@ class WatchOp {
   [[nodiscard]] ConnectionState state() const { return state_; }
   /// Streams that ended in a row without a single view.
   [[nodiscard]] std::uint32_t failures() const { return failures_; }
+  /// Streams that were replaced for their silence since the last view.
+  [[nodiscard]] std::uint32_t silences() const { return silences_; }
 
  private:
   Backoff reconnect_;

@@ -162,7 +162,7 @@ wire::View ReplicatedModel::view(NodeIndex node, TimePoint now) {
     }
     view.shards.push_back(std::move(shard));
   }
-  if (electing()) std::swap(view.nodes.front(), view.nodes[node]);  // The server lists itself first.
+  std::swap(view.nodes.front(), view.nodes[node]);  // The server lists itself first.
   return view;
 }
 

@@ -6,6 +6,8 @@
 
 #include <norikv/routing.hpp>
 
+#include "testing/model/gossip.hpp"
+
 namespace norikv::testing {
 namespace {
 
@@ -179,9 +181,7 @@ class Engine::Stream final : public Request {
     if (state == sent_) return engine.model_->next_view(node, time);
     sent_ = state;
     sending_ = true;
-    outbox.emplace_back([sink = view_, id, view = falsified(engine.model_->view(node, time), source.view_faults)] {
-      (*sink)(id, view);
-    });
+    outbox.emplace_back([sink = view_, id, view = engine.view_of(node, time)] { (*sink)(id, view); });
     return TimePoint::max();
   }
 
@@ -372,6 +372,26 @@ bool Engine::move_leader(std::uint32_t shard, NodeIndex node) {
   bool moved = false;
   apply_event([&] { moved = model_->move_leader(shard, node, now()); });
   return moved;
+}
+
+void Engine::set_member(const std::string& id, MemberState state, std::optional<NodeIndex> reporter) {
+  apply_event([&] {
+    for (NodeIndex node = 0; node < nodes_.size(); ++node) {
+      if (reporter && reporter != node) continue;
+      nodes_[node].members[id] = state;
+      ++nodes_[node].view_changes;
+    }
+  });
+}
+
+wire::View Engine::view_of(NodeIndex node, TimePoint time) {
+  wire::View view = model_->view(node, time);
+  for (NodeIndex peer = 0; peer < nodes_.size(); ++peer) {
+    if (!nodes_[peer].running) report_member(view, node_id(peer), MemberState::failed);
+    if (nodes_[peer].frozen) report_member(view, node_id(peer), MemberState::suspected);
+  }
+  for (const auto& [id, state] : nodes_[node].members) report_member(view, id, state);
+  return falsified(std::move(view), nodes_[node].view_faults);
 }
 
 void Engine::drop_writes(std::uint32_t shard) {

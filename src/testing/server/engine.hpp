@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -65,6 +66,7 @@ class Engine {
   void freeze(NodeIndex node);
   void thaw(NodeIndex node);
   bool move_leader(std::uint32_t shard, NodeIndex node);
+  void set_member(const std::string& id, MemberState state, std::optional<NodeIndex> reporter);
   /// The shard drops writes until `keep_writes` has been called as often.
   void drop_writes(std::uint32_t shard);
   void keep_writes(std::uint32_t shard);
@@ -100,8 +102,9 @@ class Engine {
     bool frozen = false;
     RequestMap requests;
     std::unordered_set<std::string, StringHash, std::equal_to<>> peers;  ///< Addresses that sent it a request.
+    std::map<std::string, MemberState> members;                          ///< By id, from `set_member`.
     ViewFaults view_faults;
-    std::uint64_t view_changes = 0;  ///< How often `view_faults` has changed.
+    std::uint64_t view_changes = 0;  ///< How often `members` or `view_faults` has changed.
   };
   /// Callbacks to run after the mutex is released.
   using Outbox = std::vector<UniqueFunction<void()>>;
@@ -111,6 +114,7 @@ class Engine {
   RequestId ask(NodeIndex node, Ask question, Done<T> done);
   /// Runs one step of the request and schedules the next. Returns false if the request is complete.
   bool advance(RequestId id, Request& request, Outbox& outbox);
+  [[nodiscard]] wire::View view_of(NodeIndex node, TimePoint time);
   void advance_all(Outbox& outbox);
   void on_time(RequestId id);
   /// Runs `event` under the mutex, then advances all requests.

@@ -390,9 +390,9 @@ TEST_CASE("A change counts the generation up, a view without change gives a fres
 
 TEST_CASE("A node's health is reported only when it changes") {
   Cluster cluster;
-  CHECK_FALSE(cluster.state.on_health(0, NodeHealth::up, "test").empty());
-  CHECK(cluster.state.on_health(0, NodeHealth::up, "test").empty());
-  CHECK(cluster.state.on_health(0, NodeHealth::down, "test").cause == "test");
+  CHECK_FALSE(cluster.state.on_health(0, NodeHealth::up, "test", {}).empty());
+  CHECK(cluster.state.on_health(0, NodeHealth::up, "test", {}).empty());
+  CHECK(cluster.state.on_health(0, NodeHealth::down, "test", {}).cause == "test");
 }
 
 TEST_CASE("Whatever comes, each shard's changes form a chain that ends at its leader") {

@@ -23,7 +23,7 @@ struct Part : test::CoreParts {
   std::optional<Streams::Report> fail(int status) {
     auto report = streams.on_end(0, {open(), status, "why"}, NodeHealth::up, now);
     streams.back_off(0, "why", now);
-    CHECK_FALSE(streams.on_timer(0, now += 1min));
+    CHECK_FALSE(streams.on_timer(0, NodeHealth::up, now += 1min));
     return report;
   }
 

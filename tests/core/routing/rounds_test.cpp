@@ -17,7 +17,7 @@ struct Cluster {
   ClusterState state{{"a:1", "b:1", "c:1"}, 16};
   std::vector<Breaker> breakers{3, Breaker{BreakerOptions{}}};
   Rounds rounds{state, breakers};
-  void set_down(std::size_t node) { static_cast<void>(state.on_health(node, NodeHealth::down, "test")); }
+  void set_down(std::size_t node) { static_cast<void>(state.on_health(node, NodeHealth::down, "test", {})); }
 };
 
 }  // namespace
@@ -78,7 +78,7 @@ TEST_CASE("A node that comes back in mid-round is asked in it") {
   Rotation rotation;
   CHECK(cluster.rounds.next(0, rotation, start) == 0);
   CHECK(cluster.rounds.next(0, rotation, start) == 1);
-  static_cast<void>(cluster.state.on_health(2, NodeHealth::up, "test"));
+  static_cast<void>(cluster.state.on_health(2, NodeHealth::up, "test", {}));
   CHECK_FALSE(cluster.rounds.round_over(rotation, start));
   CHECK(cluster.rounds.next(0, rotation, start) == 2);
 }

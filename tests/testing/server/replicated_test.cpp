@@ -77,10 +77,10 @@ TEST_CASE("Streams of the other nodes show a stopped node's shards without, then
   on.cluster.stop(0);
   const v1::ClusterView electing = watch.next().value();
   CHECK(leader_in(electing, 0).empty());
-  CHECK(electing.nodes(0).role() == "failed");
+  CHECK(electing.nodes(1).role() == "failed");
   CHECK(leader_in(watch.next().value(), 0) == "node1");
   REQUIRE(on.cluster.restart(0));
-  CHECK(watch.next().value().nodes(0).role() == "follower");
+  CHECK(watch.next().value().nodes(1).role() == "follower");
 }
 
 TEST_CASE("Writes go on while the leader moves, each acknowledged one is kept, and no version comes twice") {

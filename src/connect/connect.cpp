@@ -1,0 +1,189 @@
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include <uv.h>
+
+#include <norikv/client.hpp>
+
+#include "client/scope_state.hpp"
+#include "connect/shard_counter.hpp"
+#include "util/descriptors.hpp"
+#include "util/text.hpp"
+
+namespace norikv {
+namespace {
+
+// A view that changes nothing raises no event, so the cluster is polled. The server sends one view a second.
+constexpr std::uint64_t poll_milliseconds = 20;
+
+tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why) {
+  Error error;
+  error.code = code;
+  error.message = "can't find the number of shards: " + why;
+  return tl::make_unexpected(std::move(error));
+}
+
+}  // namespace
+
+namespace detail {
+
+/// Executes the steps of a `ShardCounter` with a temporary client. Owns itself until the client and its timer are
+/// closed, and calls back only then. [loop thread]
+class ShardFinder final : public Observer {
+ public:
+  static void start(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how, ShardCountCallback callback) {
+    const auto finder = std::make_shared<ShardFinder>();
+    finder->self_ = finder;
+    finder->scope_ = how.scope.state_;
+    finder->callback_ = how.scope ? tie(finder->scope_, std::move(callback)).first : std::move(callback);
+    finder->around_ = options.around_callbacks;
+    finder->timeout_ = std::min(how.timeout, max_duration);
+    finder->first_view_timeout_ = std::min(options.timeout, finder->timeout_);
+    uv_timer_init(loop, &finder->timer_);
+    finder->timer_.data = finder.get();
+    finder->open(loop, std::move(options));
+  }
+
+  void on_attempt_end(const AttemptEnd& end) override {
+    if (result_ || end.operation != read_.id() || (end.error && *end.error != ErrorCode::not_leader)) return;
+    const std::shared_ptr<const ClusterView> cluster = client_->cluster();
+    if (const NodeView* const node = cluster->node(end.node)) counter_.on_answer(*node, TimePoint::clock::now());
+  }
+
+ private:
+  using Counter = connecting::ShardCounter;
+
+  void open(uv_loop_s* loop, ClientOptions options) {
+    if (timeout_ <= Duration{0})
+      return finish(not_counted(ErrorCode::invalid_argument, "ConnectOptions::timeout must be positive"));
+    if (!options.connection.watch_topology)
+      return finish(not_counted(ErrorCode::invalid_argument, "ConnectionOptions::watch_topology is off"));
+    options.total_shards = 1;
+    // The client can't know which reads open a shard, and the server starts over if such a read is cancelled.
+    options.retry.attempt_timeout = timeout_;
+    options.log = {};  // it would warn of the wrong number of shards
+    options.observer = self_;
+    Result<Client> made = Client::create(loop, std::move(options));
+    if (!made) return finish(tl::make_unexpected(std::move(made.error())));
+    client_ = std::move(*made);
+    streams_ = client_->connections().subscribe([this](const ConnectionEvent& event) {
+      if (!event.detail.empty()) stream_error_ = "; " + event.node + ": " + event.detail;
+    });
+    client_->wait_ready({.timeout = first_view_timeout_}, [this](Result<void> ready) {
+      is_ready_ = ready.has_value();
+      if (ready) return;
+      const bool refused = ready.error().code == ErrorCode::unauthenticated;
+      finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable, ready.error().message));
+    });
+    const auto on_timer = [](uv_timer_t* timer) { static_cast<ShardFinder*>(timer->data)->poll(); };
+    uv_timer_start(&timer_, on_timer, poll_milliseconds, poll_milliseconds);
+  }
+
+  void poll() {
+    if (scope_ != nullptr && scope_->ended()) return finish(not_counted(ErrorCode::cancelled, "cancelled"));
+    if (!is_ready_) return;
+    const Counter::Step step = counter_.next(*client_->cluster());
+    if (const auto* found = std::get_if<Counter::Found>(&step)) return finish(found->shards);
+    if (std::holds_alternative<Counter::TooMany>(step))
+      return finish(not_counted(ErrorCode::not_supported, "the server has more than this client supports"));
+
+    const Duration passed = TimePoint::clock::now() - started_;
+    if (!counter_.has_begun() && passed >= first_view_timeout_)
+      return finish(
+          not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
+    if (passed >= timeout_) {
+      return finish(not_counted(ErrorCode::deadline_exceeded,
+                                "out of time after " + util::to_text(timeout_) + ", waiting for " +
+                                    (counter_.has_answer() ? "topology views" : "a read") + stream_error_));
+    }
+    if (const auto* next = std::get_if<Counter::Read>(&step)) read(next->key);
+  }
+
+  void read(const std::string& key) {
+    reading_ = Scope{};
+    read_ = client_->get(key, {.timeout = max_duration, .scope = reading_}, [this](Result<std::optional<Entry>> found) {
+      if (found || counter_.has_answer()) return;
+      finish(not_counted(found.error().code, "a read at " + found.error().node + " failed: " + found.error().message));
+    });
+  }
+
+  void finish(Result<std::uint32_t> result) {
+    if (result_) return;
+    result_ = std::move(result);
+    uv_timer_stop(&timer_);
+    if (client_) return client_->close([this] { close_timer(); });
+    close_timer();
+  }
+
+  void close_timer() {
+    uv_close(reinterpret_cast<uv_handle_t*>(&timer_),
+             [](uv_handle_t* timer) { static_cast<ShardFinder*>(timer->data)->call_back(); });
+  }
+
+  void call_back() noexcept {
+    const std::shared_ptr<ShardFinder> self = std::move(self_);
+    client_.reset();
+    const auto run = [this] {
+      if (ShardCountCallback callback = std::exchange(callback_, {})) callback(std::move(*result_));
+    };
+    if (around_) around_(run);
+    run();  // in case the hook has not
+  }
+
+  std::shared_ptr<ShardFinder> self_;
+  std::shared_ptr<ScopeState> scope_;
+  ShardCountCallback callback_;
+  decltype(ClientOptions::around_callbacks) around_;
+  const TimePoint started_ = TimePoint::clock::now();
+  Duration timeout_{};
+  Duration first_view_timeout_{};
+  uv_timer_t timer_{};
+  std::optional<Client> client_;
+  Subscription streams_;
+  std::string stream_error_;
+  bool is_ready_ = false;
+  Counter counter_;
+  Operation read_;
+  Scope reading_;
+  std::optional<Result<std::uint32_t>> result_;
+};
+
+}  // namespace detail
+
+void Client::find_total_shards(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,
+                               ShardCountCallback callback) {
+  if (loop != nullptr) return detail::ShardFinder::start(loop, std::move(options), how, std::move(callback));
+  if (callback) callback(not_counted(ErrorCode::invalid_argument, "the loop is null"));
+}
+
+Result<std::uint32_t> Client::find_total_shards(ClientOptions options, const ConnectOptions& how) {
+  uv_loop_t loop;
+  int error = uv_translate_sys_error(util::try_descriptors(4));  // libuv aborts if it gets only some of them
+  if (error == 0) error = uv_loop_init(&loop);
+  if (error != 0)
+    return not_counted(ErrorCode::unavailable, std::string{"can't create an event loop: "} + uv_strerror(error));
+  Result<std::uint32_t> result = not_counted(ErrorCode::cancelled, "the scope has ended");
+  find_total_shards(&loop, std::move(options), how, [&](Result<std::uint32_t> found) { result = std::move(found); });
+  uv_run(&loop, UV_RUN_DEFAULT);
+  uv_loop_close(&loop);
+  return result;
+}
+
+void Client::connect(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how, ConnectCallback callback) {
+  auto then = [loop, options, callback = std::move(callback)](Result<std::uint32_t> shards) mutable {
+    if (!callback) return;
+    if (!shards) return callback(tl::make_unexpected(std::move(shards.error())));
+    options.total_shards = *shards;
+    callback(create(loop, std::move(options)));
+  };
+  find_total_shards(loop, std::move(options), how, std::move(then));
+}
+
+void Client::connect(uv_loop_s* loop, ClientOptions options, ConnectCallback callback) {
+  connect(loop, std::move(options), {}, std::move(callback));
+}
+
+}  // namespace norikv

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include <norikv/cluster.hpp>
+
+#include "connect/shard_search.hpp"
+
+namespace norikv::connecting {
+
+/// Decides when `ShardSearch` may believe a view: it must be from the process that answered the read, and later than
+/// the answer. Pure; the caller polls `next` with the cluster as its client knows it.
+class ShardCounter {
+ public:
+  struct Wait {};
+  /// Replaces the previous read.
+  struct Read {
+    std::string key;
+  };
+  struct Found {
+    std::uint32_t shards = 0;
+  };
+  struct TooMany {};
+  using Step = std::variant<Wait, Read, Found, TooMany>;
+
+  [[nodiscard]] Step next(const ClusterView& cluster);
+  /// The node has answered the latest read, also if with NOT_LEADER: it has created the shard by then.
+  void on_answer(const NodeView& node, TimePoint now);
+
+  /// Whether any view has listed a shard.
+  [[nodiscard]] bool has_begun() const { return search_.has_value(); }
+  [[nodiscard]] bool has_answer() const { return answer_.has_value(); }
+
+ private:
+  struct Answer {
+    NodeView node;  // with its latest view that was counted
+    TimePoint at{};
+    std::uint32_t later_views = 0;
+  };
+  [[nodiscard]] Step begin(std::uint32_t highest);
+
+  std::optional<ShardSearch> search_;
+  std::optional<Answer> answer_;
+};
+
+}  // namespace norikv::connecting

@@ -1,0 +1,75 @@
+#include "connect/shard_search.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <string_view>
+
+#include <norikv/routing.hpp>
+
+namespace norikv::connecting {
+namespace {
+
+// Its sequence has a shard between any two powers of two up to 2^17, among them 1, 3 and 1,023. So one read leaves at
+// most one power of two possible. It is the first key of this form with these properties.
+constexpr std::string_view survey_key = "norikv-shards/98294950";
+
+// How many keys are tried for one that creates no needless shard; about a millisecond.
+constexpr std::uint32_t keys_to_try = 20'000;
+
+/// The most shards with which the key stays in the shard that it has with `shards`.
+std::uint32_t stays_until(std::string_view key, std::uint32_t shards) {
+  const std::uint32_t shard = shard_of(key, shards);
+  std::uint32_t most = ShardSearch::max_shards;
+  while (shard_of(key, most) != shard) most = shard_of(key, most);
+  return most;
+}
+
+/// The number in a range that a person would most likely choose: a power of two, else the roundest near the middle.
+std::uint32_t likeliest(std::uint32_t least, std::uint32_t most) {
+  if (std::bit_ceil(least) <= most) return std::bit_ceil(least);
+  for (std::uint32_t step = 1'000'000;; step /= 10) {
+    const std::uint32_t first = (least + step - 1) / step;
+    const std::uint32_t last = most / step;
+    if (first <= last) return (first + last) / 2 * step;
+  }
+}
+
+}  // namespace
+
+ShardSearch::ShardSearch(std::uint32_t highest) : at_least_(highest + 1) {
+  existing_.insert(highest);
+  // A server in use probably has its highest shard already.
+  key_ = highest == 0 ? std::string{survey_key} : key_through(at_least_);
+}
+
+bool ShardSearch::is_progress(std::uint32_t highest) const {
+  return highest >= at_least_ && shard_of(key_, highest + 1) == highest;
+}
+
+std::optional<std::uint32_t> ShardSearch::on_read(std::uint32_t highest) {
+  if (highest < at_least_ && shard_of(key_, at_least_ + 1) == at_least_) return at_least_;
+  at_least_ = std::max(at_least_, highest + 1);
+  existing_.insert({highest, shard_of(key_, at_least_)});
+  if (!at_most_ && key_ != survey_key) {
+    key_ = survey_key;
+    return std::nullopt;
+  }
+  const std::uint32_t bound = stays_until(key_, at_least_);
+  if (!at_most_ || *at_most_ < at_least_ || bound < *at_most_) at_most_ = bound;
+  key_ = key_through(std::max(at_least_, likeliest(at_least_, *at_most_) - 1));
+  return std::nullopt;
+}
+
+/// A key whose sequence contains `shard`; if possible one that is in an existing shard should that one not exist.
+std::string ShardSearch::key_through(std::uint32_t shard) const {
+  std::string found;
+  for (std::uint32_t number = 0; found.empty() || number < keys_to_try; ++number) {
+    const std::string key = "norikv/" + std::to_string(number);
+    if (shard_of(key, shard + 1) != shard) continue;
+    found = key;
+    if (existing_.contains(shard_of(key, shard))) break;
+  }
+  return found;
+}
+
+}  // namespace norikv::connecting

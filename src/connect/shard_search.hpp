@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace norikv::connecting {
+
+/// Chooses the keys whose reads reveal the server's number of shards. Pure.
+///
+/// As the number of shards grows, jump hash moves a key through a fixed ascending sequence of shards; the key is in the
+/// last one that exists. A read creates that shard, and the server's views list it. So if n - 1 is still the highest
+/// listed shard after the read of a key whose sequence contains n, there are exactly n. Only that ends the search. All
+/// else serves to reach the highest shard with few reads, since each new shard costs 256 MiB of disk.
+class ShardSearch {
+ public:
+  /// The limit of `ClientOptions::total_shards`.
+  static constexpr std::uint32_t max_shards = 1U << 20U;
+
+  /// Every `highest` is the highest shard in a view, and must be less than `max_shards`.
+  explicit ShardSearch(std::uint32_t highest);
+
+  /// The key to read next.
+  [[nodiscard]] const std::string& key() const { return key_; }
+  /// Whether this is the new shard that the read may have created, so that no later view is needed.
+  [[nodiscard]] bool is_progress(std::uint32_t highest) const;
+  /// Takes a view that `is_progress`, or was made after the read. Returns the number of shards once it is proven.
+  [[nodiscard]] std::optional<std::uint32_t> on_read(std::uint32_t highest);
+
+ private:
+  [[nodiscard]] std::string key_through(std::uint32_t shard) const;
+
+  std::uint32_t at_least_;
+  std::optional<std::uint32_t> at_most_;  // a hint only: `is_progress` may have seen another program's shard
+  std::set<std::uint32_t> existing_{0};
+  std::string key_;
+};
+
+}  // namespace norikv::connecting

@@ -1,0 +1,185 @@
+#include "core/cluster/members.hpp"
+
+#include <algorithm>
+#include <optional>
+
+#include "core/server_assumptions.hpp"
+#include "util/members.hpp"
+
+namespace norikv::core {
+namespace {
+
+MemberState state_of_role(const std::string& role) {
+  if (role == "suspect") return MemberState::suspected;
+  return role == "failed" ? MemberState::failed : MemberState::alive;
+}
+
+/// Whether a report that went `from` one state `to` another is newer than the member's `current` state.
+bool supersedes(MemberState current, MemberState from, MemberState to) {
+  // A node lists every member as alive when it first hears of it.
+  if (to == MemberState::alive) return (from == MemberState::left) == (current == MemberState::left);
+  // The reporter has missed the member's answer to that suspicion.
+  if (to == MemberState::failed && from == MemberState::suspected && current == MemberState::alive) return false;
+  return to > current;
+}
+
+}  // namespace
+
+void Members::on_new_stream(const std::string& reporter, TimePoint now) {
+  Reporter& source = reporters_[reporter];
+  source.first_view = now;
+  for (auto& [id, report] : source.reports) report.of_this_stream = false;
+}
+
+void Members::on_view(const std::string& reporter, std::span<const wire::Node> entries, const wire::Node* self,
+                      TimePoint now) {
+  Reporter& source = reporters_[reporter];
+  ++source.views;
+  source.id = self != nullptr ? self->id : std::string{};
+  const bool has_returned = !std::exchange(source.counts, true);
+  for (const wire::Node& entry : entries.first(std::min(entries.size(), max_per_view))) {
+    if (!entry.id.empty() && (&entry == self || entry.id != source.id)) on_entry(reporter, entry, now);
+  }
+  source.is_down = false;
+  drop_unlisted(reporter, now);
+  if (has_returned) {
+    for (Entry& member : members_) review(member, now);
+  }
+  forget_departed();
+}
+
+void Members::on_lost(const std::string& reporter, Loss loss, TimePoint now) {
+  const auto source = reporters_.find(reporter);
+  if (source == reporters_.end()) return;
+  source->second.counts = false;
+  source->second.is_down = loss == Loss::down;
+  if (loss == Loss::removed) reporters_.erase(source);
+  for (Entry& member : members_) review(member, now);
+  forget_departed();
+}
+
+void Members::on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now) {
+  Reporter& source = reporters_.at(reporter);
+  Report& report = source.reports[entry.id];
+  if (report.view == source.views) return;  // listed twice
+  const bool is_self = entry.id == source.id;
+  const MemberState state = is_self ? MemberState::alive : state_of_role(entry.role);
+  const Report before = std::exchange(report, {state, true, source.views});
+  const auto [place, is_new] = members_.try_emplace(entry.id);
+  Member& member = place->second;
+  if (!before.of_this_stream && (is_self || member.state == MemberState::left)) member.address = entry.address;
+
+  if (is_new) {
+    change(*place, state, now);
+    member.spread_by = {};  // it has no earlier state that a reporter could be late with
+  } else if (is_self && member.state != MemberState::alive) {
+    // A view that was already on its way proves nothing, and a node that has left may still send some.
+    const bool is_still_there = member.state != MemberState::left && now >= member.spread_by;
+    if (!before.of_this_stream || source.is_down || is_still_there) change(*place, state, now);
+  } else if (state != before.state) {
+    // A node that has just started lists all members that there ever were, as alive. And the suspicions in a first view
+    // can be of any age.
+    const bool is_starting = now < source.first_view + server::gossip_delay;
+    const bool outdated = is_starting && (state == MemberState::alive || is_reporter(entry.id));
+    if (before.of_this_stream)
+      on_changed_report(*place, reporter, before.state, state, now);
+    else if (!outdated)
+      on_changed_report(*place, reporter, MemberState::left, state, now);
+  }
+  if (state != before.state || !before.of_this_stream) review(*place, now);
+}
+
+void Members::drop_unlisted(const std::string& reporter, TimePoint now) {
+  Reporter& source = reporters_.at(reporter);
+  // A restarted node needs some time to hear of its peers. That it never does is no sign that they have left.
+  const bool is_starting = now < source.first_view + server::gossip_delay && source.reports.size() <= max_per_view;
+  for (auto place = source.reports.begin(); place != source.reports.end();) {
+    const Report report = place->second;
+    if (report.view == source.views || (!report.of_this_stream && is_starting)) {
+      ++place;
+      continue;
+    }
+    Entry& member = *members_.find(place->first);
+    place = source.reports.erase(place);
+    if (report.of_this_stream) on_changed_report(member, reporter, report.state, MemberState::left, now);
+    review(member, now);
+  }
+}
+
+void Members::on_changed_report(Entry& member, const std::string& reporter, MemberState from, MemberState to,
+                                TimePoint now) {
+  Member& known = member.second;
+  const auto is_up_to_date = [&] { return std::ranges::count(known.up_to_date, reporter) > 0; };
+  if (to != known.state && supersedes(known.state, from, to) && (now >= known.spread_by || is_up_to_date()))
+    change(member, to, now);
+  if (now < known.spread_by && util::change_between(from, to) == known.last_change && !is_up_to_date())
+    known.up_to_date.push_back(reporter);
+}
+
+/// Replaces a state that no reporter supports any more by the worst one that is reported.
+void Members::review(Entry& member, TimePoint now) {
+  changed_ = true;
+  const std::string& id = member.first;
+  const MemberState current = member.second.state;
+  if (!is_listed(id)) {
+    if (current != MemberState::left) change(member, MemberState::left, now);
+    if (std::ranges::count(departed_, id) == 0) departed_.push_back(id);
+    return;
+  }
+  std::optional<MemberState> worst;
+  bool is_down = false;
+  for (const auto& [address, source] : reporters_) {
+    is_down = is_down || (source.is_down && source.id == id);
+    if (!source.counts) continue;
+    const auto report = source.reports.find(id);
+    const MemberState state = report == source.reports.end() ? MemberState::left : report->second.state;
+    if (state == current) return;
+    if (state != MemberState::left) worst = std::max(worst.value_or(state), state);
+  }
+  if (!worst && is_down) worst = MemberState::failed;
+  if (!worst) return;
+  if (*worst > current || (*worst == MemberState::alive && !is_down)) change(member, *worst, now);
+}
+
+void Members::change(Entry& member, MemberState state, TimePoint now) {
+  Member& known = member.second;
+  known.last_change = util::change_between(std::exchange(known.state, state), state);
+  known.spread_by = now + server::gossip_delay;
+  known.up_to_date.clear();
+  events_.push_back({EventKind::change, known.last_change, view_of(member)});
+  changed_ = true;
+}
+
+void Members::forget_departed() {
+  for (; departed_.size() > max_departed; departed_.pop_front()) {
+    if (!is_listed(departed_.front())) members_.erase(departed_.front());
+  }
+}
+
+bool Members::is_listed(const std::string& id) const {
+  return std::ranges::any_of(reporters_, [&](const auto& each) { return each.second.reports.contains(id); });
+}
+
+bool Members::is_reporter(const std::string& id) const {
+  return std::ranges::any_of(reporters_, [&](const auto& each) { return each.second.counts && each.second.id == id; });
+}
+
+MemberView Members::view_of(const Entry& member) const {
+  MemberView view{member.first, member.second.address, member.second.state, {}};
+  for (const auto& [address, source] : reporters_) {
+    const auto report = source.reports.find(view.id);
+    const MemberState state = report == source.reports.end() ? MemberState::left : report->second.state;
+    if (source.counts && state == view.state) view.reported_by.push_back(address);
+  }
+  return view;
+}
+
+std::vector<MemberView> Members::list() const {
+  std::vector<MemberView> views;
+  for (const Entry& member : members_) {
+    if (member.second.state != MemberState::left) views.push_back(view_of(member));
+  }
+  return views;
+}
+
+}  // namespace norikv::core

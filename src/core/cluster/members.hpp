@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <norikv/cluster.hpp>
+
+#include "wire/wire.hpp"
+
+namespace norikv::core {
+
+/// Merges the member lists of all topology streams into one state per member; `Client::members` states the rule.
+///
+/// It follows changes of reports and takes no vote, because NoriKV 0.1.0 passes each piece of gossip on only once: any
+/// number of nodes can keep an outdated state for ever. A reporter is a node of `ClusterState`, named by its address.
+class Members {
+ public:
+  /// Further entries of one view are ignored.
+  static constexpr std::size_t max_per_view = 4096;
+  /// How many members that no view lists any more are remembered, so that a restarted node can't bring them back.
+  static constexpr std::size_t max_departed = 256;
+
+  /// The reporter's next view may come from a new process.
+  void on_new_stream(const std::string& reporter, TimePoint now);
+  /// `self`: the reporter's own entry among `entries`, or null.
+  void on_view(const std::string& reporter, std::span<const wire::Node> entries, const wire::Node* self, TimePoint now);
+
+  enum class Loss : std::uint8_t { refuses_stream, down, removed };
+  /// The reporter's last view no longer counts.
+  void on_lost(const std::string& reporter, Loss loss, TimePoint now);
+
+  [[nodiscard]] std::vector<MemberEvent> take_events() { return std::exchange(events_, {}); }
+  /// Whether `list` may have changed since the last call.
+  [[nodiscard]] bool take_changed() { return std::exchange(changed_, false); }
+  /// The members that have not left, sorted by id.
+  [[nodiscard]] std::vector<MemberView> list() const;
+  /// Including those that have left.
+  [[nodiscard]] std::size_t kept() const { return members_.size(); }
+
+ private:
+  struct Report {
+    MemberState state = MemberState::left;
+    bool of_this_stream = false;
+    std::uint64_t view = 0;  // the last one that had it
+  };
+  struct Reporter {
+    std::string id;
+    std::map<std::string, Report> reports;  // by member id
+    std::uint64_t views = 0;
+    TimePoint first_view{};  // of its current stream
+    bool counts = false;
+    bool is_down = false;
+  };
+  struct Member {
+    std::string address;
+    MemberState state = MemberState::left;
+    MemberChange last_change = MemberChange::left;
+    // Until then the last change may still be spreading, and only the reporters that have it are believed.
+    TimePoint spread_by{};
+    std::vector<std::string> up_to_date;
+  };
+  using Entry = std::pair<const std::string, Member>;
+
+  void on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now);
+  void drop_unlisted(const std::string& reporter, TimePoint now);
+  void on_changed_report(Entry& member, const std::string& reporter, MemberState from, MemberState to, TimePoint now);
+  void review(Entry& member, TimePoint now);
+  void change(Entry& member, MemberState state, TimePoint now);
+  void forget_departed();
+  [[nodiscard]] MemberView view_of(const Entry& member) const;
+  [[nodiscard]] bool is_reporter(const std::string& id) const;
+  [[nodiscard]] bool is_listed(const std::string& id) const;
+
+  std::map<std::string, Reporter> reporters_;  // by address
+  std::map<std::string, Member> members_;      // by id
+  std::deque<std::string> departed_;           // oldest first
+  std::vector<MemberEvent> events_;
+  bool changed_ = false;
+};
+
+}  // namespace norikv::core
