@@ -42,6 +42,10 @@ const CLI::Option* add_allow_large(CLI::App& app) {
                   fmt::format("Allow entries over {} bytes, if the server supports them", LimitOptions{}.entry_bytes));
 }
 
+const CLI::Option* add_repeatable(CLI::App& app) {
+  return add_flag(app, "--repeatable", "Repeat after an unknown outcome; may undo another's newer write");
+}
+
 Entry put_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "put", "Store a value", help::put_more);
   const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
@@ -51,6 +55,7 @@ Entry put_entry(CLI::App& program) {
   const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
   const CLI::Option* token =
       add_text(app, "--idempotency-key", "K", "Lets the server drop duplicates; never reuse K for another write");
+  const CLI::Option* repeatable = add_repeatable(app);
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Put put{settings.target(own), *given(key), given(value), {}, {}, given(token), is_given(large)};
@@ -58,6 +63,9 @@ Entry put_entry(CLI::App& program) {
             if (const auto text = given(ttl)) put.ttl = checked("--ttl", parse_duration(*text));
             if (const auto text = given(condition)) put.if_version = checked("--if-version", parse_version(*text));
             if (put.idempotency_key == "") throw UsageError{"--idempotency-key: must not be empty"};
+            put.repeatable = is_given(repeatable);
+            if (put.repeatable && (put.if_version || put.idempotency_key))
+              throw UsageError{"--repeatable can't be combined with --if-version or --idempotency-key"};
             return put;
           }};
 }
@@ -77,12 +85,29 @@ Entry get_entry(CLI::App& program) {
 Entry del_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "del", "Remove a key", help::del_more);
   const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
+  const CLI::Option* repeatable = add_repeatable(app);
   const SharedOptions own = SharedOptions::all(app);
-  return {&app, own, [=](const Settings& settings) -> Command { return Del{settings.target(own), *given(key)}; }};
+  return {&app, own, [=](const Settings& settings) -> Command {
+            return Del{settings.target(own), *given(key), is_given(repeatable)};
+          }};
+}
+
+Entry count_shards_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "count-shards", "Find the server's number of shards", help::count_shards_more);
+  SharedOptions own;
+  own.add_nodes(app);
+  own.add_timeout(app, "How long to wait for a node; the search may take 60s [5s]");
+  own.add_json(app);
+  own.add_security(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            CountShards count{settings.target(own)};
+            count.target.find_shards = true;
+            return count;
+          }};
 }
 
 Entry watch_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "watch", "Print changes of nodes and leaders", help::watch_more);
+  CLI::App& app = add_command(program, "watch", "Print changes of members, nodes and leaders", help::watch_more);
   SharedOptions own;
   own.add_nodes(app);
   own.add_shards(app);
@@ -196,6 +221,7 @@ Entry bench_entry(CLI::App& program) {
       add_text(app, "--transport", "NAME", fmt::format("grpc or h2 [{}]", to_string(default_transport())));
   const CLI::Option* writes =
       add_text(app, "--writes-per-shard", "N", "Concurrent writes per shard [256]; 0: no limit");
+  const CLI::Option* repeatable = add_repeatable(app);
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Bench bench{settings.target(own)};
@@ -215,6 +241,7 @@ Entry bench_entry(CLI::App& program) {
             if (const auto text = given(transport)) bench.transport = checked("--transport", parse_transport(*text));
             if (const auto text = given(prefix)) bench.prefix = *text;
             if (bench.prefix.size() > 1000) throw UsageError{"--prefix: is longer than 1000 bytes"};
+            bench.repeatable = is_given(repeatable);
             bench.allow_large = is_given(large);
             const std::size_t longest_key = bench.prefix.size() + std::to_string(bench.keys - 1).size();
             if (const auto too_large = check_entry(longest_key + bench.value_bytes, bench.allow_large)) {
@@ -233,8 +260,8 @@ class Grammar {
     app_.set_version_flag("--version", fmt::format("norikv {}", version()), "Print the version and exit");
     app_.get_formatter()->column_width(32);
     program_ = SharedOptions::all(app_);
-    for (const auto make :
-         {put_entry, get_entry, del_entry, status_entry, watch_entry, serve_entry, shard_entry, bench_entry}) {
+    for (const auto make : {put_entry, get_entry, del_entry, status_entry, watch_entry, serve_entry, shard_entry,
+                            bench_entry, count_shards_entry}) {
       entries_.push_back(make(app_));
     }
   }

@@ -10,6 +10,7 @@ inline constexpr const char* program_more =
     R"(--nodes, --shards, --timeout and --json may appear before or after the command.
 A key or value that begins with a dash goes after `--`: norikv put -- -key -value
 TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
+--shards auto runs count-shards first, which takes seconds and can create shards.
 
 Environment (options take precedence; empty = not set):
   NORIKV_NODES    HOST:PORT,... as --nodes
@@ -46,19 +47,29 @@ inline constexpr const char* del_more =
 
 inline constexpr const char* status_more =
     R"(Prints for each node its health, the round trip of a read and the number of shards it leads, then
-the shards without a leader, and what to do about each problem. Exit code 1: there is a problem.
-It creates no shards. Shards that do not exist on any node yet are "unused".
+the shards without a leader, how many nodes have each shard, the members that the nodes report, and
+what to do about each problem. Exit code 1: there is a problem. It creates no shards, except with
+--shards auto. Shards that do not exist on any node yet are "unused".
 
 --watch repeats this: on a terminal every second in place, elsewhere after each change.
 --json: {"well":false,"nodes":[{"address":"a:1","health":"up","round_trip_us":312,"leads":[0,3]}],
-"without_leader":[2],"unused":1020,"problems":["..."]}; null = not known)";
+"without_leader":[2],"unused":1020,"problems":["..."],"copies":[{"nodes":1,"shards":[0,2,3]}],
+"members":[{"id","address","state","reported_by":["a:1"]}]}; null = not known)";
 
 inline constexpr const char* watch_more =
     R"(Prints one line per event until SIGINT or SIGTERM, then exits with 0. The first line is the current
 state: the nodes and the known leaders.
 --json: {"event":"replay"|"change","generation":1,"cause":"...","nodes":[{"address","id","role",
 "health"}],"leaders":[{"shard":0,"before":null,"after":"127.0.0.1:7447","source":"view"}]}; a
-replay has all known leaders, a change those that changed. Warnings go to stderr.)";
+replay has all known leaders, a change those that changed. A member's line is {"event":"member",
+"change":"joined"|"suspected"|"failed"|"recovered"|"left","member":{"id","address","state",
+"reported_by"}}. Warnings go to stderr.)";
+
+inline constexpr const char* count_shards_more =
+    R"(Reads a few keys, and sees which shards the server lists afterwards. That takes some seconds, and can
+create shards of 256 MiB each: at most 4 if the number is a power of two. To do it only once:
+  export NORIKV_SHARDS=$(norikv count-shards)
+--json: {"shards":1024})";
 
 inline constexpr const char* serve_more = R"(Serves an empty cluster in memory, on 127.0.0.1, until SIGINT or SIGTERM.
 Prints `listening 127.0.0.1:PORT` per node once all of them listen.

@@ -28,6 +28,7 @@ struct Target {
   std::string token{};
   std::string token_file{};
   bool token_in_plaintext = false;
+  bool find_shards = false;  ///< --shards auto: `shards` is replaced before the command runs.
 };
 
 struct Put {
@@ -38,6 +39,7 @@ struct Put {
   std::optional<Version> if_version;
   std::optional<std::string> idempotency_key;
   bool allow_large = false;  ///< Permits entries above the default of LimitOptions::entry_bytes.
+  bool repeatable = false;
 };
 
 struct Get {
@@ -49,6 +51,11 @@ struct Get {
 struct Del {
   Target target;
   std::string key;
+  bool repeatable = false;
+};
+
+struct CountShards {
+  Target target;
 };
 
 struct Watch {
@@ -86,6 +93,7 @@ struct Bench {
   std::optional<std::uint32_t> writes_per_shard{};  ///< nullopt = the value of `norikv::pipelined`.
   std::string prefix = "norikv-bench/";
   bool allow_large = false;  ///< As in `Put`.
+  bool repeatable = false;
 };
 
 struct Shard {
@@ -105,7 +113,7 @@ struct Show {
 
 struct Invocation {
   bool json = false;
-  std::variant<Put, Get, Del, Watch, Status, Serve, Shard, Bench, Show> command;
+  std::variant<Put, Get, Del, Watch, Status, Serve, Shard, Bench, Show, CountShards> command;
 };
 
 }  // namespace norikv::cli

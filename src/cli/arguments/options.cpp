@@ -32,7 +32,7 @@ void SharedOptions::add_nodes(CLI::App& app) {
 }
 
 void SharedOptions::add_shards(CLI::App& app) {
-  shards = add_text(app, "--shards", "N", "The server's number of shards [NORIKV_SHARDS; 1024]");
+  shards = add_text(app, "--shards", "N", "The server's number of shards, or auto [NORIKV_SHARDS; 1024]");
 }
 
 void SharedOptions::add_timeout(CLI::App& app, const char* help) { timeout = add_text(app, "--timeout", "TIME", help); }
@@ -67,12 +67,17 @@ SharedOptions SharedOptions::all(CLI::App& app) {
 
 std::uint32_t Settings::shards(const SharedOptions& own) const {
   const auto found = look_up(own.shards, program_.shards, "--shards", "NORIKV_SHARDS");
+  if (found && trimmed(found->text) == "auto")
+    throw UsageError{found->source + ": this command asks no server, so it needs a number: see norikv count-shards"};
   return found ? checked(found->source, parse_number(trimmed(found->text), 1, most_shards))
                : ClientOptions{}.total_shards;
 }
 
 Target Settings::target(const SharedOptions& own, Duration timeout) const {
-  Target target{{"127.0.0.1:7447"}, "the default", shards(own), timeout};
+  Target target{{"127.0.0.1:7447"}, "the default", ClientOptions{}.total_shards, timeout};
+  const auto count = look_up(own.shards, program_.shards, "--shards", "NORIKV_SHARDS");
+  target.find_shards = count && trimmed(count->text) == "auto";
+  if (!target.find_shards) target.shards = shards(own);
   if (const auto found = look_up(own.nodes, program_.nodes, "--nodes", "NORIKV_NODES")) {
     target.nodes = split_nodes(found->text);
     if (target.nodes.empty())

@@ -32,6 +32,7 @@ ClientOptions options_of(const Bench& bench) {
   options.connection.transport = bench.transport;
   options.limits = limits_of(bench.allow_large);
   options.writes = pipelined;
+  options.writes.repeatable = bench.repeatable;
   if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;
   // Raise the client's limits so that they do not affect the measurement.
   options.writes.queued_per_shard = std::max(options.writes.queued_per_shard, bench.in_flight);

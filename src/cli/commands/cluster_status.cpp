@@ -59,6 +59,41 @@ std::string no_leader(const ClusterStatus& status) {
                                   : "start all nodes, and name them with --nodes");
 }
 
+std::map<std::uint32_t, Shards> copies_of(const std::vector<NodeReport>& nodes, std::uint32_t shards) {
+  std::map<std::uint32_t, Shards> copies;
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+    const auto count = std::ranges::count_if(
+        nodes, [shard](const NodeReport& node) { return has_view(node) && node.view->shards[shard].listed; });
+    if (count > 0) copies[static_cast<std::uint32_t>(count)].push_back(shard);
+  }
+  return copies;
+}
+
+/// As `Client::members` judges first reports: a node that sends views is alive, otherwise the worst report counts.
+std::vector<MemberView> members_of(std::vector<NodeReport> nodes) {
+  std::erase_if(nodes, [](const NodeReport& node) { return !has_view(node); });
+  std::map<std::string, MemberView> by_id;
+  for (const NodeReport& node : nodes) {
+    for (const MemberView& member : node.view->members) {
+      MemberView& worst = by_id.try_emplace(member.id, member).first->second;
+      worst.state = std::max(worst.state, member.state);
+    }
+  }
+  for (const NodeReport& node : nodes) {
+    if (const MemberView* const self = node.view->member(view_of(node).id)) by_id[self->id] = *self;
+  }
+  std::vector<MemberView> members;
+  for (auto& [id, member] : by_id) {
+    member.reported_by.clear();
+    for (const NodeReport& node : nodes) {
+      const MemberView* const report = node.view->member(id);
+      if (report != nullptr && report->state == member.state) member.reported_by.push_back(node.address);
+    }
+    members.push_back(std::move(member));
+  }
+  return members;
+}
+
 }  // namespace
 
 ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) {
@@ -90,6 +125,14 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
   if (!several_leaders.empty()) {
     status.problems.push_back(
         fmt::format("several leaders for {}: name the nodes of one cluster only", shards_text(several_leaders)));
+  }
+  status.copies = copies_of(nodes, target.shards);
+  status.members = members_of(nodes);
+  const auto answering = std::ranges::count_if(nodes, has_view);
+  if (answering > 1 && several_leaders.empty() && status.copies.contains(1)) {
+    status.problems.push_back(
+        fmt::format("only 1 of {} nodes has {}: give each node all nodes as seed_nodes, or run a single node",
+                    answering, shards_text(status.copies[1])));
   }
   return status;
 }

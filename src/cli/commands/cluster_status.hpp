@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,9 @@ struct ClusterStatus {
   std::vector<std::uint32_t> without_leader;  ///< Ascending; only shards that exist.
   std::uint32_t unused = 0;                   ///< Shards that no node has.
   std::vector<std::string> problems;          ///< Each says what is wrong and what to do.
+  /// The shards that exist, ascending, by the number of nodes that have them. Only nodes that send views count.
+  std::map<std::uint32_t, std::vector<std::uint32_t>> copies;
+  std::vector<MemberView> members;  ///< Sorted by id.
 
   [[nodiscard]] bool healthy() const { return problems.empty(); }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;

@@ -16,6 +16,7 @@ enum class Format : bool { text, json };
 [[nodiscard]] Outcome<void> run(const Status& status, Format format);
 [[nodiscard]] Outcome<void> run(const Serve& serve, Format format);
 [[nodiscard]] Outcome<void> run(const Shard& shard, Format format);
+[[nodiscard]] Outcome<void> run(const CountShards& count, Format format);
 [[nodiscard]] Outcome<void> run(const Bench& bench, Format format);
 [[nodiscard]] Outcome<void> run(const Show& show, Format format);
 

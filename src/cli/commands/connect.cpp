@@ -1,5 +1,6 @@
 #include "cli/commands/connect.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -29,6 +30,27 @@ TokenSource from_file(std::string path) {
   };
 }
 
+ClientOptions options_for(const Target& target, ClientOptions options) {
+  options.nodes = target.nodes;
+  options.total_shards = target.shards;
+  options.timeout = target.timeout;
+  options.tls = target.tls;
+  if (!target.token.empty()) options.tokens.source = always(target.token);
+  if (!target.token_file.empty()) options.tokens.source = from_file(target.token_file);
+  options.tokens.allow_plaintext = target.token_in_plaintext;
+  return options;
+}
+
+Failure connect_failure(Error error, const Target& target) {
+  Failure failure = client_failure(std::move(error), target);
+  // In `ClientOptions::nodes[0] "host": reason`, replace the field name with the option or variable that the user set.
+  const std::size_t text = failure.message.find('"');
+  if (failure.message.starts_with("ClientOptions::nodes[") && text != std::string::npos) {
+    failure.message = fmt::format("{}: {}", target.nodes_source, failure.message.substr(text));
+  }
+  return failure;
+}
+
 }  // namespace
 
 LimitOptions limits_of(bool allow_large) {
@@ -47,26 +69,28 @@ Outcome<Target> with_reusable_token(Target target) {
   return target;
 }
 
+Outcome<Target> with_shard_count(const Target& target) {
+  if (!target.find_shards) return target;
+  Outcome<Target> resolved = with_reusable_token(target);
+  if (!resolved) return resolved;
+  const ConnectOptions how{.timeout = std::max(target.timeout, ConnectOptions{}.timeout)};
+  Result<std::uint32_t> shards = Client::find_total_shards(options_for(*resolved, {}), how);
+  if (!shards) {
+    Failure failure = connect_failure(shards.error(), target);
+    if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(shards.error().message);
+    return tl::unexpected(std::move(failure));
+  }
+  resolved->shards = *shards;
+  return resolved;
+}
+
 Outcome<Client> connect(const Target& target, ClientOptions options) {
-  options.nodes = target.nodes;
-  options.total_shards = target.shards;
-  options.timeout = target.timeout;
-  options.tls = target.tls;
   // Read the token file now: the client's token source can neither block on a pipe nor report a usage error.
   Outcome<Target> resolved = with_reusable_token(target);
   if (!resolved) return tl::unexpected(std::move(resolved.error()));
-  if (!resolved->token.empty()) options.tokens.source = always(std::move(resolved->token));
-  if (!resolved->token_file.empty()) options.tokens.source = from_file(std::move(resolved->token_file));
-  options.tokens.allow_plaintext = target.token_in_plaintext;
-  Result<Client> made = Client::create(std::move(options));
-  if (made) return std::move(*made);
-  Failure failure = client_failure(std::move(made.error()), target);
-  // In `ClientOptions::nodes[0] "host": reason`, replace the field name with the option or variable that the user set.
-  const std::size_t text = failure.message.find('"');
-  if (failure.message.starts_with("ClientOptions::nodes[") && text != std::string::npos) {
-    failure.message = fmt::format("{}: {}", target.nodes_source, failure.message.substr(text));
-  }
-  return tl::unexpected(std::move(failure));
+  Result<Client> made = Client::create(options_for(*resolved, std::move(options)));
+  if (!made) return tl::unexpected(connect_failure(std::move(made.error()), target));
+  return std::move(*made);
 }
 
 }  // namespace norikv::cli

@@ -14,6 +14,9 @@ namespace norikv::cli {
 /// clients can use it. Fails if the token is unreadable or invalid.
 [[nodiscard]] Outcome<Target> with_reusable_token(Target target);
 
+/// Finds the number of shards, if the target asks for that.
+[[nodiscard]] Outcome<Target> with_shard_count(const Target& target);
+
 /// Creates a client with its own thread. The settings of `target` override those in `options`. Fails if the target is
 /// invalid.
 [[nodiscard]] Outcome<Client> connect(const Target& target, ClientOptions options = {});

@@ -1,9 +1,8 @@
-#include <future>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include <norikv/client.hpp>
+#include <norikv/future.hpp>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/commands/commands.hpp"
@@ -13,17 +12,6 @@
 
 namespace norikv::cli {
 namespace {
-
-/// Calls `submit` with a callback and blocks until the client's thread has invoked it.
-template <class T, class Submit>
-Outcome<T> wait_for(const Target& target, Submit submit) {
-  std::promise<Result<T>> promise;
-  std::future<Result<T>> future = promise.get_future();
-  submit([promise = std::move(promise)](Result<T> result) mutable { promise.set_value(std::move(result)); });
-  Result<T> result = future.get();
-  if (!result) return tl::unexpected(client_failure(std::move(result.error()), target));
-  return std::move(*result);
-}
 
 std::string version_json(const std::string& key, Version version) {
   return JsonObject{}.bytes("key", key).text("version", to_text(version)).str() + '\n';
@@ -36,6 +24,7 @@ PutOptions options_of(const Put& put, TimePoint deadline) {
   PutOptions options;
   options.deadline = deadline;
   options.ttl = put.ttl;
+  options.repeatable = put.repeatable;
   if (put.if_version) options.precondition = at(*put.if_version);
   if (put.idempotency_key) options.idempotency_key = *put.idempotency_key;
   return options;
@@ -52,9 +41,8 @@ Outcome<void> run(const Put& put, Format format) {
   const TimePoint deadline = deadline_of(put.target);
   Outcome<Client> client = connect(put.target, {.limits = limits_of(put.allow_large)});
   if (!client) return tl::unexpected(std::move(client.error()));
-  const auto written = wait_for<Written>(
-      put.target, [&](PutCallback done) { client->put(put.key, *value, options_of(put, deadline), std::move(done)); });
-  if (!written) return tl::unexpected(written.error());
+  const auto written = future::put(*client, put.key, *value, options_of(put, deadline)).get();
+  if (!written) return tl::unexpected(client_failure(written.error(), put.target));
   return write_stdout(format == Format::json ? version_json(put.key, written->version)
                                              : to_text(written->version) + '\n');
 }
@@ -65,9 +53,8 @@ Outcome<void> run(const Get& get, Format format) {
   Outcome<Client> client = connect(get.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   options.consistency = get.consistency;
-  const auto found = wait_for<std::optional<Entry>>(
-      get.target, [&](GetCallback done) { client->get(get.key, options, std::move(done)); });
-  if (!found) return tl::unexpected(found.error());
+  const auto found = future::get(*client, get.key, options).get();
+  if (!found) return tl::unexpected(client_failure(found.error(), get.target));
   if (!*found) return tl::unexpected(missing_key_failure());
   const Entry& entry = **found;
   if (format == Format::json) {
@@ -81,11 +68,11 @@ Outcome<void> run(const Get& get, Format format) {
 Outcome<void> run(const Del& del, Format format) {
   RemoveOptions options;
   options.deadline = deadline_of(del.target);
+  options.repeatable = del.repeatable;
   Outcome<Client> client = connect(del.target);
   if (!client) return tl::unexpected(std::move(client.error()));
-  const auto removed =
-      wait_for<Removed>(del.target, [&](RemoveCallback done) { client->remove(del.key, options, std::move(done)); });
-  if (!removed) return tl::unexpected(removed.error());
+  const auto removed = future::remove(*client, del.key, options).get();
+  if (!removed) return tl::unexpected(client_failure(removed.error(), del.target));
   return format == Format::json ? write_stdout(version_json(del.key, removed->version)) : Outcome<void>{};
 }
 

@@ -28,6 +28,12 @@ Outcome<void> run(const Shard& shard, Format format) {
   return write_stdout(lines);
 }
 
+Outcome<void> run(const CountShards& count, Format format) {
+  const std::uint32_t shards = count.target.shards;
+  return write_stdout((format == Format::json ? JsonObject{}.number("shards", shards).str() : fmt::to_string(shards)) +
+                      '\n');
+}
+
 Outcome<void> run(const Show& show, Format /*format*/) { return write_stdout(show.text); }
 
 }  // namespace norikv::cli

@@ -75,6 +75,9 @@ Outcome<void> run(const Watch& watch, Format format) {
   const Subscription events = client->topology().subscribe([&lines, json](const TopologyEvent& event) {
     lines.push({json ? to_json(event) : to_line(event), false});
   });
+  const Subscription members = client->members().subscribe([&lines, json](const MemberEvent& event) {
+    lines.push({json ? to_json(event) : to_line(event), false});
+  });
   stop.listen();
   return print_until_stopped(stop, lines);
 }

@@ -112,6 +112,33 @@ std::string to_json(const TopologyEvent& event) {
       .str();
 }
 
+std::string to_line(const MemberEvent& event) {
+  const MemberView& member = event.member;
+  const std::string source = member.reported_by.empty()
+                                 ? "no node reports on it"
+                                 : fmt::format("reported by {}", fmt::join(member.reported_by, ", "));
+  return one_line(fmt::format("member {} {}: {} ({})", member.id, to_string(event.change), member.address, source));
+}
+
+std::string to_json(const MemberEvent& event) {
+  return JsonObject{}
+      .text("event", "member")
+      .text("change", to_string(event.change))
+      .raw("member", to_json(event.member))
+      .str();
+}
+
+std::string to_json(const MemberView& member) {
+  std::vector<std::string> reporters(member.reported_by.size());
+  std::ranges::transform(member.reported_by, reporters.begin(), json_string);
+  return JsonObject{}
+      .text("id", member.id)
+      .text("address", member.address)
+      .text("state", to_string(member.state))
+      .raw("reported_by", fmt::format("[{}]", fmt::join(reporters, ",")))
+      .str();
+}
+
 std::string to_line(const WarningEvent& event) {
   return one_line(fmt::format("norikv: warning: {}", message_of(event)));
 }

@@ -12,6 +12,11 @@ namespace norikv::cli {
 [[nodiscard]] std::string to_line(const TopologyEvent& event);
 [[nodiscard]] std::string to_json(const TopologyEvent& event);
 
+/// "member ID CHANGE: ADDRESS (reported by NODE, ...)".
+[[nodiscard]] std::string to_line(const MemberEvent& event);
+[[nodiscard]] std::string to_json(const MemberEvent& event);
+[[nodiscard]] std::string to_json(const MemberView& member);
+
 [[nodiscard]] std::string to_line(const WarningEvent& event);
 [[nodiscard]] std::string to_json(const WarningEvent& event);
 

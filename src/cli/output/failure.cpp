@@ -50,9 +50,11 @@ bool never_connected(const Error& error) {
 
 bool was_refused(const Attempt& attempt) { return attempt.detail.find("refused") != std::string::npos; }
 
-// The library reports these three causes only in its texts.
+// The library reports these causes only in its texts.
 bool is_from_proxy(const Attempt& attempt) { return attempt.detail.find("A proxy answered") != std::string::npos; }
 bool waited_for_opening(const Error& error) { return error.message.find("being opened") != std::string::npos; }
+bool found_no_leader(const Error& error) { return error.message.find("answers leads") != std::string::npos; }
+bool has_wrong_shards(const Error& error) { return error.message.find("total_shards, or") != std::string::npos; }
 bool was_never_stored(const Error& error) { return error.message.find("never stored") != std::string::npos; }
 
 std::string opening_message(const Error& error, const Target& target) {
@@ -83,6 +85,17 @@ std::string timeout_message(const Error& error, const Target& target) {
 std::string no_leader_message(const Error& error, const Target& target) {
   const std::string shard = error.shard ? fmt::format("shard {}", *error.shard) : std::string{"the key's shard"};
   if (error.maybe_applied) return fmt::format("{} lost its leader during the write", shard);
+  if (target.nodes.size() > 1) {
+    std::vector<std::string> silent = target.nodes;
+    for (const Attempt& attempt : error.attempts) {
+      if (attempt.outcome == ErrorCode::not_leader) std::erase(silent, attempt.node);
+    }
+    return fmt::format(
+        "no node leads {}, after {} attempts in {}{}: see `norikv status`; NoriKV 0.1.0 elects a leader only as a "
+        "single node",
+        shard, error.attempts_made, to_text(target.timeout),
+        silent.empty() ? "" : fmt::format(" (no answer from {})", fmt::join(silent, ", ")));
+  }
   return fmt::format(
       "no node leads {}, after {} attempts in {}: check that --nodes names all nodes and that the server has {} "
       "shards, else pass --shards",
@@ -108,7 +121,7 @@ std::string mismatch_message(const Error& error) {
 }
 
 std::string message_of(const Error& error, const Target& target) {
-  if (was_never_stored(error)) return error.message;
+  if (was_never_stored(error) || has_wrong_shards(error)) return error.message;
   switch (error.code) {
     case ErrorCode::precondition_failed:
       return mismatch_message(error);
@@ -116,7 +129,7 @@ std::string message_of(const Error& error, const Target& target) {
     case ErrorCode::deadline_exceeded:
       if (waited_for_opening(error)) return opening_message(error, target);
       if (never_connected(error)) return unreachable_message(error, target);
-      if (all_attempts(error, ErrorCode::not_leader)) return no_leader_message(error, target);
+      if (found_no_leader(error) || all_attempts(error, ErrorCode::not_leader)) return no_leader_message(error, target);
       if (std::ranges::any_of(error.attempts, is_from_proxy)) break;
       if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
       break;
@@ -143,6 +156,11 @@ std::string with_flag_names(std::string message) {
                                                                      {"TlsOptions::key", "--tls-key"},
                                                                      {"TlsOptions::server_name", "--tls-server-name"},
                                                                      {"ClientOptions::tls", "--tls"},
+                                                                     {"ClientOptions::total_shards", "--shards"},
+                                                                     {"Client::connect", "--shards auto"},
+                                                                     {"PutOptions::repeatable", "--repeatable"},
+                                                                     {"RemoveOptions::repeatable", "--repeatable"},
+                                                                     {"WriteOptions::repeatable", "--repeatable"},
                                                                      {"ServerTls::certificate", "--tls-cert"},
                                                                      {"ServerTls::key", "--tls-key"},
                                                                      {"ServerTls::client_ca", "--tls-client-ca"},

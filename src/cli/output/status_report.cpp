@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/output/events.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/load_report.hpp"
 
@@ -24,6 +25,26 @@ std::string to_json(const ClusterStatus::Node& node) {
       .raw("round_trip_us", node.round_trip ? fmt::to_string(microseconds(*node.round_trip)) : "null")
       .raw("leads", node.leads ? fmt::format("[{}]", fmt::join(*node.leads, ",")) : "null")
       .str();
+}
+
+std::string copies_text(const ClusterStatus& status) {
+  if (status.nodes.size() < 2 || status.copies.empty()) return {};
+  std::string text = "\n";
+  for (const auto& [nodes, shards] : status.copies)
+    text += fmt::format("on {} of {} nodes: {}\n", nodes, status.nodes.size(), shards_text(shards));
+  return text;
+}
+
+std::string members_text(const std::vector<MemberView>& members) {
+  if (members.size() < 2) return {};
+  std::size_t width = std::string_view{"member"}.size();
+  for (const MemberView& member : members) width = std::max(width, member.id.size());
+  std::string text = fmt::format("\n{:<{}}  {:<9}  reported by\n", "member", width, "state");
+  for (const MemberView& member : members) {
+    text += fmt::format("{:<{}}  {:<9}  {}\n", one_line(member.id), width, to_string(member.state),
+                        fmt::join(member.reported_by, ", "));
+  }
+  return text;
 }
 
 }  // namespace
@@ -43,13 +64,18 @@ std::string to_text(const ClusterStatus& status) {
   }
   if (!status.without_leader.empty()) add_row("no leader", "", "", fmt::to_string(status.without_leader.size()));
   if (status.unused > 0) add_row("unused", "", "", fmt::to_string(status.unused));
+  text += copies_text(status) + members_text(status.members);
   text += status.healthy() ? "\nThe cluster is healthy.\n" : "\nThe cluster is not healthy:\n";
   for (const std::string& problem : status.problems) text += fmt::format("- {}\n", one_line(problem));
   return text;
 }
 
 std::string to_json(const ClusterStatus& status) {
-  std::vector<std::string> nodes, problems;
+  std::vector<std::string> nodes, problems, copies, members;
+  for (const auto& [count, shards] : status.copies)
+    copies.push_back(
+        JsonObject{}.number("nodes", count).raw("shards", fmt::format("[{}]", fmt::join(shards, ","))).str());
+  for (const MemberView& member : status.members) members.push_back(to_json(member));
   for (const ClusterStatus::Node& node : status.nodes) nodes.push_back(to_json(node));
   for (const std::string& problem : status.problems) problems.push_back(json_string(one_line(problem)));
   return JsonObject{}
@@ -58,6 +84,8 @@ std::string to_json(const ClusterStatus& status) {
       .raw("without_leader", fmt::format("[{}]", fmt::join(status.without_leader, ",")))
       .number("unused", status.unused)
       .raw("problems", fmt::format("[{}]", fmt::join(problems, ",")))
+      .raw("copies", fmt::format("[{}]", fmt::join(copies, ",")))
+      .raw("members", fmt::format("[{}]", fmt::join(members, ",")))
       .str();
 }
 

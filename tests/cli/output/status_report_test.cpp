@@ -53,7 +53,20 @@ TEST_CASE("the status in JSON is one object, with null for what is not known") {
   CHECK(to_json(two_nodes()) ==
         R"({"well":false,"nodes":[{"address":"10.0.0.1:7447","health":"up","round_trip_us":1250,"leads":[0,1,3]},)"
         R"({"address":"10.0.0.2:7447","health":"down","round_trip_us":null,"leads":null}],)"
-        R"("without_leader":[2],"unused":1020,"problems":["10.0.0.2:7447: timeout","no leader for shards 2"]})");
+        R"("without_leader":[2],"unused":1020,"problems":["10.0.0.2:7447: timeout","no leader for shards 2"],)"
+        R"("copies":[],"members":[]})");
+}
+
+TEST_CASE("status shows how many nodes have each shard, and the members") {
+  ClusterStatus status = two_nodes();
+  status.copies = {{1, {2}}, {2, {0, 1}}};
+  status.members = {{"a", "a:1", MemberState::alive, {"a:1", "b:1"}}, {"x", "x:1", MemberState::failed, {"b:1"}}};
+  CHECK(to_text(status).find("on 1 of 2 nodes: shard 2\n"
+                             "on 2 of 2 nodes: shards 0-1\n\n"
+                             "member  state      reported by\n"
+                             "a       alive      a:1, b:1\n"
+                             "x       failed     b:1\n") != std::string::npos);
+  CHECK(to_json(status).ends_with(R"({"id":"x","address":"x:1","state":"failed","reported_by":["b:1"]}]})"));
 }
 
 }  // namespace norikv::status_report_test
