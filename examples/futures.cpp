@@ -16,7 +16,7 @@ int main() {
   auto client = norikv::Client::create(cluster->client_options());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
-  std::vector<std::jthread> workers;
+  std::vector<std::thread> workers;
   workers.reserve(4);
   for (int worker = 0; worker < 4; ++worker) {
     workers.emplace_back([&client, key = "worker:" + std::to_string(worker)] {
@@ -24,7 +24,7 @@ int main() {
       if (!written) std::cerr << written.error().describe() << '\n';
     });
   }
-  workers.clear();  // waits for all of them
+  for (std::thread& worker : workers) worker.join();
 
   std::vector<std::future<norikv::Result<std::optional<norikv::Entry>>>> reads;  // all at the same time
   reads.reserve(4);

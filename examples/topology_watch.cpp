@@ -42,7 +42,7 @@ int main() {
   const auto watching = client->topology().subscribe(show, [] { std::cout << "the client is closed\n"; });
 
   // Stands in for events outside the program: leaders move now and then, and in the end the client is closed.
-  const std::jthread world([&] {
+  std::thread world([&] {
     for (int move = 0; move < 3; ++move) {
       std::this_thread::sleep_for(200ms);
       cluster->move_leader(shard, (cluster->leader(shard).value_or(0) + 1) % 3);
@@ -51,4 +51,5 @@ int main() {
     client->close();
   });
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+  world.join();
 }

@@ -9,6 +9,7 @@
 
 #include "loop/event_loop.hpp"
 #include "util/descriptors.hpp"
+#include "util/system.hpp"
 
 namespace norikv::loop {
 namespace {
@@ -20,14 +21,6 @@ sigset_t signals_of_the_host() noexcept {
   sigfillset(&signals);
   for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGSYS}) sigdelset(&signals, fault);
   return signals;
-}
-
-void name_this_thread(const char* name) noexcept {
-#ifdef __APPLE__
-  pthread_setname_np(name);
-#else
-  pthread_setname_np(pthread_self(), name);
-#endif
 }
 
 struct CloseLoop {
@@ -63,7 +56,7 @@ struct Body {
 
   void run() {
     { const std::lock_guard started(starting); }
-    name_this_thread("norikv-loop");
+    util::name_this_thread("norikv-loop");
     while (uv_run(loop.get(), UV_RUN_DEFAULT) != 0) continue;  // ignore uv_stop
     loop.reset();
     keep_alive.reset();

@@ -1,17 +1,17 @@
 #include "testing/port.hpp"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "util/system.hpp"
+
 namespace norikv::testing {
 
 std::optional<ReservedPort> ReservedPort::take(std::uint16_t port) {
-  const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
+  int socket = util::open_socket(AF_INET);
   if (socket < 0) return std::nullopt;
-  ::fcntl(socket, F_SETFD, FD_CLOEXEC);
   // SO_REUSEADDR lets the server's socket bind to the same port, as long as only one of the two listens.
   const int on = 1;
   ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -26,6 +26,7 @@ std::optional<ReservedPort> ReservedPort::take(std::uint16_t port) {
     ::close(socket);
     return std::nullopt;
   }
+  if (!util::can_share_bound_port) ::close(std::exchange(socket, -1));
   return ReservedPort(socket, ntohs(address.sin_port));
 }
 

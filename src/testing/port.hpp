@@ -9,7 +9,8 @@ namespace norikv::testing {
 /// Reserves a TCP port of 127.0.0.1 with a socket that is bound but does not listen.
 ///
 /// Otherwise a stopped node's port could become the local port of an outgoing connection (even of one to that same
-/// port, a TCP self-connect), and the restart would fail. Owned by the cluster.
+/// port, a TCP self-connect), and the restart would fail. Where a server could not listen beside that socket, as on
+/// macOS, the port is only chosen. Owned by the cluster.
 class ReservedPort {
  public:
   /// `port` 0 = any free port. Returns nullopt if the port is in use.

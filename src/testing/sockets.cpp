@@ -13,13 +13,12 @@
 #include <linux/filter.h>
 #endif
 
+#include <uv.h>
+
+#include "util/system.hpp"
+
 namespace norikv::testing::sockets {
 namespace {
-
-void set_flags(int descriptor) {
-  ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
-  ::fcntl(descriptor, F_SETFL, ::fcntl(descriptor, F_GETFL) | O_NONBLOCK);
-}
 
 sockaddr_in loopback(std::uint16_t port) {
   sockaddr_in address{};
@@ -29,25 +28,17 @@ sockaddr_in loopback(std::uint16_t port) {
   return address;
 }
 
-int tcp_socket() {
-  const int created = ::socket(AF_INET, SOCK_STREAM, 0);
-  if (created >= 0) set_flags(created);
-  return created;
-}
-
 /// Disables Nagle's algorithm and, where there is a socket option for it, SIGPIPE.
 void prepare(int socket) {
   const int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-#ifdef SO_NOSIGPIPE
-  ::setsockopt(socket, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
-#endif
+  util::avoid_sigpipe(socket);
 }
 
 }  // namespace
 
 int listen(std::uint16_t port) {
-  const int created = tcp_socket();
+  const int created = util::open_socket(AF_INET);
   if (created < 0) return -1;
   const int on = 1;
   ::setsockopt(created, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -63,13 +54,13 @@ int listen(std::uint16_t port) {
 int accept(int listening) {
   const int accepted = ::accept(listening, nullptr, nullptr);
   if (accepted < 0) return -1;
-  set_flags(accepted);
+  util::prepare_descriptor(accepted);
   prepare(accepted);
   return accepted;
 }
 
 int connect(std::uint16_t port) {
-  const int created = tcp_socket();
+  const int created = util::open_socket(AF_INET);
   if (created < 0) return -1;
   prepare(created);
   const sockaddr_in address = loopback(port);
@@ -102,11 +93,7 @@ int under_way(int socket) {
   return bytes;
 }
 
-void make_pipe(int (&ends)[2]) {
-  if (::pipe(ends) != 0) return;
-  set_flags(ends[0]);
-  set_flags(ends[1]);
-}
+void make_pipe(int (&ends)[2]) { (void)uv_pipe(ends, UV_NONBLOCK_PIPE, UV_NONBLOCK_PIPE); }
 
 void drain(int pipe) {
   char bytes[64];
@@ -114,19 +101,8 @@ void drain(int pipe) {
   }
 }
 
-void reset(int socket) {
-#ifdef __linux__
-  // Connecting to AF_UNSPEC disconnects the socket, which sends RST if the connection is open.
-  sockaddr nowhere{};
-  nowhere.sa_family = AF_UNSPEC;
-  if (::connect(socket, &nowhere, sizeof nowhere) == 0) return;
-#endif
-  ::shutdown(socket, SHUT_RDWR);
-}
-
 void close_with_reset(int socket) {
-  const linger now{1, 0};
-  ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &now, sizeof now);
+  util::reset_on_close(socket);
   ::close(socket);
 }
 

@@ -23,8 +23,6 @@ namespace norikv::testing::sockets {
 void make_pipe(int (&ends)[2]);
 void drain(int pipe);
 
-/// Ends the connection for all duplicates of the descriptor, with RST if the system supports it.
-void reset(int socket);
 /// Closes it with RST.
 void close_with_reset(int socket);
 

@@ -5,13 +5,15 @@
 #include <algorithm>
 #include <charconv>
 
+#include "util/system.hpp"
+
 namespace norikv::util {
 namespace {
 
 using Parsed = tl::expected<Address, std::string>;
 
 constexpr std::string_view unix_prefix = "unix:";
-constexpr std::size_t max_unix_path = 107;  // sun_path, with its terminating zero
+
 constexpr std::size_t max_host_name = 253;  // RFC 1035
 
 template <class T>
@@ -57,7 +59,8 @@ Parsed parse_address(std::string_view text) {
     const std::string_view path = text.substr(unix_prefix.size());
     if (path.empty()) return wrong("no path; write unix:/path");
     if (path.front() != '/') return wrong("the path is not absolute; write unix:/path");
-    if (path.size() > max_unix_path) return wrong("the path is longer than 107 bytes");
+    if (path.size() > max_unix_path)
+      return wrong("the path is longer than " + std::to_string(max_unix_path) + " bytes");
     if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
       return wrong("character " + std::to_string(zero + 1) + " is a zero byte, which is not allowed in a path");
     return Address{Address::Kind::unix_socket, std::string{path}, 0};

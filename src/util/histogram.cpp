@@ -36,7 +36,7 @@ std::size_t bucket_of(Duration duration) noexcept {
   if (quarters < 4) return 0;
   const auto value = static_cast<std::uint64_t>(quarters);
   const auto power = static_cast<std::size_t>(std::bit_width(value)) - 3;
-  return std::min(4 * power + (value >> power & 3), last_bucket);
+  return std::min<std::size_t>(4 * power + (value >> power & 3), last_bucket);
 }
 
 void Histogram::record(Duration duration) noexcept {

@@ -14,7 +14,7 @@ import report  # noqa: E402
 LAYERS = {
     "include/norikv": ([], []),
     "include/norikv/testing": ([], []),
-    "src/util": ([], ["xxhash.h", "fmt/"]),
+    "src/util": ([], ["xxhash.h", "fmt/", "crt_externs.h"]),
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
     "src/batch": (["src/util", "src/wire", "src/core"], []),

@@ -1,17 +1,16 @@
 #include "cli/commands/stop.hpp"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
-#include <ctime>
 #include <initializer_list>
+
+#include "util/system.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -34,12 +33,6 @@ extern "C" void on_stop_signal(int /*signal*/) {
 
 constexpr std::initializer_list<int> stop_signals{SIGINT, SIGTERM};
 
-timespec time_until(TimePoint end) {
-  const Duration left = std::max(end - TimePoint::clock::now(), Duration{0});
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(left);
-  return {seconds.count(), (left - seconds).count()};
-}
-
 void mask_stop_signals(int how) {
   sigset_t set;
   sigemptyset(&set);
@@ -52,10 +45,7 @@ void mask_stop_signals(int how) {
 Stop::Stop() {
   mask_stop_signals(SIG_BLOCK);
   if (::pipe(wake_pipe.data()) == 0) {
-    for (const int end : wake_pipe) {
-      (void)::fcntl(end, F_SETFL, O_NONBLOCK);
-      (void)::fcntl(end, F_SETFD, FD_CLOEXEC);
-    }
+    for (const int end : wake_pipe) util::prepare_descriptor(end);
   }
   struct sigaction action {};
   action.sa_handler = on_stop_signal;
@@ -86,9 +76,7 @@ void Stop::wait_until(TimePoint end) { (void)wait_for(false, end); }
 bool Stop::wait_for(bool reader, TimePoint end) {
   // No events are requested for stdout: POLLERR (closed pipe) and POLLHUP (closed terminal) are always reported.
   std::array<pollfd, 2> watched{pollfd{wake_pipe[0], POLLIN, 0}, pollfd{reader ? STDOUT_FILENO : -1, 0, 0}};
-  const timespec left = time_until(end);
-  const timespec* const limit = end == TimePoint::max() ? nullptr : &left;
-  if (::ppoll(watched.data(), watched.size(), limit, nullptr) < 0) return true;  // interrupted: the handler has run
+  if (util::poll_until(watched, end) < 0) return true;  // interrupted: the handler has run
   std::array<char, 64> bytes{};
   while (::read(wake_pipe[0], bytes.data(), bytes.size()) > 0) {
   }

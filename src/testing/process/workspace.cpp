@@ -14,6 +14,10 @@
 
 #include <tl/expected.hpp>
 
+#include <uv.h>
+
+#include "util/system.hpp"
+
 namespace norikv::testing {
 namespace {
 
@@ -54,7 +58,8 @@ tl::expected<pid_t, std::error_code> spawn(std::vector<std::string> command, std
   std::vector<char*> arguments(command.size() + 1);
   for (std::size_t i = 0; i < command.size(); ++i) arguments[i] = command[i].data();
   pid_t process = 0;
-  const int error = posix_spawnp(&process, command[0].c_str(), &files, &attributes, arguments.data(), environ);
+  const int error =
+      posix_spawnp(&process, command[0].c_str(), &files, &attributes, arguments.data(), util::environment());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
   if (error != 0) return tl::unexpected(std::error_code(error, std::generic_category()));
@@ -92,8 +97,9 @@ std::error_code Workspace::open() {
   folder_ = std::move(pattern);
 
   int ends[2];
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) return last_system_error();
+  if (const int failure = uv_socketpair(SOCK_STREAM, 0, ends, 0, 0)) return {-failure, std::generic_category()};
   to_cleaner_ = ends[0];
+  util::avoid_sigpipe(to_cleaner_);
   const auto cleaner = spawn({"/bin/sh", "-c", cleaner_script, "norikv-cleaner", folder_}, ends[1], "/dev/null");
   ::close(ends[1]);
   if (!cleaner) return cleaner.error();
@@ -131,7 +137,7 @@ void Workspace::kill() {
 void Workspace::set_child(std::optional<pid_t> child) {
   child_ = child;
   const std::string line = (child ? std::to_string(*child) : "") + "\n";
-  ::send(to_cleaner_, line.data(), line.size(), MSG_NOSIGNAL);
+  ::send(to_cleaner_, line.data(), line.size(), util::send_flags);
 }
 
 }  // namespace norikv::testing

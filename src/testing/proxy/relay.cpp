@@ -10,15 +10,10 @@
 
 #include "testing/proxy/proxy_http2.hpp"
 #include "testing/sockets.hpp"
+#include "util/system.hpp"
 
 namespace norikv::testing {
 namespace {
-
-#ifdef MSG_NOSIGNAL
-constexpr int no_signal = MSG_NOSIGNAL;
-#else
-constexpr int no_signal = 0;  // SO_NOSIGPIPE is set instead (sockets.cpp).
-#endif
 
 /// How long to wait for the peers to close after sending FIN: closing earlier would cause a reset if they still send.
 /// Also how long to wait for sent bytes to arrive before a connection is reset or forgotten.
@@ -289,7 +284,7 @@ bool Relay::write(Connection& connection, Direction direction, TimePoint now) {
       ready = ready.substr(0, std::min<std::uint64_t>(ready.size(), cut.left));
     }
     if (ready.empty()) return true;
-    const ssize_t sent = ::send(to.socket, ready.data(), ready.size(), no_signal);
+    const ssize_t sent = ::send(to.socket, ready.data(), ready.size(), util::send_flags);
     if (sent < 0) return to.blocked = would_block();
     const auto count = static_cast<std::uint64_t>(sent);
     flow.passed_on(count);

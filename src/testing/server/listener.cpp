@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "testing/sockets.hpp"
+#include "util/system.hpp"
 
 namespace norikv::testing {
 
@@ -51,13 +52,13 @@ void Listener::close() {
 void Listener::cut(std::uint16_t peer_port) {
   const std::lock_guard lock(mutex_);
   for (const Connection& connection : connections_) {
-    if (connection.peer_port == peer_port) sockets::reset(connection.socket);
+    if (connection.peer_port == peer_port) util::reset_connection(connection.socket);
   }
 }
 
 void Listener::cut_all() {
   const std::lock_guard lock(mutex_);
-  for (const Connection& connection : connections_) sockets::reset(connection.socket);
+  for (const Connection& connection : connections_) util::reset_connection(connection.socket);
 }
 
 bool Listener::silence() {

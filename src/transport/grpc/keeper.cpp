@@ -33,15 +33,17 @@ std::size_t needed_threads() { return needs_heartbeat() ? 0 : std::clamp(gpr_cpu
 
 /// Whether `count` more threads can run at the same time.
 bool try_threads(std::size_t count) {
-  std::vector<std::jthread> threads;
-  std::promise<void> alive;  // destroyed first, which ends their wait
-  const std::shared_future<void> end = alive.get_future().share();
+  std::vector<std::thread> threads;
+  std::promise<void> counted;
+  const std::shared_future<void> end = counted.get_future().share();
   try {
     while (threads.size() < count) threads.emplace_back([end] { end.wait(); });
-  } catch (const std::system_error&) {
-    return false;
+  } catch (const std::exception&) {
+    // `threads` has those that started.
   }
-  return true;
+  counted.set_value();
+  for (std::thread& thread : threads) thread.join();
+  return threads.size() == count;
 }
 
 // One call that fails at once without leaving the process. It ends on a gRPC thread and destroys itself there, which is

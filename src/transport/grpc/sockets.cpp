@@ -9,6 +9,7 @@
 
 #include "transport/grpc/tls_exit.hpp"
 #include "transport/grpc/tsan.hpp"
+#include "util/system.hpp"
 
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
 // from gRPC 1.36 on.
@@ -99,7 +100,7 @@ void ChannelSockets::reset() {
     // gRPC may close the descriptor at any time, and its number may be reused. A duplicate keeps its socket.
     const int duplicate = fcntl(socket.descriptor, F_DUPFD_CLOEXEC, 0);
     if (duplicate < 0) continue;
-    if (tcp::identity_of(duplicate) == socket.identity) tcp::reset(duplicate);
+    if (tcp::identity_of(duplicate) == socket.identity) util::reset_connection(duplicate);
     close(duplicate);
   }
   sockets_.clear();

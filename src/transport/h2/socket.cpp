@@ -1,7 +1,6 @@
 #include "transport/h2/socket.hpp"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,14 +13,10 @@
 #include <cstring>
 #include <utility>
 
+#include "util/system.hpp"
+
 namespace norikv::transport::h2 {
 namespace {
-
-#ifdef MSG_NOSIGNAL
-constexpr int send_flags = MSG_NOSIGNAL;
-#else
-constexpr int send_flags = 0;
-#endif
 
 template <class T>
 Endpoint endpoint_from(const T& address) {
@@ -29,18 +24,6 @@ Endpoint endpoint_from(const T& address) {
   std::memcpy(&endpoint.storage, &address, sizeof address);
   endpoint.size = sizeof address;
   return endpoint;
-}
-
-int new_socket(int family) {
-#if defined(SOCK_CLOEXEC) && defined(SOCK_NONBLOCK)
-  return socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-#else
-  const int fd = socket(family, SOCK_STREAM, 0);
-  if (fd < 0) return -1;
-  fcntl(fd, F_SETFD, FD_CLOEXEC);
-  fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
-  return fd;
-#endif
 }
 
 void tune(int fd, int family, [[maybe_unused]] Duration user_timeout) {
@@ -53,9 +36,7 @@ void tune(int fd, int family, [[maybe_unused]] Duration user_timeout) {
     if (bounded > 0) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &bounded, sizeof bounded);
 #endif
   }
-#ifdef SO_NOSIGPIPE
-  setsockopt(fd, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
-#endif
+  util::avoid_sigpipe(fd);
 }
 
 }  // namespace
@@ -93,7 +74,7 @@ Socket::~Socket() { close(); }
 
 int Socket::connect(const Endpoint& endpoint, Duration user_timeout) {
   const int family = endpoint.storage.ss_family;
-  fd_ = new_socket(family);
+  fd_ = util::open_socket(family);
   if (fd_ < 0) return errno;
   tune(fd_, family, user_timeout);
   const int begun = ::connect(fd_, reinterpret_cast<const sockaddr*>(&endpoint.storage), endpoint.size);
@@ -153,9 +134,9 @@ std::ptrdiff_t Socket::write(std::span<iovec> parts) noexcept {
   if (process_.forked()) return -EAGAIN;
   msghdr message{};
   message.msg_iov = parts.data();
-  message.msg_iovlen = parts.size();
+  message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(parts.size());
   for (;;) {
-    const ssize_t count = ::sendmsg(fd_, &message, send_flags);
+    const ssize_t count = ::sendmsg(fd_, &message, util::send_flags);
     if (count >= 0) return count;
     if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
   }
@@ -166,7 +147,7 @@ bool Socket::closed_by_host() const noexcept {
 }
 
 void Socket::reset() noexcept {
-  if (!process_.forked()) tcp::reset(fd_);
+  if (!process_.forked()) util::reset_connection(fd_);
 }
 
 void Socket::close() {

@@ -39,11 +39,4 @@ std::uint64_t identity_of([[maybe_unused]] int descriptor) noexcept {
   return identity;
 }
 
-void reset(int descriptor) noexcept {
-  // Connecting to AF_UNSPEC aborts the connection; see connect(2).
-  sockaddr nowhere{};
-  nowhere.sa_family = AF_UNSPEC;
-  (void)connect(descriptor, &nowhere, sizeof nowhere);
-}
-
 }  // namespace norikv::transport::tcp

@@ -22,7 +22,4 @@ struct Traffic {
 /// An id of the socket that is unique until reboot; 0 = unknown.
 [[nodiscard]] std::uint64_t identity_of(int descriptor) noexcept;
 
-/// Ends the connection at once: what was not sent yet is dropped, and the peer gets a reset. The descriptor stays open.
-void reset(int descriptor) noexcept;
-
 }  // namespace norikv::transport::tcp

@@ -10,16 +10,13 @@
 
 #include "transport/tls/certificates.hpp"
 #include "transport/tls/pem.hpp"
+#include "util/system.hpp"
 
 namespace norikv::transport {
 namespace {
 
 std::string variable(const char* name) {
-#ifdef __linux__
-  const char* const value = secure_getenv(name);  // as OpenSSL and gRPC: a setuid program ignores it
-#else
-  const char* const value = std::getenv(name);
-#endif
+  const char* const value = util::trusted_variable(name);  // as OpenSSL and gRPC
   return value == nullptr ? "" : value;
 }
 
