@@ -6,7 +6,9 @@
 #include <string>
 
 #include "client/transports.hpp"
+#include "core/transport.hpp"
 #include "util/address.hpp"
+#include "util/encoding.hpp"
 #include "util/given_text.hpp"
 #include "util/text.hpp"
 
@@ -93,17 +95,13 @@ void check_tokens(const ClientOptions& options, Checker& checker) {
   const TokenOptions& tokens = options.tokens;
   checker.not_negative("TokenOptions::refresh_before", tokens.refresh_before);
   checker.positive("TokenOptions::answer_timeout", tokens.answer_timeout);
-  const auto legal_in_key = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-  };
   const std::string& key = tokens.metadata_key;
-  if (key.empty() || !std::ranges::all_of(key, legal_in_key) || key.starts_with("grpc-") || key.ends_with("-bin")) {
+  if (!core::is_metadata_key(key) || key.ends_with("-bin")) {
     checker.fail(
         "TokenOptions::metadata_key \"" + util::one_line(key) +
         "\" is not valid: use lower-case letters, digits, -, _ and ., without grpc- in front or -bin at the end");
   }
-  if (!std::ranges::all_of(tokens.prefix, [](char c) { return c >= ' ' && c <= '~'; }))
-    checker.fail("TokenOptions::prefix is not printable ASCII");
+  if (!core::is_metadata_text(tokens.prefix)) checker.fail("TokenOptions::prefix is not printable ASCII");
   if (tokens.source && !options.tls && !tokens.allow_plaintext) {
     checker.fail(
         "TokenOptions::source is set without ClientOptions::tls: tokens are not sent in plain text unless "

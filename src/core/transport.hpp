@@ -73,16 +73,22 @@ struct Reply {
   return key == "leader-hint" || key == "x-norikv-leader" || key == "grpc-retry-pushback-ms";
 }
 
+[[nodiscard]] inline bool is_metadata_key(std::string_view key) noexcept {
+  return !key.empty() && !key.starts_with("grpc-") && std::ranges::all_of(key, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+  });
+}
+
+/// Whether this can be the value of a key that does not end in "-bin".
+[[nodiscard]] inline bool is_metadata_text(std::string_view value) noexcept {
+  return std::ranges::all_of(value, [](char c) { return c >= ' ' && c <= '~'; });
+}
+
 /// Whether HTTP/2 and gRPC can carry this as a request's metadata.
 [[nodiscard]] inline bool may_be_sent(const Metadata& metadata) noexcept {
   return std::ranges::all_of(metadata, [](const auto& entry) {
     const auto& [key, value] = entry;
-    const auto legal_in_key = [](char c) {
-      return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-    };
-    const auto legal_in_value = [](char c) { return c >= ' ' && c <= '~'; };
-    return !key.empty() && !key.starts_with("grpc-") && std::ranges::all_of(key, legal_in_key) &&
-           (key.ends_with("-bin") || std::ranges::all_of(value, legal_in_value));
+    return is_metadata_key(key) && (key.ends_with("-bin") || is_metadata_text(value));
   });
 }
 
@@ -109,6 +115,17 @@ struct StreamEnd {
   int status = 0;  ///< gRPC status code; may be OK.
   std::string message;
 };
+
+/// What a transport delivers for a call or stream that it rejects.
+[[nodiscard]] inline Reply end_of_refused(CallId id, Refusal refusal) {
+  Reply reply;
+  reply.id = id;
+  reply.status = refusal.status;
+  reply.message = refusal.why;
+  reply.sent = Sent::not_sent;
+  return reply;
+}
+[[nodiscard]] inline StreamEnd end_of_refused(WatchId id, Refusal refusal) { return {id, refusal.status, refusal.why}; }
 
 /// Validated PEM texts for TLS. Empty = none.
 struct TlsMaterial {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "norikv.pb.h"
-#include "util/text.hpp"
+#include "util/encoding.hpp"
 #include "wire/codec.hpp"
 
 namespace norikv::wire {

@@ -3,7 +3,7 @@
 
 #include "fuzz/property.hpp"
 #include "fuzz/quiet_protobuf.hpp"
-#include "util/text.hpp"
+#include "util/encoding.hpp"
 #include "wire/view.hpp"
 
 // Input: a byte for the slice size, then a ClusterView. The result must not depend on the slice size, and must equal

@@ -1,6 +1,7 @@
 #include "util/text.hpp"
 
 #include "support/catch.hpp"
+#include "util/encoding.hpp"
 
 namespace norikv::text_test {
 
@@ -44,6 +45,23 @@ TEST_CASE("UTF-8 is told from what only looks like it") {
         "\xf4\x90\x80\x80"sv, "\xf5\x80\x80\x80"sv, "ok\xe4\xb8"sv}) {
     CHECK_FALSE(util::is_utf8(bad));
   }
+}
+
+TEST_CASE("base64 is RFC 4648's, with padding") {
+  CHECK(util::base64("") == "");
+  CHECK(util::base64("f") == "Zg==");
+  CHECK(util::base64("fo") == "Zm8=");
+  CHECK(util::base64("foo") == "Zm9v");
+  CHECK(util::base64("foobar") == "Zm9vYmFy");
+  CHECK(util::base64(std::string("\x00\xff\xfe", 3)) == "AP/+");
+}
+
+TEST_CASE("Bytes become base64 without padding") {
+  const std::vector<std::pair<std::string, std::string>> known{
+      {"", ""}, {"f", "Zg"}, {"fo", "Zm8"}, {"foo", "Zm9v"}, {"foob", "Zm9vYg"}, {"\xff\xfe\xfd", "//79"}};
+  for (const auto& [bytes, text] : known) CHECK(util::base64(bytes, util::Padding::without) == text);
+  CHECK(is_binary("trace-bin"));
+  CHECK_FALSE(is_binary("trace"));
 }
 
 }  // namespace norikv::text_test

@@ -8,10 +8,6 @@
 // JSON as the command prints it: one object per line.
 namespace norikv::cli {
 
-/// Whether the bytes are well-formed UTF-8 (no surrogates, nothing overlong).
-[[nodiscard]] bool is_utf8(std::string_view bytes);
-/// RFC 4648, with padding.
-[[nodiscard]] std::string base64(std::string_view bytes);
 /// A JSON string, quotes included. Bytes that are not UTF-8 are replaced by question marks.
 [[nodiscard]] std::string json_string(std::string_view text);
 

@@ -39,9 +39,10 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void start(core::Call call) override {
     // gRPC would abort on illegal metadata, and would send an expired call because it rounds up to milliseconds.
     const TimePoint now = std::chrono::steady_clock::now();
-    if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline)) return refuse(call.id, *refusal);
+    if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline))
+      return deliver_later(core::end_of_refused(call.id, *refusal));
     NodeChannels* const node = find(call.address);
-    if (node == nullptr) return refuse(call.id, core::not_connected);
+    if (node == nullptr) return deliver_later(core::end_of_refused(call.id, core::not_connected));
     const core::CallId id = call.id;
     deadlines_.add(call.deadline, id, calls_);
     const std::shared_ptr<Link>& link = node->next(now);
@@ -53,9 +54,9 @@ class GrpcTransport final : public core::Transport, public CallOwner {
 
   void watch(core::WatchId id, const std::string& address, const core::Metadata& metadata) override {
     const TimePoint now = std::chrono::steady_clock::now();
-    if (const auto refusal = core::refusal_of(metadata, now)) return refuse(id, *refusal);
+    if (const auto refusal = core::refusal_of(metadata, now)) return deliver_later(core::end_of_refused(id, *refusal));
     NodeChannels* const node = find(address);
-    if (node == nullptr) return refuse(id, core::not_connected);
+    if (node == nullptr) return deliver_later(core::end_of_refused(id, core::not_connected));
     const std::shared_ptr<Link>& link = node->first(now);
     link->silence.on_request(now);
     auto& slot = streams_[id];
@@ -322,15 +323,6 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   // The sink is never called from inside a method of the transport.
-  void refuse(core::CallId id, core::Refusal refusal) {
-    core::Reply reply;
-    reply.id = id;
-    reply.status = refusal.status;
-    reply.message = refusal.why;
-    reply.sent = core::Sent::not_sent;
-    deliver_later(std::move(reply));
-  }
-
   void deliver_later(core::Reply reply) {
     ++undelivered_;
     (void)loop_.post([this, reply = std::move(reply)]() mutable {
@@ -340,11 +332,11 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     });
   }
 
-  void refuse(core::WatchId id, core::Refusal refusal) {
+  void deliver_later(core::StreamEnd end) {
     ++undelivered_;
-    (void)loop_.post([this, id, refusal] {
+    (void)loop_.post([this, end = std::move(end)]() mutable {
       --undelivered_;
-      sink_.on_stream_end({id, refusal.status, refusal.why});
+      sink_.on_stream_end(std::move(end));
       finish_close();
     });
   }

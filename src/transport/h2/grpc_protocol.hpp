@@ -49,8 +49,6 @@ class MessageReader {
 
 /// Whether a metadata key has binary values, which are sent as base64.
 [[nodiscard]] inline bool is_binary(std::string_view key) noexcept { return key.ends_with("-bin"); }
-/// Encodes without padding, as gRPC specifies.
-[[nodiscard]] std::string base64(std::string_view bytes);
 
 /// Decodes a `grpc-message` header. Invalid escapes are left unchanged.
 [[nodiscard]] std::string percent_decoded(std::string_view text);

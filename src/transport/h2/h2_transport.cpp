@@ -11,6 +11,7 @@
 #include "transport/h2/security_loader.hpp"
 #include "util/deadlines.hpp"
 #include "util/earlier.hpp"
+#include "util/encoding.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -24,7 +25,7 @@ constexpr std::size_t most_spare = 4096;
 
 core::Metadata on_the_wire(core::Metadata metadata) {
   for (auto& [key, value] : metadata) {
-    if (is_binary(key)) value = base64(value);
+    if (is_binary(key)) value = util::base64(value, util::Padding::without);
   }
   return metadata;
 }
@@ -58,9 +59,10 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   void start(core::Call call) override {
     const TimePoint now = std::chrono::steady_clock::now();
-    if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline)) return refuse(call.id, *refusal);
+    if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline))
+      return deliver_later(core::end_of_refused(call.id, *refusal));
     Node* const node = find(call.address);
-    if (node == nullptr) return refuse(call.id, core::not_connected);
+    if (node == nullptr) return deliver_later(core::end_of_refused(call.id, core::not_connected));
     Exchange& exchange = insert(calls_, spare_calls_, call.id);
     exchange.kind = Exchange::Kind::call;
     exchange.id = static_cast<std::uint64_t>(call.id);
@@ -76,9 +78,9 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   void watch(core::WatchId id, const std::string& address, const core::Metadata& metadata) override {
     const TimePoint now = std::chrono::steady_clock::now();
-    if (const auto refusal = core::refusal_of(metadata, now)) return refuse(id, *refusal);
+    if (const auto refusal = core::refusal_of(metadata, now)) return deliver_later(core::end_of_refused(id, *refusal));
     Node* const node = find(address);
-    if (node == nullptr) return refuse(id, core::not_connected);
+    if (node == nullptr) return deliver_later(core::end_of_refused(id, core::not_connected));
     Exchange& exchange = watches_.try_emplace(id, options_.max_reply_size).first->second;
     exchange.kind = Exchange::Kind::watch;
     exchange.id = static_cast<std::uint64_t>(id);
@@ -339,19 +341,6 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     const core::Sent sent = exchange.on_wire ? core::Sent::unknown : core::Sent::not_sent;
     if (exchange.line != nullptr) exchange.line->take_back(exchange);
     on_end(exchange, {status, std::move(message), sent});
-  }
-
-  void refuse(core::CallId id, core::Refusal refusal) {
-    core::Reply reply;
-    reply.id = id;
-    reply.status = refusal.status;
-    reply.message = refusal.why;
-    reply.sent = core::Sent::not_sent;
-    deliver_later(std::move(reply));
-  }
-
-  void refuse(core::WatchId id, core::Refusal refusal) {
-    deliver_later(core::StreamEnd{id, refusal.status, refusal.why});
   }
 
   [[nodiscard]] std::optional<TimePoint> earliest() const {

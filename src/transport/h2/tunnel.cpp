@@ -4,15 +4,14 @@
 #include <utility>
 
 #include "transport/h2/grpc_protocol.hpp"
+#include "util/encoding.hpp"
 #include "util/text.hpp"
 
 namespace norikv::transport::h2 {
 namespace {
 
 std::string basic(std::string_view user_and_password) {
-  std::string text = base64(percent_decoded(user_and_password));
-  while (text.size() % 4 != 0) text += '=';
-  return "Basic " + text;
+  return "Basic " + util::base64(percent_decoded(user_and_password));
 }
 
 }  // namespace
