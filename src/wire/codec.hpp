@@ -11,7 +11,6 @@
 
 #include <google/protobuf/arena.h>
 #include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/wire_format_lite.h>
 
 #include <norikv/types.hpp>
 
@@ -20,12 +19,16 @@
 // Helpers shared by all encoders and decoders. Includes protobuf, so only the .cpp files of this layer may include it.
 namespace norikv::wire {
 
-using WireFormat = google::protobuf::internal::WireFormatLite;
+/// The low three bits of a tag, from the specification of protobuf's encoding. The other bits are the field's number.
+enum class WireType : std::uint8_t { varint, fixed64, sized, group_start, group_end, fixed32 };
 
-constexpr std::uint32_t text_tag(int field) {
-  return WireFormat::MakeTag(field, WireFormat::WIRETYPE_LENGTH_DELIMITED);
+constexpr WireType type_of(std::uint32_t tag) { return static_cast<WireType>(tag & 7); }
+constexpr int field_of(std::uint32_t tag) { return static_cast<int>(tag >> 3); }
+constexpr std::uint32_t tag_of(int field, WireType type) {
+  return static_cast<std::uint32_t>(field) << 3 | static_cast<std::uint32_t>(type);
 }
-constexpr std::uint32_t number_tag(int field) { return WireFormat::MakeTag(field, WireFormat::WIRETYPE_VARINT); }
+constexpr std::uint32_t text_tag(int field) { return tag_of(field, WireType::sized); }
+constexpr std::uint32_t number_tag(int field) { return tag_of(field, WireType::varint); }
 
 /// Writes fields in protobuf's format straight into the string that is sent: a value is copied once, where a message
 /// object would copy it twice. As in proto3 an empty field is left out. Fields are written in ascending order, which
@@ -117,13 +120,36 @@ class FieldReader {
   std::string_view rest_;
 };
 
+/// Skips what follows a tag; the fields of a group have tags of their own. Returns false if it is malformed.
+inline bool skip_value(google::protobuf::io::CodedInputStream& input, WireType type) {
+  std::uint64_t number = 0;
+  int size = 0;
+  switch (type) {
+    case WireType::varint:
+      return input.ReadVarint64(&number);
+    case WireType::fixed64:
+      return input.Skip(8);
+    case WireType::sized:
+      return input.ReadVarintSizeAsInt(&size) && input.Skip(size);
+    case WireType::group_start:
+    case WireType::group_end:
+      return true;
+    case WireType::fixed32:
+      return input.Skip(4);
+  }
+  return false;
+}
+
 /// Whether any of a message's own fields, unknown ones included, has a tag for which `odd` is true.
 template <class Predicate>
 bool any_field(std::string_view message, Predicate odd) {
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const std::uint8_t*>(message.data()),
                                                static_cast<int>(message.size()));
+  int groups = 0;
   while (const std::uint32_t tag = input.ReadTag()) {
-    if (odd(tag) || !WireFormat::SkipField(&input, tag)) return true;
+    if ((groups == 0 && odd(tag)) || !skip_value(input, type_of(tag))) return true;
+    if (type_of(tag) == WireType::group_start) ++groups;
+    if (type_of(tag) == WireType::group_end) --groups;
   }
   return false;
 }

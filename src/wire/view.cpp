@@ -30,17 +30,17 @@ class FieldCursor {
     std::uint64_t tag = 0;
     if (!varint(tag) || tag > std::numeric_limits<std::uint32_t>::max()) return false;
     tag_ = static_cast<std::uint32_t>(tag);
-    if (WireFormat::GetTagFieldNumber(tag_) == 0) return false;
-    switch (WireFormat::GetTagWireType(tag_)) {
-      case WireFormat::WIRETYPE_VARINT:
+    if (field_of(tag_) == 0) return false;
+    switch (type_of(tag_)) {
+      case WireType::varint:
         return varint(number_);
-      case WireFormat::WIRETYPE_LENGTH_DELIMITED: {
+      case WireType::sized: {
         std::uint64_t size = 0;
         return varint(size) && take(size);
       }
-      case WireFormat::WIRETYPE_FIXED32:
+      case WireType::fixed32:
         return take(4);
-      case WireFormat::WIRETYPE_FIXED64:
+      case WireType::fixed64:
         return take(8);
       default:
         return false;  // groups: proto3 has none

@@ -63,8 +63,7 @@ Decoded<Version> decode_written(FieldReader reader, std::string_view reply, std:
 bool has_only_expected_fields(const pb::GetResponse& message, std::string_view reply) {
   return !any_field(reply, [&](std::uint32_t tag) {
     if (!message.has_version()) return tag != text_tag(pb::GetResponse::kMetaFieldNumber);
-    return WireFormat::GetTagFieldNumber(tag) == pb::GetResponse::kValueFieldNumber &&
-           tag != text_tag(pb::GetResponse::kValueFieldNumber);
+    return field_of(tag) == pb::GetResponse::kValueFieldNumber && tag != text_tag(pb::GetResponse::kValueFieldNumber);
   });
 }
 
