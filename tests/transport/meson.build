@@ -3,7 +3,7 @@ transport_tests = executable('transport_tests',
         'grpc/keeper_test.cpp', 'grpc/target_test.cpp', 'openssl_server.cpp', 'proxy_answer_test.cpp', 'raw_peer.cpp',
         'scripted_server.cpp', 'security_test.cpp', 'sent_test.cpp', 'silence_test.cpp', 'stream_test.cpp', 'test_client.cpp', 'tls_alert_test.cpp',
         'stream_mover_test.cpp', 'stuck_test.cpp', 'trust_test.cpp', 'unary_test.cpp',
-        '../support/certificates.cpp'), h2_enabled ? files('h2/connection_test.cpp', 'h2/dial_test.cpp', 'names.cpp') : [],
+        'plain_kernel.cpp', '../support/certificates.cpp'), h2_enabled ? files('h2/connection_test.cpp', 'h2/dial_test.cpp', 'names.cpp') : [],
   include_directories: [public_include, source_include, tests_include], cpp_args: [foreign_enum_args, transport_args],
   build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_tls_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])

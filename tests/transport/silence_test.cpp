@@ -1,5 +1,6 @@
 #include <atomic>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -8,6 +9,7 @@
 
 #include "support/catch.hpp"
 #include "support/lateness.hpp"
+#include "transport/plain_kernel.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/test_client.hpp"
 
@@ -52,6 +54,30 @@ TEST_CASE("a connection that was forgotten is replaced within two seconds of the
   CHECK(std::chrono::steady_clock::now() - start < 2s + 10 * lateness.worst());
   CHECK(client.run_until([&] { return reset.load(); }));
   CHECK(peer.accepted() <= 3);
+}
+
+TEST_CASE("without the kernel's statistics a forgotten connection is replaced within five seconds, and closed",
+          "[slow]") {
+  const PlainKernel kernel;
+  std::atomic<int> connections{0};
+  std::atomic<bool> forgotten{false};
+  const std::atomic<bool> never{false};
+  RawPeer peer(Form::ipv4,
+               [&](RawConnection& connection) { answer_until(connection, connections++ == 0 ? forgotten : never); });
+  TestClient client(each_kind(), {peer.address()});
+  REQUIRE(client.call(peer.address()).status == 0);
+  forgotten = true;
+
+  const Lateness lateness;
+  const TimePoint start = std::chrono::steady_clock::now();
+  const core::WatchId stream = client.watch(peer.address());
+  const core::Reply reply = client.call(peer.address(), {.timeout = 8s});
+  CHECK(reply.status == 14);
+  CHECK(reply.sent == core::Sent::unknown);
+  CHECK(client.end_of(stream).status == 14);
+  CHECK(client.call(peer.address()).status == 0);
+  CHECK(std::chrono::steady_clock::now() - start < 5s + 10 * lateness.worst());
+  CHECK(client.run_until([&] { return peer.finished() > 0; }));
 }
 
 TEST_CASE("a load balancer that leads the first new connection nowhere costs one more second") {
@@ -100,6 +126,8 @@ TEST_CASE("a forgotten connection is replaced also when calls that ran out of ti
 }
 
 TEST_CASE("a peer that is frozen for a while keeps its connection and the calls on it", "[slow]") {
+  std::optional<PlainKernel> kernel;
+  if (GENERATE(false, true)) kernel.emplace();
   std::atomic<bool> frozen{false};
   RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
     const auto wait = [&] {
@@ -130,6 +158,8 @@ TEST_CASE("a peer that is frozen for a while keeps its connection and the calls 
 
 // The proxy ends a connection as the HTTP/2 library of Rust does.
 TEST_CASE("a peer that hangs and then finds many requests reset ends the connection, so few are reset") {
+  std::optional<PlainKernel> kernel;
+  if (GENERATE(false, true)) kernel.emplace();
   const std::atomic<bool> never{false};
   RawPeer peer(Form::ipv4, [&](RawConnection& connection) { answer_until(connection, never); });
   testing::Proxy proxy = testing::Proxy::start(peer.address()).value();

@@ -115,7 +115,7 @@ void UnaryCall::start() {
 void UnaryCall::time_out() {
   if (link_->connected()) {
     timed_out_ = "No answer in time";
-  } else if (link_->sockets().opened() == 0 && link_->named()) {
+  } else if (ChannelSockets::available() && link_->sockets().opened() == 0 && link_->named()) {
     timed_out_ = "The node's name was not looked up in time";
   } else {
     timed_out_ = "No connection in time";
@@ -200,12 +200,16 @@ void ViewStream::cancel() {
   context_.TryCancel();
 }
 
+void ViewStream::fail(grpc::StatusCode code, const std::string& why) {
+  if (!cancelled_) failure_ = {code, why};
+  cancel();
+}
+
 std::optional<wire::LeaderView> ViewStream::take_view() {
   if (cancelled_) return std::nullopt;
   socket_ = std::min(socket_, link_->sockets().opened());
   if (decoded_) return std::move(*decoded_);
-  broken_ = cut("The topology stream sent an invalid ClusterView: " + decoded_.error());
-  cancel();
+  fail(grpc::StatusCode::INTERNAL, cut("The topology stream sent an invalid ClusterView: " + decoded_.error()));
   return std::nullopt;
 }
 
@@ -218,7 +222,7 @@ void ViewStream::read_next() {
 }
 
 core::StreamEnd ViewStream::take_end() {
-  if (!broken_.empty()) return {id_, grpc::StatusCode::INTERNAL, std::move(broken_)};
+  if (!failure_.ok()) return {id_, failure_.error_code(), failure_.error_message()};
   std::string text = status_.error_message();
   if (const int http_status = http_status_in(status_.error_code(), text); http_status != 0)
     return {id_, core::status_of_proxy_answer(http_status), proxy_answer(http_status)};

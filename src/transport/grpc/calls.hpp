@@ -100,6 +100,8 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
 
   void start();
   void cancel();
+  /// Cancels the stream, which then ends with this status.
+  void fail(grpc::StatusCode code, const std::string& why);
   /// After `on_message`: the view. Nullopt if the stream was cancelled or the message is invalid, which ends the
   /// stream.
   [[nodiscard]] std::optional<wire::LeaderView> take_view();
@@ -124,7 +126,7 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   CallOwner& owner_;
   bool cancelled_ = false;
   std::uint64_t socket_ = UINT64_MAX;  // upper bound for the number of its socket among those of the link
-  std::string broken_;                 // why the last message was invalid
+  grpc::Status failure_;               // from `fail`
   grpc::ClientContext context_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer message_;

@@ -170,7 +170,7 @@ Link::Link(std::string_view address, const ConnectionOptions& options, std::shar
       longest_attempt_(std::max(options.connect_timeout, options.reconnect.cap + options.reconnect.cap / 5)) {
   if (security_->tls()) sockets_->use_tls();
   grpc::ChannelArguments arguments = channel_arguments(address, options, *security_, lookup_time);
-  arguments.SetSocketMutator(ChannelSockets::watcher(sockets_));
+  ChannelSockets::watch(sockets_, arguments);
   channel_ = grpc::CreateCustomChannel(grpc_target(address), security_->credentials(), arguments);
 }
 
@@ -196,6 +196,12 @@ bool Link::try_connect_elsewhere(loop::EventLoop& loop) {
 }
 
 bool Link::connected() const { return channel_->GetState(false) == GRPC_CHANNEL_READY; }
+
+std::optional<tcp::Traffic> Link::traffic(TimePoint now) const {
+  if (const std::optional<tcp::Traffic> exact = sockets_->traffic()) return exact;
+  if (address_.starts_with(unix_scheme) || !connected()) return std::nullopt;
+  return estimate.at(now);
+}
 
 bool Link::connecting() const {
   const grpc_connectivity_state state = channel_->GetState(false);

@@ -70,6 +70,8 @@ class Link {
   [[nodiscard]] const std::string& address() const noexcept { return address_; }
   [[nodiscard]] ChannelSockets& sockets() const noexcept { return *sockets_; }
   [[nodiscard]] bool connected() const;
+  /// The statistics of its TCP connection, if it has one.
+  [[nodiscard]] std::optional<tcp::Traffic> traffic(TimePoint now) const;
   /// Whether it wants a connection and has none: it is looking up the name, dialling, or pausing after a failure.
   [[nodiscard]] bool connecting() const;
   /// Whether it is `connecting`, but has opened no socket for longer than any pause should take, counted from the first
@@ -90,6 +92,7 @@ class Link {
   const Duration lookup_time;
   TimePoint looked_up = made;  ///< When its name was last looked up by a new channel.
   tcp::SilenceDetector silence;
+  tcp::TrafficEstimate estimate;
   tcp::ResetAllowance resets;
   std::size_t waiting = 0;            ///< Calls in flight, without abandoned ones.
   std::shared_ptr<Link> replacement;  ///< A working link to the same node, while this one is silent.

@@ -199,6 +199,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   void on_done(HealthCheck& check) override {
     const std::shared_ptr<Link> about = check.about();
     const TimePoint now = std::chrono::steady_clock::now();
+    if (check.answered()) check.link()->estimate.on_received(now);
     if (check.link() != about && check.answered() && !about->connected() && !about->silence.suspects()) {
       replace(*about, check.link());  // there is no connection to compare it with
     } else if (check.link() != about && check.answered()) {
@@ -244,12 +245,16 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   // the call instead and delivers `reply`.
   void end_early(Calls::iterator found, core::Reply reply) {
     UnaryCall& call = found->second;
-    const std::optional<tcp::Traffic> traffic = call.link()->sockets().traffic();
+    const std::optional<tcp::Traffic> traffic = call.link()->traffic(std::chrono::steady_clock::now());
     if (!traffic || call.link()->resets.take(traffic->received) || abandoned_.size() >= most_abandoned ||
         !call.small() || !is_retained(*call.link()))
       return call.cancel();
-    // `on_done` follows when the peer answers or the connection closes.
-    --call.link()->waiting;
+    abandon(found, std::move(reply));
+  }
+
+  // `on_done` follows when the peer answers or the connection closes.
+  void abandon(Calls::iterator found, core::Reply reply) {
+    --found->second.link()->waiting;
     deliver_later(std::move(reply));
     abandoned_.insert(calls_.extract(found));
   }
@@ -273,13 +278,15 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   // --- silent connections ---
 
   void on_answer(const std::shared_ptr<Link>& link) {
+    const TimePoint now = std::chrono::steady_clock::now();
+    link->estimate.on_received(now);
     link->silence.on_answer(link->waiting);
-    if (link->silence.suspects()) watch_silence(link, std::chrono::steady_clock::now());
+    if (link->silence.suspects()) watch_silence(link, now);
   }
 
   void watch_silence(const std::shared_ptr<Link>& link, TimePoint now) {
     using Step = tcp::SilenceDetector::Step;
-    switch (link->silence.advance_to(now, link->sockets().traffic(), link->waiting)) {
+    switch (link->silence.advance_to(now, link->traffic(now), link->waiting)) {
       case Step::none:
         if (!link->silence.suspects()) link->replacement.reset();  // the connection ended by itself
         return;
@@ -290,8 +297,24 @@ class GrpcTransport final : public core::Transport, public CallOwner {
       case Step::keep:
         return drop_replacement(link);
       case Step::replace:
-        link->sockets().reset();  // gRPC then fails the calls on it
-        return replace(*link, std::move(link->replacement));
+        if (!link->sockets().reset()) fail_calls_on(*link);  // after a reset gRPC fails them
+        replace(*link, std::move(link->replacement));
+        return cancel_unretained();
+    }
+  }
+
+  // For a connection that can't be reset. gRPC closes it when the last call has released the link.
+  void fail_calls_on(const Link& link) {
+    core::Reply reply;
+    reply.status = core::grpc_status::unavailable;
+    reply.message = "No more data arrived on the connection, while the server answers on a new one";
+    for (auto next = calls_.begin(); next != calls_.end();) {
+      const auto call = next++;
+      reply.id = call->first;
+      if (call->second.link().get() == &link) abandon(call, reply);
+    }
+    for (const auto& [id, stream] : streams_) {
+      if (stream->link().get() == &link) stream->fail(grpc::StatusCode::UNAVAILABLE, reply.message);
     }
   }
 

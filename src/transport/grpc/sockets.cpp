@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 #include <grpc/support/sync.h>
+#include <grpcpp/support/channel_arguments.h>
+#include <grpcpp/version_info.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,7 +14,10 @@
 #include "util/system.hpp"
 
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
-// from gRPC 1.36 on.
+// from gRPC 1.36 on. Any release may change them, so raise the limit only after tests/transport has passed with it.
+#define NORIKV_KNOWS_MUTATOR (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR <= 83)
+
+#if NORIKV_KNOWS_MUTATOR
 struct grpc_socket_mutator_vtable {
   bool (*mutate)(int descriptor, grpc_socket_mutator* mutator);
   int (*compare)(grpc_socket_mutator* one, grpc_socket_mutator* other);
@@ -23,12 +28,17 @@ struct grpc_socket_mutator {
   const grpc_socket_mutator_vtable* vtable;
   gpr_refcount references;
 };
+#endif
 
 namespace norikv::transport {
-namespace {
 
 // A channel has one connection. Further sockets belong to connection attempts; only the newest are tracked.
 constexpr std::size_t most_sockets = 16;
+
+bool ChannelSockets::available() noexcept { return NORIKV_KNOWS_MUTATOR; }
+
+#if NORIKV_KNOWS_MUTATOR
+namespace {
 
 struct Watcher : grpc_socket_mutator {
   std::weak_ptr<ChannelSockets> sockets;
@@ -52,14 +62,17 @@ constexpr grpc_socket_mutator_vtable functions{on_socket, compare, destroy, null
 
 }  // namespace
 
-grpc_socket_mutator* ChannelSockets::watcher(const std::shared_ptr<ChannelSockets>& sockets) {
+void ChannelSockets::watch(const std::shared_ptr<ChannelSockets>& sockets, grpc::ChannelArguments& arguments) {
   auto* const watcher = new Watcher;
   watcher->vtable = &functions;
   gpr_ref_init(&watcher->references, 1);
   watcher->sockets = sockets;
   into_grpc(watcher);
-  return watcher;
+  arguments.SetSocketMutator(watcher);
 }
+#else
+void ChannelSockets::watch(const std::shared_ptr<ChannelSockets>&, grpc::ChannelArguments&) {}
+#endif
 
 void ChannelSockets::limit(Duration time) {
   const std::lock_guard lock(mutex_);
@@ -94,16 +107,21 @@ std::uint64_t ChannelSockets::opened() const {
   return opened_;
 }
 
-void ChannelSockets::reset() {
+bool ChannelSockets::reset() {
   const std::lock_guard lock(mutex_);
+  bool found = false;
   for (const Socket& socket : sockets_) {
     // gRPC may close the descriptor at any time, and its number may be reused. A duplicate keeps its socket.
     const int duplicate = fcntl(socket.descriptor, F_DUPFD_CLOEXEC, 0);
     if (duplicate < 0) continue;
-    if (tcp::identity_of(duplicate) == socket.identity) util::reset_connection(duplicate);
+    if (tcp::identity_of(duplicate) == socket.identity) {
+      util::reset_connection(duplicate);
+      found = true;
+    }
     close(duplicate);
   }
   sockets_.clear();
+  return found;
 }
 
 }  // namespace norikv::transport

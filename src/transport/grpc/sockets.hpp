@@ -8,7 +8,9 @@
 
 #include "transport/tcp/traffic.hpp"
 
-typedef struct grpc_socket_mutator grpc_socket_mutator;
+namespace grpc {
+class ChannelArguments;
+}
 
 namespace norikv::transport {
 
@@ -17,14 +19,17 @@ namespace norikv::transport {
 /// used only while it still refers to the same socket. [any thread]
 class ChannelSockets {
  public:
-  /// Creates a mutator that adds each new socket to `sockets`; the channel's arguments take ownership of it. It holds a
-  /// weak reference: once `sockets` is destroyed, the channel can open no more sockets.
-  [[nodiscard]] static grpc_socket_mutator* watcher(const std::shared_ptr<ChannelSockets>& sockets);
+  /// Whether `watch` works with this version of gRPC. If not, no socket is known, counted or rejected.
+  [[nodiscard]] static bool available() noexcept;
+  /// Makes the channel with these arguments add each new socket to `sockets`. It holds a weak reference: once `sockets`
+  /// is destroyed, the channel can open no more sockets.
+  static void watch(const std::shared_ptr<ChannelSockets>& sockets, grpc::ChannelArguments& arguments);
 
   /// The statistics of the open connection, or nullopt if there is none.
   [[nodiscard]] std::optional<tcp::Traffic> traffic() const;
   /// Resets the open connection. To gRPC this looks like a reset by the peer.
-  void reset();
+  /// Returns false if no socket is known.
+  [[nodiscard]] bool reset();
 
   /// How many sockets gRPC has opened so far.
   [[nodiscard]] std::uint64_t opened() const;

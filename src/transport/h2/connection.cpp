@@ -318,7 +318,7 @@ void Connection::advance_to(TimePoint now) {
 void Connection::watch_silence(TimePoint now) {
   using Step = tcp::SilenceDetector::Step;
   if (state_ != State::open) return;
-  switch (silence_.advance_to(now, socket_.traffic(), exchanges_.calls())) {
+  switch (silence_.advance_to(now, socket_.traffic(now), exchanges_.calls())) {
     case Step::none:
       return;
     case Step::ask:

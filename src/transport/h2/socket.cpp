@@ -76,6 +76,7 @@ int Socket::connect(const Endpoint& endpoint, Duration user_timeout) {
   const int family = endpoint.storage.ss_family;
   fd_ = util::open_socket(family);
   if (fd_ < 0) return errno;
+  is_tcp_ = family != AF_UNIX;
   tune(fd_, family, user_timeout);
   const int begun = ::connect(fd_, reinterpret_cast<const sockaddr*>(&endpoint.storage), endpoint.size);
   int error = begun == 0 || errno == EINPROGRESS ? 0 : errno;
@@ -125,6 +126,7 @@ std::ptrdiff_t Socket::read(char* to, std::size_t room) noexcept {
   if (process_.forked()) return -EAGAIN;
   for (;;) {
     const ssize_t count = ::recv(fd_, to, room, 0);
+    if (count > 0) estimate_.on_received(std::chrono::steady_clock::now());
     if (count >= 0) return count;
     if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
   }
@@ -137,9 +139,16 @@ std::ptrdiff_t Socket::write(std::span<iovec> parts) noexcept {
   message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(parts.size());
   for (;;) {
     const ssize_t count = ::sendmsg(fd_, &message, util::send_flags);
+    if (count > 0) estimate_.on_written();
+    if (count < 0 && errno == EWOULDBLOCK) estimate_.on_write_blocked();
     if (count >= 0) return count;
     if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
   }
+}
+
+std::optional<tcp::Traffic> Socket::traffic(TimePoint now) const noexcept {
+  if (!is_tcp_) return std::nullopt;
+  return tcp::traffic_of(fd_).value_or(estimate_.at(now));
 }
 
 bool Socket::closed_by_host() const noexcept {

@@ -68,8 +68,8 @@ class Socket {
   /// Enables or disables `on_writable`.
   void want_write(bool wanted);
 
-  /// The kernel's statistics of the connection.
-  [[nodiscard]] std::optional<tcp::Traffic> traffic() const noexcept { return tcp::traffic_of(fd_); }
+  /// The statistics of the connection; nullopt for a Unix socket, which no network can drop.
+  [[nodiscard]] std::optional<tcp::Traffic> traffic(TimePoint now) const noexcept;
 
   /// Whether the host program has closed the poll handle.
   [[nodiscard]] bool closed_by_host() const noexcept;
@@ -89,6 +89,8 @@ class Socket {
   int fd_ = -1;
   int events_ = 0;
   bool connected_ = false;
+  bool is_tcp_ = false;
+  tcp::TrafficEstimate estimate_;
   uv_poll_t* poll_ = nullptr;
 };
 

@@ -12,14 +12,14 @@ void SilenceDetector::on_request(TimePoint now) noexcept {
 
 void SilenceDetector::on_answer(std::size_t waiting) noexcept {
   limit_ = shortest_limit;
-  // While requests are pending, `advance_to` gets the time of the last data from the kernel, when the limit expires.
+  // While requests are pending, `advance_to` gets the time of the last data from `traffic`, when the limit expires.
   if (stage_ == Stage::listening && waiting == 0) since_.reset();
 }
 
 void SilenceDetector::on_replacement_ready(TimePoint now) noexcept {
   if (stage_ != Stage::dialling) return;
   stage_ = Stage::comparing;
-  due_ = now + grace;
+  due_ = now + (before_.estimated ? estimated_grace : grace);
 }
 
 void SilenceDetector::on_replacement_failed(TimePoint now, std::size_t waiting) noexcept {

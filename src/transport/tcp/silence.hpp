@@ -56,6 +56,9 @@ class SilenceDetector {
   static constexpr Duration time_to_answer = std::chrono::milliseconds{500};
   /// How long the old connection may stay silent after the replacement has responded: a resumed peer answers on both.
   static constexpr Duration grace = std::chrono::milliseconds{350};
+  /// The same with estimated traffic, where a large message on a slow network looks like silence. As long as possible
+  /// if all steps are to take less than five seconds, also with a second replacement.
+  static constexpr Duration estimated_grace = std::chrono::milliseconds{2250};
   /// The time between dials if the replacement was refused. A replacement that fails later than this counts as silent.
   static constexpr Duration pause = std::chrono::milliseconds{500};
   /// The time between dials if the replacement was silent.

@@ -56,6 +56,31 @@ struct World {
   }
 };
 
+TEST_CASE("With estimated traffic a connection has longer to show progress, and a mere write is none") {
+  const TimePoint start = TimePoint{} + 1h;
+  SilenceDetector detector;
+  TrafficEstimate estimate;
+  const auto step_at = [&](Duration time) { return detector.advance_to(start + time, estimate.at(start + time), 1); };
+  estimate.on_received(start);
+  detector.on_request(start);
+  REQUIRE(step_at(750ms) == Step::ask);
+  REQUIRE(step_at(1250ms) == Step::dial);
+  detector.on_replacement_ready(start + 1300ms);
+  estimate.on_written();
+  estimate.on_write_blocked();
+  REQUIRE(step_at(3s) == Step::none);
+
+  SECTION("nothing happens") { CHECK(step_at(4s) == Step::replace); }
+  SECTION("data arrives") {
+    estimate.on_received(start + 3s);
+    CHECK(step_at(4s) == Step::keep);
+  }
+  SECTION("the full send buffer has room again") {
+    estimate.on_written();
+    CHECK(step_at(4s) == Step::keep);
+  }
+}
+
 TEST_CASE("A connection that says nothing is replaced within two seconds of the first unanswered request") {
   World world;
   world.request();
