@@ -26,12 +26,25 @@ def git(*arguments: str) -> list[str]:
     return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).splitlines()
 
 
-def new_files(*patterns: str) -> list[Path]:
+def released_files() -> set[str]:
+    """Today's names of the files of the first release. Commit by commit, because edits add up until git sees no rename."""
+    moves = ["--name-status", "--find-renames", "--diff-filter=RD"]
     try:
-        added = git("diff", "--name-only", "--find-renames", "--diff-filter=A", FIRST_RELEASE, "--", *patterns)
+        names = set(git("ls-tree", "-r", "--name-only", FIRST_RELEASE))
+        changes = git("log", "--reverse", "--topo-order", "--format=", *moves, f"{FIRST_RELEASE}..HEAD")
     except subprocess.CalledProcessError:
         sys.exit(f"the history back to {FIRST_RELEASE} is missing: git fetch --unshallow")
-    return [ROOT / name for name in added + git("ls-files", "--others", "--exclude-standard", "--", *patterns)]
+    for change in filter(None, changes + git("diff", *moves, "HEAD")):
+        _, old, *new = change.split("\t")
+        if old in names:
+            names.remove(old)
+            names.update(new)
+    return names
+
+
+def new_files(*patterns: str) -> list[Path]:
+    names = set(git("ls-files", "--cached", "--others", "--exclude-standard", "--", *patterns)) - released_files()
+    return [ROOT / name for name in sorted(names) if (ROOT / name).exists()]
 
 
 def python_checks(files: list[Path], build: Path) -> list[Command]:
