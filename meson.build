@@ -33,9 +33,12 @@ threads_dep = dependency('threads')
 prometheus_dep = dependency('prometheus-cpp-core', version: '>=1.0', required: get_option('prometheus'), allow_fallback: false)
 prometheus_enabled = prometheus_dep.found()
 
-# The transports, at least one. h2's libraries have no wrap either.
+# The transports, at least one.
 grpc_dep = dependency('grpc++', version: '>=1.51', required: get_option('grpc'))
 grpc_enabled = grpc_dep.found()
+if grpc_dep.type_name() == 'internal' and get_option('unity') != 'off'
+  error('gRPC is not installed, and its wrap needs -Dunity=off. Or build without it: -Dgrpc=disabled')
+endif
 # Release builds of newer versions of Abseil can lack a function that its headers call unless NDEBUG is defined.
 if grpc_enabled and grpc_dep.type_name() != 'internal' and not cpp.links(
     '#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }', args: '-std=c++20', dependencies: grpc_dep,
@@ -46,8 +49,8 @@ if not grpc_enabled and get_option('h2').disabled()
   error('Without gRPC the transport h2 is needed: the options grpc and h2 can not both be disabled')
 endif
 h2_required = grpc_enabled ? get_option('h2') : true
-nghttp2_dep = dependency('libnghttp2', version: '>=1.43', required: h2_required, allow_fallback: false)
-zlib_dep = dependency('zlib', required: h2_required, allow_fallback: false)
+nghttp2_dep = dependency('libnghttp2', version: '>=1.43', required: h2_required, allow_fallback: true)
+zlib_dep = dependency('zlib', required: h2_required, allow_fallback: true)
 h2_enabled = nghttp2_dep.found() and zlib_dep.found()
 
 # The lite runtime is enough. But programs with gRPC mostly load the full one, which contains it: they shall not load both.
@@ -71,7 +74,7 @@ benchmarks_enabled = get_option('benchmarks').disable_auto_if(
   error_message: 'the benchmarks compare the transports: they need the options grpc and h2').allowed()
 
 # After their libraries: a wrap overrides its programs too, so that generator and runtime belong together.
-protoc = find_program('protoc')
+protoc = find_program('protoc', native: true)
 if grpc_enabled
   grpc_cpp_plugin = find_program('grpc_cpp_plugin')
 endif
@@ -106,6 +109,12 @@ if tests_enabled or fuzz_enabled
 endif
 if benchmarks_enabled
   subdir('bench')
+endif
+
+# Last, so that it stands next to Meson's error if the parent project asks for it.
+if not testing_enabled and meson.is_subproject()
+  message('There is no dependency norikv-testing: ' +
+    (grpc_enabled ? 'the option norikv:testing is disabled' : 'its servers need gRPC (-Dnorikv:grpc=enabled)'))
 endif
 
 summary({'transport grpc': grpc_enabled, 'transport h2': h2_enabled, 'norikv-testing': testing_enabled,

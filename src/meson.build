@@ -1,6 +1,8 @@
 # One static library per layer: what a layer may use is what it is linked to. tests/build/layers.py checks the includes.
 # (The last warning takes a source for a header if several are compiled together.)
 layer_args = ['-fvisibility=hidden', '-fvisibility-inlines-hidden', '-Wshadow'] + cpp.get_supported_arguments('-Wno-subobject-linkage')
+# A subproject does not get its default options for unity builds.
+layer_options = meson.is_subproject() ? ['unity=on', 'unity_size=16'] : []
 
 subdir('util')
 subdir('wire')

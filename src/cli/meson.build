@@ -16,9 +16,10 @@ norikv_cli_parts_dep = declare_dependency(link_with: norikv_cli_parts, include_d
 
 # The rpath lets the command find its libraries under any install prefix.
 libdir = get_option('libdir')
+origin = host_machine.system() == 'darwin' ? '@loader_path' : '$ORIGIN'
 norikv_command = executable('norikv',
   files('commands/bench_command.cpp', 'commands/connect.cpp', 'commands/data_commands.cpp', 'commands/load.cpp', 'main.cpp', 'commands/node_check.cpp', 'output/output.cpp',
         'commands/shard_command.cpp', 'commands/status_command.cpp', 'commands/stop.cpp', 'commands/watch_command.cpp',
         testing_enabled ? 'commands/serve_command.cpp' : 'commands/no_serve_command.cpp'),
   dependencies: [norikv_cli_parts_dep, threads_dep], install: true,
-  install_rpath: fs.is_absolute(libdir) ? libdir : '$ORIGIN/..' / libdir)
+  install_rpath: fs.is_absolute(libdir) ? libdir : origin / '..' / libdir)

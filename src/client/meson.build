@@ -16,6 +16,6 @@ norikv_client = static_library('norikv_client',
         'events.cpp', 'observer_link.cpp', 'scope.cpp', 'service_validation.cpp', 'services.cpp', 'shared_view.cpp',
         'stream_mover.cpp', 'tls.cpp', 'tls_files.cpp', 'token_reply.cpp', 'transports.cpp', 'validation.cpp'),
   include_directories: [public_include, source_include], cpp_args: [layer_args, transport_args], pic: true,
-  dependencies: [norikv_batch_dep, norikv_loop_dep, norikv_tls_dep, transport_deps])
+  dependencies: [norikv_batch_dep, norikv_loop_dep, norikv_tls_dep, transport_deps], override_options: layer_options)
 norikv_client_dep = declare_dependency(link_with: norikv_client, include_directories: [public_include, source_include],
   dependencies: [norikv_batch_dep, norikv_loop_dep, transport_deps])

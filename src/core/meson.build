@@ -37,6 +37,6 @@ norikv_core_sources = files(
     'writes/write_pipeline.cpp')
 norikv_core = static_library('norikv_core', norikv_core_sources,
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,
-  dependencies: [norikv_wire_dep])
+  dependencies: [norikv_wire_dep], override_options: layer_options)
 norikv_core_dep = declare_dependency(link_with: norikv_core, include_directories: [public_include, source_include],
   dependencies: [norikv_wire_dep])

@@ -8,6 +8,6 @@ norikv_testing = static_library('norikv_testing',
         'proxy/relay.cpp', 'server/access.cpp', 'server/engine.cpp', 'server/listener.cpp', 'server/node_server.cpp',
         'server/rpc_server.cpp', 'server/services.cpp', 'server/timer_thread.cpp', 'sockets.cpp'),
   include_directories: [public_include, source_include], cpp_args: [layer_args, foreign_enum_args], pic: true, build_by_default: false,
-  dependencies: [norikv_wire_dep, norikv_tls_dep, proto_dep, grpc_dep, uv_dep, threads_dep])
+  dependencies: [norikv_wire_dep, norikv_tls_dep, proto_dep, grpc_dep, uv_dep, threads_dep], override_options: layer_options)
 norikv_testing_dep = declare_dependency(link_with: norikv_testing, include_directories: [public_include, source_include],
   dependencies: [norikv_wire_dep, uv_dep, threads_dep])

@@ -32,6 +32,6 @@ cc = meson.get_compiler('c')
 uv_lib = library('uv', files_of_uv, include_directories: [uv_include, include_directories('src')],
   c_args: defines + cc.get_supported_arguments('-fno-strict-aliasing', '-w'), gnu_symbol_visibility: 'default',
   dependencies: [dependency('threads'), cc.find_library('dl', required: false), cc.find_library('rt', required: false)],
-  version: '1.0.0', soversion: '1', override_options: ['c_std=gnu11', 'warning_level=0', 'werror=false'], install: true)
+  version: '1.0.0', soversion: '1', override_options: ['c_std=gnu11', 'warning_level=0', 'werror=false', 'unity=off'], install: true)
 uv_dep = declare_dependency(link_with: uv_lib, include_directories: uv_include)
 install_subdir('include', install_dir: get_option('includedir'), strip_directory: true)

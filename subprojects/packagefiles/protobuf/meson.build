@@ -67,11 +67,17 @@ endforeach
 
 protobuf_include = include_directories('src', is_system: true)
 options = {'include_directories': protobuf_include, 'dependencies': dependency('threads'), 'cpp_args': ['-DHAVE_PTHREAD', '-w'],
-           'gnu_symbol_visibility': 'default', 'version': '32.0.12', 'soversion': '32', 'install': true}
+           'gnu_symbol_visibility': 'default', 'version': '32.0.12', 'soversion': '32', 'override_options': ['unity=off']}
 
-protobuf_lib = library('protobuf', lite_files, full_files, kwargs: options)
+protobuf_lib = library('protobuf', lite_files, full_files, kwargs: options, install: true)
 protobuf_dep = declare_dependency(link_with: protobuf_lib, include_directories: protobuf_include, dependencies: dependency('threads'))
-protoc_lib = library('protoc', compiler_files, link_with: protobuf_lib, kwargs: options)
+lite_lib = library('protobuf-lite', objects: protobuf_lib.extract_objects(lite_files), kwargs: options, install: true)
+lite_dep = declare_dependency(link_with: lite_lib, include_directories: protobuf_include, dependencies: dependency('threads'))
+protoc_lib = library('protoc', compiler_files, link_with: protobuf_lib, kwargs: options,
+  install: not meson.is_cross_build(), build_by_default: false)
 protoc_dep = declare_dependency(link_with: protoc_lib, dependencies: protobuf_dep)
-protoc_program = executable('protoc', 'src/google/protobuf/compiler/main.cc', dependencies: protoc_dep, install: true)
-meson.override_find_program('protoc', protoc_program)
+# A cross build can't run what it compiles, and takes the installed protoc, which must have this version.
+if not meson.is_cross_build()
+  protoc_program = executable('protoc', 'src/google/protobuf/compiler/main.cc', dependencies: protoc_dep, install: true)
+  meson.override_find_program('protoc', protoc_program)
+endif

@@ -1,0 +1,32 @@
+project('openssl', 'c', version: '3.0.22', license: 'Apache-2.0', meson_version: '>=1.0.0')
+
+# OpenSSL's own build makes the libraries, because it generates headers and assembly code for each target.
+perl = find_program('perl', native: true)
+make = find_program('make', native: true)
+cc = meson.get_compiler('c')
+targets = {'linux-x86_64': 'linux-x86_64', 'linux-aarch64': 'linux-aarch64',
+           'darwin-x86_64': 'darwin64-x86_64-cc', 'darwin-aarch64': 'darwin64-arm64-cc'}
+target = targets.get(host_machine.system() + '-' + host_machine.cpu_family(), '')
+assert(target != '', 'this build of OpenSSL is for Linux and macOS on x86-64 and arm64')
+flags = ['-fPIC', '-w', get_option('optimization') == 'plain' ? [] : '-O' + get_option('optimization'), get_option('c_args')]
+
+# Configure makes everything out of date, so it runs only when its arguments have changed.
+configure = '''
+set -e
+cd "$0"
+[ "$(cat arguments 2>/dev/null)" != "$*" ] || exit 0
+[ ! -f Makefile ] || make clean
+"$@"
+make build_generated
+printf %s "$*" >arguments
+'''
+run_command('sh', '-c', configure, meson.current_build_dir(), perl.full_path(), meson.current_source_dir() / 'Configure', target,
+  'no-shared', 'no-module', 'no-tests', '--openssldir=' + get_option('openssldir'), get_option('configure'),
+  'CC=' + ' '.join(cc.cmd_array()), 'CFLAGS=' + ' '.join(flags), check: true)
+
+jobs = run_command('getconf', '_NPROCESSORS_ONLN', check: true).stdout().strip()
+libraries = custom_target('openssl', output: ['libssl.a', 'libcrypto.a'], depend_files: meson.current_build_dir() / 'arguments',
+  command: [make, '-s', '-j', jobs, '-C', '@OUTDIR@', 'libssl.a', 'libcrypto.a'])
+openssl_dep = declare_dependency(sources: libraries, include_directories: include_directories('include', is_system: true),
+  link_args: [libraries[0].full_path(), libraries[1].full_path()],
+  dependencies: [dependency('threads'), cc.find_library('dl', required: false)])
