@@ -4,15 +4,17 @@ tests_include = include_directories('.')
 catch_dep = dependency('catch2', version: '>=2.13')
 # Test code has to compile quickly, not to run quickly: without optimisation, and many files together, because most of the
 # time goes into headers and templates that they share. So each file has a namespace of its own.
-test_options = ['optimization=0', 'unity_size=36']
+test_options = ['optimization=0', 'unity_size=36'] + (meson.is_subproject() ? ['unity=on'] : [])
 # For tests that only compute: they run beside those that wait, and must not delay them.
 nice = find_program('nice')
 catch_main = static_library('catch_main', 'support/main.cpp', include_directories: tests_include,
   dependencies: catch_dep, override_options: test_options + ['warning_level=0', 'werror=false'], build_by_default: false)
-catch_dep = declare_dependency(link_with: catch_main, dependencies: catch_dep)
+# In the cross build for Node, `libuv` is only the headers (node/static_libraries.sh).
+tests_uv_dep = meson.is_cross_build() ? dependency('libuv-static', required: false) : []
+catch_dep = declare_dependency(link_with: catch_main, dependencies: [catch_dep, tests_uv_dep])
 
-# Descriptors of messages, which the library does without.
-protobuf_full_dep = dependency('protobuf', version: '>=3.21')
+# Descriptors of messages, which the library does without. A build without gRPC may have only the lite runtime.
+protobuf_full_dep = grpc_enabled ? protobuf_dep : []
 
 # What the proto defines, for the test that compares it with the protocol.
 proto_dir = meson.project_source_root() / 'proto'
@@ -26,6 +28,7 @@ test_paths_dep = declare_dependency(link_with: test_paths)
 subdir('unit')
 subdir('loop')
 subdir('build')
+subdir('conformance')
 if cli_enabled
   subdir('cli')
 endif
@@ -39,7 +42,6 @@ subdir('simulation')
 if prometheus_enabled
   subdir('prometheus')
 endif
-subdir('conformance')
 subdir('stories')
 if cli_enabled
   subdir('node')

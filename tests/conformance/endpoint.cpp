@@ -79,8 +79,9 @@ Endpoint::Endpoint() : run_(random_hex()) {
     find_out();
     return;
   }
+#ifdef NORIKV_WITH_TESTING
   own_ =
-      std::make_unique<Cluster>(start({.nodes = kind.profile == Profile::replicated ? 3u : 1u,
+      std::make_shared<Cluster>(start({.nodes = kind.profile == Profile::replicated ? 3u : 1u,
                                        .total_shards = shards.empty() ? 4 : shard_count(shards),
                                        .profile = kind.profile,
                                        .vectors = kind.profile == Profile::replicated ? testing::VectorService::working
@@ -88,8 +89,12 @@ Endpoint::Endpoint() : run_(random_hex()) {
   nodes_ = own_->addresses();
   total_shards_ = own_->config().total_shards;
   if (restarted_) restart();
+#else
+  failure_ = "this build has no in-process cluster: set NORIKV_TEST_NODES";
+#endif
 }
 
+#ifdef NORIKV_WITH_TESTING
 void Endpoint::restart() {
   {
     Client client = made(create(options()));
@@ -102,6 +107,7 @@ void Endpoint::restart() {
   own_->stop(0);
   REQUIRE(own_->restart(0));
 }
+#endif
 
 void Endpoint::find_out() {
   auto client = create(options());
@@ -181,7 +187,7 @@ void skip_without(Feature feature, const std::string& reason) {
 
 std::string unique_text() { return random_hex(); }
 
-DeadPeer::DeadPeer(Kind kind) : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+DeadPeer::DeadPeer(Kind kind) : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);

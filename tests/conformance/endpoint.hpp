@@ -69,7 +69,7 @@ class Endpoint {
   void find_out();
   void restart();
 
-  std::unique_ptr<Cluster> own_;
+  std::shared_ptr<Cluster> own_;  // a unique_ptr would need norikv-testing for the destructor
   std::vector<std::string> nodes_;
   std::uint32_t total_shards_ = 4;
   bool knows_shards_ = true;

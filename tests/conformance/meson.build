@@ -2,7 +2,12 @@
 conformance_tests = executable('conformance_tests',
   files('cold_test.cpp', 'routing_test.cpp', 'lifecycle_test.cpp', 'storage_test.cpp', 'options_test.cpp',
         'failure_test.cpp', 'topology_test.cpp', 'concurrency_test.cpp', 'services_test.cpp', 'endpoint.cpp'),
-  include_directories: tests_include, build_by_default: false, override_options: test_options, dependencies: [test_paths_dep, norikv_testing_package_dep, catch_dep, uv_dep, threads_dep])
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
+  cpp_args: testing_enabled ? ['-DNORIKV_WITH_TESTING'] : [],
+  dependencies: [test_paths_dep, testing_enabled ? norikv_testing_package_dep : norikv_dep, catch_dep, uv_dep, threads_dep])
+if not testing_enabled
+  subdir_done()  # the program then needs NORIKV_TEST_NODES
+endif
 test('conformance', conformance_tests, suite: 'conformance', timeout: 300)
 if h2_enabled
   test('conformance over h2', conformance_tests, suite: 'conformance', timeout: 300,

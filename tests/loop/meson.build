@@ -1,4 +1,7 @@
 # The linker wraps these functions (tests/loop/seams.cpp), so that tests can count the library's calls.
+if host_machine.system() == 'darwin'
+  subdir_done()  # its linker has no --wrap
+endif
 loop_seams = ['uv_async_send', 'uv_timer_start', 'pthread_create', 'pthread_join']
 loop_tests = executable('loop_tests',
   files('catch_up_test.cpp', 'close_test.cpp', 'fixture_test.cpp', 'keep_alive_test.cpp', 'loop_thread_test.cpp', 'order_test.cpp',

@@ -17,7 +17,6 @@ unit_test_files = files(
   '../util/unique_function_test.cpp',
   '../util/version_test.cpp',
   # proto and src/wire
-  '../wire/protocol_test.cpp',
   '../wire/decode_test.cpp',
   '../wire/encode_test.cpp',
   '../wire/view_test.cpp',
@@ -72,6 +71,10 @@ unit_test_files = files(
   '../batch/combiner_test.cpp',
   '../batch/schedule_test.cpp',
 )
+
+if grpc_enabled
+  unit_test_files += files('../wire/protocol_test.cpp')  # needs protobuf's full runtime
+endif
 
 # src/transport, as far as it needs no socket
 unit_test_files += files('../transport/tcp/silence_test.cpp')
