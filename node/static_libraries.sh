@@ -1,30 +1,56 @@
 #!/usr/bin/env bash
-# static_libraries.sh DIR: compiles the libraries that Debian and Ubuntu do not have as static ones for use in a shared library,
-# from the distribution's source packages, in the versions of the installed headers. DIR/pkgconfig then describes them, and
-# DIR/LICENSES has the licences of all libraries that are linked statically.
+# static_libraries.sh DIR [arm64]: compiles the libraries that Debian and Ubuntu do not have as static ones for use in a shared
+# library, from the distribution's source packages, in the versions of the installed headers. DIR/pkgconfig then describes them,
+# and DIR/LICENSES has the licences of all libraries that are linked statically.
+# With arm64 it cross-compiles them, unpacks Debian's other libraries and Node in DIR/sysroot, and writes Meson's DIR/cross.ini.
 set -euo pipefail
+apt=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/private_apt.sh
 mkdir -p "$1"
 cd "$1"
 [[ ! -f done ]] || exit 0
+mkdir -p lib pkgconfig
 
-# Uses private apt lists, so that the system's configuration needs no deb-src entries and is not changed.
-mkdir -p apt/lists apt/parts
-for file in /etc/apt/sources.list /etc/apt/sources.list.d/{debian,ubuntu}.{list,sources}; do
-  [[ ! -f $file ]] || sed 's/^\(Types: *\)deb$/\1deb-src/; s/^deb /deb-src /' "$file" >"apt/parts/${file##*/}"
-done
-options=(-q -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$PWD/apt/parts" -o "Dir::State::Lists=$PWD/apt/lists"
-  -o "Dir::Cache=$PWD/apt" -o APT::Sandbox::User=)
-apt-get "${options[@]}" update
-apt-get "${options[@]}" source fmtlib nghttp2 protobuf
+"$apt" apt source apt-get update
+"$apt" apt source apt-get source fmtlib nghttp2 protobuf
+
+root= cross=()
+if [[ ${2:-} == arm64 ]]; then
+  root=$PWD/sysroot triplet=aarch64-linux-gnu
+  cross=(-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_C_COMPILER=$triplet-gcc -DCMAKE_CXX_COMPILER=$triplet-g++)
+  "$apt" apt-arm64 arm64 apt-get update
+  "$apt" apt-arm64 arm64 apt-get install --download-only --no-install-recommends -y \
+    lib{expected,fmt,nghttp2,protobuf,ssl,uv1,xxhash}-dev zlib1g-dev catch2 nodejs
+  for package in apt-arm64/archives/*.deb; do
+    case ${package##*/} in
+      libc6-dev_* | linux-libc-dev_*) ;; # the cross compiler has its own
+      *) dpkg -x "$package" "$root" ;;
+    esac
+  done
+  export PKG_CONFIG_LIBDIR=$root/usr/lib/$triplet/pkgconfig:$root/usr/share/pkgconfig
+  find "$root" -type f -name '*.pc' -exec sed -i "s|=/usr|=$root/usr|" {} +
+  cat >cross.ini <<EOF
+[binaries]
+cpp = ['$triplet-g++', '-isystem$root/usr/include', '-isystem$root/usr/include/$triplet']
+ar = '$triplet-ar'
+strip = '$triplet-strip'
+pkgconfig = 'pkg-config'
+[properties]
+pkg_config_libdir = '$PWD/pkgconfig:$PKG_CONFIG_LIBDIR'
+[host_machine]
+system = 'linux'
+cpu_family = 'aarch64'
+cpu = 'aarch64'
+endian = 'little'
+EOF
+fi
 
 # archive SOURCE TARGET MODULE ARGS...: compiles one library, and derives its .pc file from the system's.
 archive() {
   local source=$1 target=$2 module=$3
   shift 3
   cmake -S "$source" -B "build-$module" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON \
-    -DCMAKE_CXX_FLAGS=-w "$@"
+    -DCMAKE_CXX_FLAGS=-w "${cross[@]}" "$@"
   cmake --build "build-$module" --target "$target"
-  mkdir -p lib pkgconfig
   find "build-$module" -name "lib${module#lib}*.a" -exec cp {} "lib/lib${module#lib}.a" ';'
   sed "s|^libdir=.*|libdir=$PWD/lib|" "$(pkg-config --variable=pcfiledir "$module")/$module.pc" >"pkgconfig/$module.pc"
 }
@@ -35,5 +61,5 @@ archive fmtlib-*/ fmt fmt -DFMT_TEST=OFF -DFMT_DOC=OFF
 # The add-on calls the libuv of the Node that loads it, so it needs the headers alone.
 grep -v '^Libs' "$(pkg-config --variable=pcfiledir libuv)/libuv.pc" >pkgconfig/libuv.pc
 
-cat /usr/share/doc/{libexpected,libfmt,libnghttp2,libprotobuf,libssl,libxxhash,zlib1g}-dev/copyright >LICENSES
+cat "$root"/usr/share/doc/{libexpected,libfmt,libnghttp2,libprotobuf,libssl,libxxhash,zlib1g}-dev/copyright >LICENSES
 touch done

@@ -28,6 +28,14 @@ def run(*command, fails=False):
     return done.stdout
 
 
+def run_with_node(program):
+    with subprocess.Popen([norikv, "serve", "--port", "0"], stdout=subprocess.PIPE, text=True) as server:
+        try:
+            return run(program, server.stdout.readline().strip().removeprefix("listening "))
+        finally:
+            server.kill()
+
+
 def make_repository(folder):
     """A git repository with the files of this project as they are, committed or not."""
     git = ["git", f"--git-dir={folder}", f"--work-tree={ROOT}", "-c", "user.name=tests", "-c", "user.email=tests@localhost"]
@@ -58,20 +66,17 @@ class WithoutGrpc(unittest.TestCase):
         run("meson", "setup", cls.folder / "build", project, "--buildtype=plain", "--force-fallback-for=norikv",
             "-Dnorikv:cli=enabled")
         cls.command = cls.folder / "build" / "subprojects" / "norikv" / "src" / "cli" / "norikv"
-        run("ninja", "-C", cls.folder / "build", "over_h2", cls.command.relative_to(cls.folder / "build"))
+        run("ninja", "-C", cls.folder / "build", "over_h2")
 
     def test_program(self):
         """a program without gRPC puts and gets over h2, and is refused the transport grpc"""
-        with subprocess.Popen([norikv, "serve", "--port", "0"], stdout=subprocess.PIPE, text=True) as server:
-            try:
-                said = run(self.folder / "build" / "over_h2", server.stdout.readline().strip().removeprefix("listening "))
-            finally:
-                server.kill()
+        said = run_with_node(self.folder / "build" / "over_h2")
         self.assertIn("read: hello\n", said)
         self.assertRegex(said, "grpc: .*this build of norikv has no grpc transport")
 
     def test_command(self):
         """a command without gRPC has no servers and no transport grpc, and says why"""
+        run("ninja", "-C", self.folder / "build", self.command.relative_to(self.folder / "build"))
         self.assertIn("Meson options testing and grpc", run(self.command, "serve", fails=True))
         self.assertIn("--transport is grpc, and this build of norikv has no grpc transport",
                       run(self.command, "bench", "--transport", "grpc", fails=True))
@@ -103,6 +108,29 @@ class Options(unittest.TestCase):
             self.assertIn("protobuf-lite", text)
             self.assertIn("libnghttp2", text)
             self.assertNotIn("grpc", text)
+
+    def test_testing(self):
+        """a project that asks for norikv-testing without gRPC is told why it is missing"""
+        (self.folder / "subprojects").mkdir()
+        (self.folder / "subprojects" / "norikv").symlink_to(ROOT)
+        (self.folder / "meson.build").write_text("project('user', 'cpp')\ndependency('norikv-testing', fallback: 'norikv')\n")
+        said = run("meson", "setup", self.folder / "build", self.folder, "--force-fallback-for=norikv", "-Dnorikv:grpc=disabled",
+                   fails=True)
+        self.assertIn("its servers need gRPC", said[-1000:])
+
+    @unittest.skipUnless(shutil.which("git") and shutil.which("cmake"), "there is no git or no cmake")
+    def test_external_project(self):
+        """a CMake project with the ExternalProject of docs/building.md puts and gets"""
+        make_repository(self.folder / "norikv.git")
+        snippet = re.search(r"^include\(ExternalProject\)[^`]*", (ROOT / "docs" / "building.md").read_text(), re.MULTILINE)[0]
+        snippet = snippet.replace("ADDRESS-OF-THIS-GIT-REPOSITORY", f"file://{self.folder / 'norikv.git'}")
+        shutil.copy(ROOT / "tests" / "build" / "consumers" / "without_grpc" / "over_h2.cpp", self.folder)
+        (self.folder / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.16)\nproject(user CXX)\nadd_executable(program over_h2.cpp)\n" +
+            snippet.replace("--buildtype=release", "--buildtype=plain"))
+        run("cmake", "-GNinja", "-S", self.folder, "-B", self.folder / "build")
+        run("cmake", "--build", self.folder / "build")
+        self.assertIn("read: hello\n", run_with_node(self.folder / "build" / "program"))
 
     def test_no_transport(self):
         """without any transport the configuration fails"""
