@@ -30,7 +30,7 @@ if [[ ${2:-} == arm64 ]]; then
   find "$root" -type f -name '*.pc' -exec sed -i "s|=/usr|=$root/usr|" {} +
   cat >cross.ini <<EOF
 [binaries]
-cpp = ['$triplet-g++', '-isystem$root/usr/include', '-isystem$root/usr/include/$triplet']
+cpp = ['$triplet-g++', '-Wno-psabi', '-isystem$root/usr/include', '-isystem$root/usr/include/$triplet']
 ar = '$triplet-ar'
 strip = '$triplet-strip'
 pkgconfig = 'pkg-config'

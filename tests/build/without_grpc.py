@@ -109,6 +109,11 @@ class Options(unittest.TestCase):
             self.assertIn("libnghttp2", text)
             self.assertNotIn("grpc", text)
 
+    def test_static(self):
+        """Ninja has a rule for each part of the static libraries (see unity_size in src/transport/h2/meson.build)"""
+        run("meson", "setup", self.folder, ROOT, "-Ddefault_library=static", "-Dtests=disabled")
+        run("ninja", "-C", self.folder, "-n")
+
     def test_testing(self):
         """a project that asks for norikv-testing without gRPC is told why it is missing"""
         (self.folder / "subprojects").mkdir()
