@@ -89,7 +89,7 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
   --present_count_;
   change.removed.push_back(index);
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    if (leader(shard) == static_cast<std::int32_t>(index)) set_leader(shard, -1, LeaderSource::none, now, change);
+    if (likely_leader(shard) == index) set_leader(shard, -1, LeaderSource::none, now, change);
     if (table_.leader(shard) == static_cast<std::int32_t>(index)) table_.set(shard, -1);
   }
   members_.on_lost(node.view.address, Members::Loss::removed, now);
@@ -142,7 +142,7 @@ ClusterState::Change ClusterState::on_leader_answer(std::uint32_t shard, std::si
   Change change;
   // A request that was sent before the last change may reflect the older state.
   if (asked < shards_[shard].changed) return change;
-  if (!nodes_[node].present) return change;
+  if (!nodes_[node].present || health(node) == NodeHealth::down) return change;
   if (leader(shard) == static_cast<std::int32_t>(node)) {
     const bool was_confirmed = leader_is_confirmed(shard);
     if (!was_confirmed || evidence == Evidence::proven) shards_[shard].evidence = evidence;
@@ -171,7 +171,7 @@ ClusterState::Change ClusterState::on_hint(std::uint32_t shard, std::size_t lead
 ClusterState::Change ClusterState::forget_leader(std::uint32_t shard, std::size_t node, std::string cause,
                                                  TimePoint asked, TimePoint now) {
   Change change;
-  if (leader(shard) != static_cast<std::int32_t>(node) || asked < shards_[shard].changed) return change;
+  if (likely_leader(shard) != node || asked < shards_[shard].changed) return change;
   change.cause = std::move(cause);
   set_leader(shard, -1, LeaderSource::refusal, now, change);
   return change;
@@ -182,13 +182,16 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
   NodeView& node = nodes_[index].view;
   if (node.health == health || !nodes_[index].present) return change;
   node.health = health;
+  nodes_[index].only_silent = false;
   snapshots_.set_node(index, node);
   change.cause = std::move(cause);
   change.nodes.push_back(index);
   if (health != NodeHealth::down) return change;
   members_.on_lost(node.address, Members::Loss::down, now);
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    if (known_leader(shard) == index) set_leader(shard, -1, LeaderSource::none, now, change);
+    if (known_leader(shard) != index) continue;
+    set_leader(shard, -1, LeaderSource::none, now, change);
+    shards_[shard].went_down = static_cast<std::int32_t>(index);
   }
   // Its claims count as new if a silent stream continues.
   std::ranges::replace(nodes_[index].claims, static_cast<std::int32_t>(index), nobody);
@@ -240,6 +243,7 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   Shard& entry = shards_[shard];
   const bool was_confirmed = leader_is_confirmed(shard);
   entry.changed = now;
+  entry.went_down = -1;
   entry.evidence = Evidence::proven;
   const std::int32_t before = std::exchange(entry.view.leader, leader);
   entry.view.source = source;

@@ -94,6 +94,8 @@ class ClusterState {
                                      TimePoint now);
   /// A node that is down loses its shards.
   [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause, TimePoint now);
+  /// Follows `on_health` if the cause was silence.
+  void on_silence(std::size_t node) { nodes_[node].only_silent = true; }
   /// The node may be up, but no stream to it can be opened.
   void on_no_stream(std::size_t node, TimePoint now) {
     members_.on_lost(address(node), Members::Loss::refuses_stream, now);
@@ -115,10 +117,16 @@ class ClusterState {
     if (leader(shard) < 0) return std::nullopt;
     return static_cast<std::size_t>(leader(shard));
   }
-  /// Whether the leader is known from more than a hint, is not down, and has shown no sign of a restart since.
+  /// The known leader, or the one that lost the shard by going down and has not been asked since: it may be only its
+  /// topology stream that fails.
+  [[nodiscard]] std::optional<std::size_t> likely_leader(std::uint32_t shard) const {
+    const std::int32_t former = shards_[shard].went_down;
+    return former >= 0 ? std::optional{static_cast<std::size_t>(former)} : known_leader(shard);
+  }
+  /// Whether the leader is known from more than a hint, and has shown no sign of a restart since.
   [[nodiscard]] bool leader_is_confirmed(std::uint32_t shard) const {
     const std::optional<std::size_t> node = known_leader(shard);
-    return node && shards_[shard].view.source != LeaderSource::hint && health(*node) != NodeHealth::down &&
+    return node && shards_[shard].view.source != LeaderSource::hint &&
            shards_[shard].changed >= nodes_[*node].possible_restart;
   }
   /// Whether a view or the node's own answer has shown that it leads the shard.
@@ -137,6 +145,10 @@ class ClusterState {
     return nodes_[node].claims[shard] != unlisted;
   }
   [[nodiscard]] NodeHealth health(std::size_t node) const { return nodes_[node].view.health; }
+  /// Down, and not for its silence alone: behind a proxy that holds streams back, a silent node answers requests.
+  [[nodiscard]] bool is_unreachable(std::size_t node) const {
+    return health(node) == NodeHealth::down && !nodes_[node].only_silent;
+  }
   [[nodiscard]] const std::string& address(std::size_t node) const { return nodes_[node].view.address; }
   [[nodiscard]] bool present(std::size_t node) const { return nodes_[node].present; }
   /// The indices of removed nodes except the latest `remembered` ones, oldest first.
@@ -189,6 +201,7 @@ class ClusterState {
     bool present = false;
     bool configured = false;
     bool fresh_stream = true;  // the next view is the first of its stream
+    bool only_silent = false;  // why it is down
     bool range_reported = false;
     bool absence_reported = false;
     bool no_peers_yet = false;  // its current stream has listed no other node yet
@@ -206,6 +219,7 @@ class ClusterState {
     ShardView view;
     TimePoint changed{};  // replies to requests sent before this time are outdated
     Evidence evidence = Evidence::proven;
+    std::int32_t went_down = -1;  // see `likely_leader`
   };
 
   using Translations = std::vector<std::optional<std::string>>;

@@ -128,17 +128,21 @@ void Members::review(Entry& member, TimePoint now) {
   }
   std::optional<MemberState> worst;
   bool is_down = false;
+  bool was_reported = false;  // by a reporter that no longer counts
   for (const auto& [address, source] : reporters_) {
     is_down = is_down || (source.is_down && source.id == id);
-    if (!source.counts) continue;
     const auto report = source.reports.find(id);
     const MemberState state = report == source.reports.end() ? MemberState::left : report->second.state;
+    was_reported = was_reported || state == current;
+    if (!source.counts) continue;
     if (state == current) return;
     if (state != MemberState::left) worst = std::max(worst.value_or(state), state);
   }
-  if (!worst && is_down) worst = MemberState::failed;
+  if (!worst && is_down) worst = std::max(current, MemberState::failed);
   if (!worst) return;
-  if (*worst > current || (*worst == MemberState::alive && !is_down)) change(member, *worst, now);
+  // The remaining reporters may just be behind, and still suspect a member that has failed.
+  const bool may_improve = *worst == MemberState::alive ? !is_down : !was_reported;
+  if (*worst > current || (*worst < current && may_improve)) change(member, *worst, now);
 }
 
 void Members::change(Entry& member, MemberState state, TimePoint now) {

@@ -46,6 +46,10 @@ class Topology {
   void on_health(std::size_t node, NodeHealth health, std::string cause, TimePoint now) {
     apply(cluster_.on_health(node, health, std::move(cause), now));
   }
+  void on_silence(std::size_t node, NodeHealth health, std::string cause, TimePoint now) {
+    on_health(node, health, std::move(cause), now);
+    cluster_.on_silence(node);
+  }
   void on_no_stream(std::size_t node, TimePoint now);
 
   // Answers to requests.

@@ -52,7 +52,7 @@ std::optional<std::size_t> Rounds::other_replica(std::uint32_t shard, std::size_
 }
 
 bool Rounds::is_usable(std::size_t node, TimePoint now) const {
-  if (cluster_.health(node) == NodeHealth::down) return false;
+  if (cluster_.is_unreachable(node)) return false;
   return breakers_[node].allows(now);
 }
 

@@ -16,7 +16,7 @@ constexpr Duration min_moved_patience = std::chrono::milliseconds{1};
 Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at) {
   const std::uint32_t shard = op.shard();
   const Route& route = op.route;
-  const std::optional<std::size_t> leader = cluster_.known_leader(shard);
+  const std::optional<std::size_t> leader = cluster_.likely_leader(shard);
   // A read that any replica may answer avoids an unusable leader.
   if (leader && !route.wants_leader() && !op.route.tries_each_node() && !rounds_.is_usable(*leader, now)) {
     const std::optional<std::size_t> other = rounds_.other_replica(shard, *leader, now);

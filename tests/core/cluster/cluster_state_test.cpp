@@ -307,11 +307,11 @@ TEST_CASE("A node recognises itself as the only entry with the role that the 0.1
   CHECK(cluster.state.find("y") == 1);
 }
 
-TEST_CASE("A node that can't tell which entry is itself stays without a name") {
+TEST_CASE("If neither address nor role shows which entry is the node itself, it is the first") {
   Cluster cluster;
   static_cast<void>(cluster.state.on_view(0, about({{"x", "c:1", "unknown"}, {"y", "d:1", "unknown"}}), start));
   static_cast<void>(cluster.state.on_view(1, about({}), start));
-  CHECK(cluster.state.find("x") == -1);
+  CHECK(cluster.state.find("x") == 0);
   CHECK(cluster.state.find("y") == -1);
   CHECK(cluster.state.find("") == -1);
 }

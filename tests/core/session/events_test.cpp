@@ -163,7 +163,7 @@ TEST_CASE("A silent stream gives way to a new one after a pause, and is silent u
   CHECK(script.counters().cluster.stream_reconnects.value() > 3);
   CHECK(script.counters().cluster.stream_reconnects.value() < 8);
   CHECK(script.connections.size() == told);
-  CHECK(script.leader(1) == 0);
+  CHECK(script.leader(1) == -1);
   script.claims(0, {1});
   CHECK(script.connections.size() == told + 1);
   CHECK(script.connections.back().state == ConnectionState::connected);
