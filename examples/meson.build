@@ -11,6 +11,7 @@ example_programs = {
   'borrowed_loop': [norikv_user_dep, norikv_testing_user_dep],
   'compare_and_swap': [norikv_user_dep, norikv_testing_user_dep],
   'expiry': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
+  'members': [norikv_user_dep, norikv_testing_user_dep],
   'topology_watch': [norikv_user_dep, norikv_testing_user_dep],
   'back_pressure': [norikv_user_dep, norikv_testing_user_dep],
   'vector_search': [norikv_user_dep, norikv_testing_user_dep],

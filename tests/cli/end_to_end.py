@@ -231,7 +231,7 @@ class Usage(Case):
     def test_help(self):
         """help and version go to stdout and end with 0"""
         for arguments in (["--help"], ["-h"], ["--version"], *([command, "--help"] for command in
-                          ("put", "get", "del", "status", "watch", "serve", "shard", "bench"))):
+                          ("put", "get", "del", "status", "watch", "serve", "shard", "bench", "count-shards"))):
             with self.subTest(arguments=arguments):
                 code, stdout, stderr = run(*arguments)
                 self.assertEqual((code, stderr), (0, ""))
@@ -492,7 +492,29 @@ class Unreachable(Case):
         self.assertIn(found["error"], ("unavailable", "deadline_exceeded"))
 
 
+class CountShards(Case):
+    def test_count(self):
+        """count-shards prints the number, and --shards auto uses it; a token from a pipe serves both steps"""
+        with serving("--profile", "replicated", "--token", "sesame", shards=7) as server:
+            options = ["--nodes", server.addresses[0], "--token-in-plaintext", "--token-file", "/dev/stdin"]
+            self.assertEqual(run("count-shards", *options, stdin=b"sesame"), (0, b"7\n", ""))
+            code, stdout, _ = run("status", "--json", "--shards", "auto", *options, stdin=b"sesame")
+            self.assertEqual((code, json.loads(stdout)["unused"]), (0, 0))
+
+    def test_no_server(self):
+        """without a server the number of shards is an error"""
+        self.assert_failure(3, "can't find the number", "count-shards", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", "200ms")
+        self.assert_failure(2, "needs a number", "shard", "--shards", "auto", "k")
+
+
 class Watch(Case):
+    def test_members(self):
+        """watch prints members that --nodes does not name"""
+        with serving(nodes=2) as server, Running("watch", "--json", "--nodes", server.addresses[0]) as watch:
+            event = json.loads(watch.line_with('"id":"node1"'))
+            self.assertEqual((event["event"], event["change"], event["member"]["reported_by"]),
+                             ("member", "joined", server.addresses[:1]))
+
     def test_events(self):
         """watch prints the current state, then changes, and exits with 0 on SIGINT and on SIGTERM"""
         for with_signal in (signal.SIGINT, signal.SIGTERM):

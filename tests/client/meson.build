@@ -1,6 +1,6 @@
 client_tests = executable('client_tests',
   files('admin_test.cpp', 'blocked_loop_test.cpp', 'close_test.cpp', 'conditional_test.cpp', 'crud_test.cpp', 'cycles_test.cpp', 'destroy_test.cpp', 'failure_test.cpp',
-        'get_many_test.cpp', 'host_test.cpp', 'lanes_test.cpp', 'leaders_test.cpp', 'log_test.cpp', 'memory_test.cpp',
+        'get_many_test.cpp', 'host_test.cpp', 'lanes_test.cpp', 'leaders_test.cpp', 'log_test.cpp', 'members_test.cpp', 'memory_test.cpp',
         'observer_test.cpp', 'options_test.cpp', 'order_test.cpp', 'phases_test.cpp', 'process.cpp', 'scenario_test.cpp',
         'scope_test.cpp', 'silence_test.cpp',
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
@@ -22,13 +22,13 @@ client_fault_tests = executable('client_fault_tests', files('faults_test.cpp', '
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('client faults', client_fault_tests, suite: 'client', timeout: 180)
 
-# Bulk calls, combined writes, coroutines, futures and blocking calls. It counts allocations.
+# Bulk calls, combined writes, connect, coroutines, futures and blocking calls. It counts allocations.
 adapter_tests = executable('adapter_tests',
   files('bulk_test.cpp', 'combine_test.cpp',
         'blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_lifetime_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
-        '../support/allocations.cpp'),
+        '../connect/connect_test.cpp', '../connect/shard_search_test.cpp', '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
-  dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
+  dependencies: [norikv_connect_dep, norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('adapters', adapter_tests, suite: 'client', timeout: 180)
 
 if h2_enabled

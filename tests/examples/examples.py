@@ -144,6 +144,11 @@ class Examples(unittest.TestCase):
         """expiry returns a value until its time is over"""
         self.check("expiry", "now: alice", "in an hour: expired")
 
+    def test_members(self):
+        """members prints each change once, although three nodes report it"""
+        self.check("members", *["node[012] joined"] * 3,
+                   *(f"node3 {change}" for change in ("joined", "suspected", "failed", "recovered", "left")))
+
     def test_topology_watch(self):
         """topology_watch sees leaders move, each time from where they had moved to"""
         code, out, err = run("example_topology_watch")

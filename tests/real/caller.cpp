@@ -15,8 +15,9 @@
 namespace {
 
 norikv::ClientOptions options_from(std::map<std::string, std::string> given) {
-  norikv::ClientOptions options{.nodes = {given.at("node")},
-                                .total_shards = static_cast<std::uint32_t>(std::stoul(given.at("shards")))};
+  norikv::ClientOptions options{.total_shards = static_cast<std::uint32_t>(std::stoul(given.at("shards")))};
+  std::istringstream nodes{given.at("node")};
+  for (std::string node; std::getline(nodes, node, ',');) options.nodes.push_back(node);
   if (given["transport"] == "h2") options.connection.transport = norikv::TransportKind::h2;
   if (given.contains("seconds")) options.timeout = std::chrono::seconds{std::stoi(given["seconds"])};
   if (given["writes"] == "pipelined") options.writes = norikv::pipelined;
@@ -95,6 +96,9 @@ int main(int count, char** arguments) {
   if (!client) return std::cerr << client.error().describe() << '\n', 2;
   const auto subscription = client->warnings().subscribe(
       [&](const norikv::WarningEvent& event) { warnings.append(to_string(event.kind)).append(" "); });
+  const auto members = client->members().subscribe([print = given["print"] == "members"](const auto& event) {
+    if (print) std::cout << "member " << event.member.id << ' ' << to_string(event.change) << std::endl;
+  });
   std::cin.tie(nullptr);  // only the loop's thread uses std::cout
   for (std::string line; std::getline(std::cin, line);) {
     static_cast<void>(client->post([&, line] { start(*client, line, warnings); }));

@@ -21,3 +21,10 @@ endforeach
 test('real command and Node', python, args: files('programs_test.py'),
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},
   depends: real_programs + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)
+test('real shard count', python, args: files('shards_test.py'), env: real_env, depends: real_programs,
+  suite: ['real', 'long'], timeout: 400)
+# Alone: the nodes suspect a peer that needs half a second for an answer.
+test('real members', python, args: files('members_test.py'), is_parallel: false,
+  env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : '',
+                   'NORIKV_TEST_TRANSPORTS': h2_enabled ? 'grpc h2' : 'grpc'},
+  depends: real_programs + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)

@@ -249,7 +249,7 @@ TEST_CASE("the error for a missing or unknown command lists the commands") {
   CHECK(contains(complaint({}), "name a command: put, get, del, status, watch, serve, shard, bench"));
   CHECK(contains(complaint({"--json"}), "name a command"));
   CHECK(complaint({"frob", "x"}) ==
-        "\"frob\" is not a command: use one of put, get, del, status, watch, serve, shard, bench");
+        "\"frob\" is not a command: use one of put, get, del, status, watch, serve, shard, bench, count-shards");
   CHECK(contains(complaint({"set", "--wat"}), "\"set\" is not a command"));
 }
 
@@ -376,6 +376,14 @@ TEST_CASE("a bench refuses what is out of bounds, naming the option") {
                                                                         {"--prefix", std::string(1001, 'p')}}));
   CAPTURE(option);
   CHECK(complaint({"bench", option, text}).starts_with(std::string{option} + ": "));
+}
+
+TEST_CASE("--repeatable is off unless given, and excludes conditions") {
+  CHECK_FALSE(parsed<Put>({"put", "k", "v"}).repeatable);
+  CHECK(parsed<Put>({"put", "k", "v", "--repeatable"}).repeatable);
+  CHECK(parsed<Del>({"del", "k", "--repeatable"}).repeatable);
+  CHECK(parsed<Bench>({"bench", "--repeatable"}).repeatable);
+  CHECK(contains(complaint({"put", "k", "v", "--repeatable", "--if-version", "0:1"}), "can't be combined"));
 }
 
 }  // namespace norikv::arguments_test

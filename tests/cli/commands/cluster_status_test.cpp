@@ -141,6 +141,27 @@ TEST_CASE("several leaders of a shard are a problem: the nodes are not one clust
         Problems{"several leaders for shard 0: name the nodes of one cluster only"});
 }
 
+TEST_CASE("a shard that only one of several nodes has is a problem") {
+  const ClusterStatus status =
+      judge({node("a:1", {led, led, unused, unused}), node("b:1", {leaderless, unused, unused, unused})}, target);
+  CHECK(status.copies == std::map<std::uint32_t, Shards>{{1, {1}}, {2, {0}}});
+  REQUIRE(status.problems.size() == 1);
+  CHECK(contains(status.problems[0], "only 1 of 2 nodes has shard 1"));
+}
+
+TEST_CASE("a member that answers is alive, any other has the worst state that is reported") {
+  const auto reporting = [](const char* address, MemberState state) {
+    NodeReport report = node(address, {unused, unused, unused, unused});
+    auto view = std::make_shared<ClusterView>(*report.view);
+    view->members = {{"node of a:1", "", state}, {"x", "", state}};
+    report.view = view;
+    return report;
+  };
+  CHECK(judge({reporting("a:1", MemberState::alive), reporting("b:1", MemberState::failed)}, target).members ==
+        std::vector<MemberView>{{"node of a:1", "", MemberState::alive, {"a:1"}},
+                                {"x", "", MemberState::failed, {"b:1"}}});
+}
+
 TEST_CASE("a server with more shards than --shards is a problem") {
   NodeReport larger = node("a:1", {led, led, led, led});
   larger.has_more_shards = true;

@@ -123,6 +123,14 @@ TEST_CASE("a shard without a leader points to --nodes and --shards") {
   CHECK(contains(message, "1024 shards"));
 }
 
+TEST_CASE("among several nodes without a leader only the silent one is named") {
+  Error error = error_of(ErrorCode::deadline_exceeded,
+                         {{"b:1", ErrorCode::unavailable, "", 1ms}, {"a:1", ErrorCode::not_leader, "", 1ms}});
+  error.message = "out of time; no node that answers leads the shard";
+  CHECK(contains(client_failure(error, {{"a:1", "b:1"}, "--nodes"}).message,
+                 "(no answer from b:1): see `norikv status`"));
+}
+
 TEST_CASE("a mismatch names both versions") {
   Error error = error_of(ErrorCode::precondition_failed);
   error.mismatch = VersionMismatch{Version{0, 5}, Version{0, 7}};

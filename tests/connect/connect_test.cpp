@@ -1,0 +1,100 @@
+#include <norikv/blocking.hpp>
+#include <norikv/coro.hpp>
+
+#include "client/guest.hpp"
+
+namespace norikv::connect_test {
+
+using namespace norikv::test;
+
+namespace {
+
+ClientOptions without_count(const Cluster& cluster) {
+  ClientOptions options{.nodes = cluster.addresses(), .timeout = 30s};
+  options.connection.transport = chosen_transport();
+  return options;
+}
+
+coro::Task<std::size_t> count_in_coroutine(uv_loop_s* loop, const ClientOptions& options) {
+  const Result<Client> client = co_await coro::connect(loop, options);
+  co_return client ? client->cluster()->shards.size() : 0;
+}
+
+}  // namespace
+
+TEST_CASE("connect gives a client with the server's number of shards, in every style") {
+  const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 20ms});
+  const ClientOptions options = without_count(cluster);
+  LoopFixture loop;
+  std::size_t shards = 0;
+  Client::connect(loop.loop(), options,
+                  [&](Result<Client> client) { shards = client ? client->cluster()->shards.size() : 0; });
+  auto task = count_in_coroutine(loop.loop(), options);
+  task.start();
+  auto later = future::connect(options);
+  REQUIRE(loop.run_until_idle(60s));
+  CHECK(shards == 7);
+  CHECK(task.take_result() == 7);
+  CHECK(made(later.get()).cluster()->shards.size() == 7);
+  CHECK(blocking::Client::connect(options).value().client().cluster()->shards.size() == 7);
+}
+
+TEST_CASE("The number of shards is found with a node down, also if no leader is elected") {
+  const Profile profile = GENERATE(Profile::norikv, Profile::replicated, Profile::electing);
+  Cluster cluster = start({.nodes = 3, .total_shards = 16, .profile = profile, .view_interval = 20ms});
+  cluster.stop(0);
+  CHECK(Client::find_total_shards(without_count(cluster)).value() == 16);
+}
+
+TEST_CASE("The search lets a slow opening finish") {
+  const Cluster cluster = start({.total_shards = 2, .view_interval = 20ms, .opening = 400ms});
+  ClientOptions options = without_count(cluster);
+  options.retry.attempt_timeout = 100ms;
+  CHECK(Client::find_total_shards(options).value() == 2);
+  CHECK(cluster.counters().openings == 1);
+}
+
+TEST_CASE("Without new views the number of shards is an error") {
+  Cluster cluster = start({.view_interval = 1h});
+  ClientOptions options = without_count(cluster);
+  const auto error = [&](Duration timeout) {
+    const Result<std::uint32_t> shards = Client::find_total_shards(options, {.timeout = timeout});
+    REQUIRE_FALSE(shards);
+    return shards.error().code;
+  };
+  CHECK(error(2s) == ErrorCode::deadline_exceeded);
+  CHECK(error(0s) == ErrorCode::invalid_argument);
+  const auto refusal = cluster.reply_with({.status = 12}, {.method = testing::Method::watch});
+  CHECK(error(300ms) == ErrorCode::unavailable);
+  options.connection.watch_topology = false;
+  CHECK(error(1min) == ErrorCode::invalid_argument);
+}
+
+TEST_CASE("A scope, or the end of its coroutine, cancels a connect and releases the loop") {
+  const Cluster cluster = start({.view_interval = 1h});
+  const ClientOptions options = without_count(cluster);
+  LoopFixture loop;
+  bool called = false;
+  {
+    const Scope scope;
+    Client::connect(loop.loop(), options, {.scope = scope}, [&](const Result<Client>&) { called = true; });
+    auto task = count_in_coroutine(loop.loop(), options);
+    task.start();
+    REQUIRE(loop.run_until([&] { return cluster.counters().gets > 0; }));
+  }
+  CHECK(loop.run_until_idle());
+  CHECK_FALSE(called);
+}
+
+TEST_CASE("connect reports invalid options later, inside the host's hook") {
+  LoopFixture loop;
+  std::string calls;
+  const auto around = [&](const std::function<void()>& run) { calls += '(', run(), calls += ')'; };
+  Client::connect(loop.loop(), {.around_callbacks = around},
+                  [&](const Result<Client>& client) { calls += client ? "ok" : to_string(client.error().code); });
+  CHECK(calls.empty());
+  CHECK(loop.run_until_idle());
+  CHECK(calls == "(invalid_argument)");
+}
+
+}  // namespace norikv::connect_test

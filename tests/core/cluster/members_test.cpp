@@ -1,0 +1,167 @@
+#include "core/cluster/members.hpp"
+
+#include <algorithm>
+#include <random>
+
+#include "support/catch.hpp"
+
+namespace norikv::core_members_test {
+
+using namespace std::chrono_literals;
+using Loss = core::Members::Loss;
+
+namespace {
+
+/// The reporters "a", "b" and "c", whose ids are their addresses, and what they say about `subject`.
+struct Gossip {
+  core::Members members;
+  TimePoint now{1h};
+  std::string subject = "x";
+
+  explicit Gossip(const std::string& role = "follower") {
+    for (const char* reporter : {"a", "b", "c"}) starts(reporter, role);
+    now += 1min;
+  }
+  std::string changes() {
+    std::string text;
+    for (const MemberEvent& event : members.take_events()) {
+      if (event.member.id == subject) text += to_string(event.change);
+    }
+    return text;
+  }
+  /// No role: it is not listed.
+  std::string says(const std::string& reporter, const std::string& role, Duration after = 5s) {
+    std::vector<wire::Node> entries{{reporter, reporter, "unknown"}};
+    if (!role.empty()) entries.push_back({subject, "gossip", role});
+    members.on_view(reporter, entries, entries.data(), now += after);
+    return changes();
+  }
+  std::string starts(const std::string& reporter, const std::string& role) {
+    members.on_new_stream(reporter, now);
+    return says(reporter, role, 0s);
+  }
+  std::string loses(const std::string& reporter, Loss loss) {
+    members.on_lost(reporter, loss, now);
+    return changes();
+  }
+};
+
+}  // namespace
+
+TEST_CASE("Members: the first reporter of a change raises the event, the others none") {
+  Gossip gossip{""};
+  const Duration pause = GENERATE(Duration{1ms}, Duration{5s});
+  const std::pair<const char*, const char*> steps[] = {{"follower", "joined"}, {"suspect", "suspected"},
+                                                       {"failed", "failed"},   {"follower", "recovered"},
+                                                       {"", "left"},           {"follower", "joined"}};
+  std::vector<std::string> reporters{"a", "b", "c"};
+  for (const auto& [role, change] : steps) {
+    std::rotate(reporters.begin(), reporters.begin() + 1, reporters.end());
+    for (const std::string& reporter : reporters)
+      CHECK(gossip.says(reporter, role, pause) == (reporter == reporters[0] ? change : ""));
+  }
+  CHECK(gossip.members.list().back() == MemberView{"x", "gossip", MemberState::alive, {"a", "b", "c"}});
+}
+
+TEST_CASE("Members: a reporter that is several changes behind repeats none of them") {
+  Gossip gossip;
+  const auto roles = {"suspect", "follower", "suspect", "failed", ""};
+  for (const char* role : roles) CHECK_FALSE(gossip.says("a", role, 10ms).empty());
+  for (const char* role : roles) CHECK(gossip.says("b", role, 10ms).empty());
+  for (const char* role : roles) CHECK(gossip.says("c", role).empty());
+}
+
+TEST_CASE("Members: a refuted suspicion that arrives late, and its expiry, change nothing") {
+  Gossip gossip;
+  CHECK(gossip.says("a", "suspect") == "suspected");
+  CHECK(gossip.says("a", "follower") == "recovered");
+  CHECK(gossip.says("b", "suspect", 1s).empty());
+  CHECK(gossip.says("b", "failed").empty());
+  CHECK(gossip.says("c", "suspect") == "suspected");
+}
+
+TEST_CASE("Members: one that has recovered stays alive although most reporters keep it failed") {
+  Gossip gossip{"failed"};
+  CHECK(gossip.says("a", "follower") == "recovered");
+  CHECK(gossip.says("b", "failed").empty());
+  CHECK(gossip.starts("c", "failed").empty());
+  CHECK(gossip.loses("a", GENERATE(Loss::down, Loss::refuses_stream, Loss::removed)) == "failed");
+}
+
+TEST_CASE("Members: a restarted reporter revives nobody") {
+  Gossip gossip;
+  const char* const role = GENERATE("failed", "");
+  for (const char* reporter : {"a", "b", "c"}) gossip.says(reporter, role);
+  CHECK(gossip.starts("c", "").empty());
+  CHECK(gossip.says("c", "follower", 10ms).empty());
+  CHECK(gossip.says("c", "follower").empty());
+}
+
+TEST_CASE("Members: one that restarted reporters do not know has left only when nobody lists it") {
+  Gossip gossip;
+  for (const char* reporter : {"a", "b", "c"}) CHECK(gossip.starts(reporter, "").empty());
+  CHECK(gossip.says("a", "").empty());
+  CHECK(gossip.says("b", "").empty());
+  CHECK(gossip.says("c", "") == "left");
+}
+
+TEST_CASE("Members: of first reports the worst counts, in either order") {
+  CHECK(Gossip{"follower"}.starts("d", "failed") == "failed");
+  CHECK(Gossip{"failed"}.starts("d", "follower").empty());
+}
+
+TEST_CASE("Members: one that sends views is alive") {
+  Gossip gossip{"failed"};
+  CHECK(gossip.starts("x", "") == "recovered");
+  gossip.now += 1min;
+  CHECK(gossip.starts("d", "failed").empty());
+  gossip.says("a", "follower");
+  CHECK(gossip.says("a", "suspect") == "suspected");
+  CHECK(gossip.says("x", "", 1ms).empty());  // this view was on its way
+  CHECK(gossip.says("x", "") == "recovered");
+}
+
+TEST_CASE("Members: a node that nobody else reports on fails when it is down, and leaves when it is removed") {
+  Gossip gossip{""};
+  CHECK(gossip.starts("x", "") == "joined");
+  CHECK(gossip.loses("x", Loss::refuses_stream).empty());
+  CHECK(gossip.loses("x", Loss::down) == "failed");
+  CHECK(gossip.says("x", "", 1ms) == "recovered");
+  CHECK(gossip.loses("x", Loss::removed) == "left");
+}
+
+TEST_CASE("Members: memory is bounded while members come and go") {
+  Gossip gossip{""};
+  for (int number = 0; number < 1000; ++number) {
+    gossip.subject = std::to_string(number);
+    REQUIRE(gossip.says("a", "follower") == "joined");
+  }
+  CHECK(gossip.members.list().size() == 4);
+  CHECK(gossip.members.kept() == 4 + core::Members::max_departed);
+}
+
+TEST_CASE("Members: after any history no event is repeated, and the state is the one that all reporters agree on") {
+  const char* const roles[] = {"follower", "failed", "", "suspect"};
+  for (unsigned seed = 0; seed < 300; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random{seed};
+    Gossip gossip;
+    std::string last = "joined";
+    const auto note = [&](const std::string& change) {
+      if (!change.empty() && std::exchange(last, change) == change) FAIL(change << " twice");
+    };
+    for (int step = 0; step < 30; ++step) {
+      const std::string reporter(1, "abc"[random() % 3]);
+      const char* const role = roles[random() % 4];
+      const auto kind = random() % 8;
+      note(kind == 0   ? gossip.loses(reporter, Loss::down)
+           : kind == 1 ? gossip.starts(reporter, role)
+                       : gossip.says(reporter, role, 1s));
+    }
+    for (const char* reporter : {"a", "b", "c"}) note(gossip.says(reporter, roles[seed % 3]));
+    const char* const expected[] = {"joined", "failed", "left"};
+    REQUIRE((last == "recovered" ? "joined" : last) == expected[seed % 3]);
+  }
+}
+
+}  // namespace norikv::core_members_test
