@@ -171,6 +171,7 @@ bool Connection::open(Exchange& exchange, TimePoint now) {
   exchange.connection = this;
   exchanges_.push_back(exchange);
   carried_ = true;
+  ++unflushed_;
   silence_.on_request(now);
   if (blocked_) ++opened_while_blocked_;
   had_room_ = has_room();
@@ -212,6 +213,7 @@ std::ptrdiff_t Connection::write_some() {
 }
 
 void Connection::flush() {
+  unflushed_ = 0;
   if (state_ == State::dead || state_ == State::connecting) return;
   if (socket_.closed_by_host()) return lose("The loop's owner closed the connection's handle");
   std::size_t budget = bytes_per_turn;

@@ -99,6 +99,8 @@ class Connection final : private SocketOwner, private SessionListener {
     silence_.on_replacement_failed(now, exchanges_.calls() + queued);
   }
 
+  /// The number of requests that were opened since the last `flush`.
+  [[nodiscard]] std::size_t unflushed() const noexcept { return unflushed_; }
   /// Writes pending output with as few system calls as possible.
   void flush();
   /// Closes the connection without notifying the owner. It must have no exchanges.
@@ -161,6 +163,7 @@ class Connection final : private SocketOwner, private SessionListener {
   // free them but queues a reset. Beyond this limit (the default for requests in flight per node) they wait in `Line`.
   static constexpr std::size_t most_while_blocked = 1024;
   std::size_t opened_while_blocked_ = 0;
+  std::size_t unflushed_ = 0;
   bool broken_ = false;  // the socket has failed; only buffered input remains
   bool had_room_ = false;
   bool carried_ = false;

@@ -23,6 +23,9 @@ constexpr std::size_t input_size = 256 * 1024;
 // Limit of exchanges and event slots that are kept for reuse.
 constexpr std::size_t most_spare = 4096;
 
+// Smaller batches of requests are not split, because a write costs as much as several requests.
+constexpr std::size_t least_batch = 16;
+
 core::Metadata on_the_wire(core::Metadata metadata) {
   for (auto& [key, value] : metadata) {
     if (is_binary(key)) value = util::base64(value, util::Padding::without);
@@ -69,11 +72,13 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     exchange.path = &wire::path(call.method);
     exchange.payload = std::move(call.payload);
     exchange.suffix = std::move(call.suffix);
-    exchange.metadata = on_the_wire(std::move(call.metadata));
+    if (!call.metadata.empty()) exchange.metadata = on_the_wire(std::move(call.metadata));
     exchange.deadline = call.deadline;
     deadlines_.add(call.deadline, call.id, calls_);
     if (call.connect_by < call.deadline) connect_deadlines_.add(call.connect_by, call.id, calls_);
     node->next().submit(exchange, now);
+    // If all requests travel in one batch, client and server take turns. With two batches they work at the same time.
+    if (to_flush_.size() == 1 && to_flush_.front()->unflushed() >= batch_) flush_all();
   }
 
   void watch(core::WatchId id, const std::string& address, const core::Metadata& metadata) override {
@@ -183,7 +188,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
       exchange.ended = true;
       return deliver_later(core::StreamEnd{core::WatchId{exchange.id}, outcome.status, std::move(outcome.message)});
     }
-    core::Reply reply;
+    auto& reply = std::get<core::Reply>(events_.emplace_back(std::in_place_type<core::Reply>));
     reply.id = core::CallId{exchange.id};
     reply.status = outcome.status;
     reply.message = std::move(outcome.message);
@@ -195,7 +200,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
       reply.metadata = std::move(exchange.reply_metadata);
     }
     drop_call(reply.id);
-    deliver_later(std::move(reply));
+    pump_.request();
   }
 
   void on_output(Connection& connection) override {
@@ -207,6 +212,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   // --- the pump ---
 
   void on_pump() override {
+    batch_ = std::max(least_batch, (calls_.size() + events_.size() + 1) / 2);
     // Requests that the turn starts can fail immediately, so repeat twice at most; the next iteration does the rest.
     for (int round = 0; round < 3; ++round) {
       const bool delivered = deliver();
@@ -215,6 +221,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
       flush_all();
       if (events_.empty() && to_flush_.empty()) break;
     }
+    batch_ = SIZE_MAX;
     tidy();
     if (!events_.empty() || !to_flush_.empty()) {
       pump_.request();
@@ -327,7 +334,8 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   void drop_call(core::CallId id) {
     auto node = calls_.extract(id);
     if (spare_calls_.size() >= most_spare) return;
-    node.mapped() = Exchange(options_.max_reply_size);
+    std::destroy_at(&node.mapped());  // cheaper than assigning a new one
+    std::construct_at(&node.mapped(), options_.max_reply_size);
     spare_calls_.push_back(std::move(node));
   }
 
@@ -406,6 +414,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   std::vector<Connection*> flushing_;
   std::vector<Event> events_;      // for the sink
   std::vector<Event> delivering_;  // the current batch
+  std::size_t batch_ = SIZE_MAX;   // inside `on_pump`: the number of requests that are written without waiting for more
   bool closing_ = false;
   UniqueFunction<void()> done_;
 };

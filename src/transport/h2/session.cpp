@@ -34,11 +34,15 @@ constexpr bool bodies_must_yield = NGHTTP2_VERSION_NUM >= 0x014100;
 
 constexpr std::string_view user_agent = "norikv-cpp/" NORIKV_VERSION_STRING;
 
-nghttp2_nv header(std::string_view name, std::string_view value) noexcept {
+nghttp2_nv header(std::string_view name, std::string_view value, std::uint8_t flags = NGHTTP2_NV_FLAG_NONE) noexcept {
   // nghttp2 never writes to them, and copies what it keeps for later frames.
   return {reinterpret_cast<std::uint8_t*>(const_cast<char*>(name.data())),
-          reinterpret_cast<std::uint8_t*>(const_cast<char*>(value.data())), name.size(), value.size(),
-          NGHTTP2_NV_FLAG_NONE};
+          reinterpret_cast<std::uint8_t*>(const_cast<char*>(value.data())), name.size(), value.size(), flags};
+}
+
+/// A header whose name is in lower case, and whose texts outlive the session.
+nghttp2_nv lasting(std::string_view name, std::string_view value) noexcept {
+  return header(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
 }
 
 std::string_view text_of(const std::uint8_t* data, std::size_t size) noexcept {
@@ -280,16 +284,17 @@ bool Session::open(Exchange& exchange, std::string_view scheme, std::string_view
     headers = many.data();
   }
   std::size_t count = 0;
-  headers[count++] = header(":method", "POST");
-  headers[count++] = header(":scheme", scheme);
-  headers[count++] = header(":path", *exchange.path);
-  headers[count++] = header(":authority", authority);
-  headers[count++] = header("te", "trailers");
+  headers[count++] = lasting(":method", "POST");
+  headers[count++] = lasting(":scheme", scheme);
+  headers[count++] = lasting(":path", *exchange.path);
+  headers[count++] = lasting(":authority", authority);
+  headers[count++] = lasting("te", "trailers");
   const wire::TimeoutText timeout(exchange.deadline == TimePoint::max() ? Duration::max() : exchange.deadline - now);
-  if (exchange.deadline != TimePoint::max()) headers[count++] = header("grpc-timeout", timeout.view());
-  headers[count++] = header("content-type", "application/grpc");
-  headers[count++] = header("grpc-accept-encoding", "identity, deflate, gzip");
-  headers[count++] = header("user-agent", user_agent);
+  if (exchange.deadline != TimePoint::max())
+    headers[count++] = header("grpc-timeout", timeout.view(), NGHTTP2_NV_FLAG_NO_COPY_NAME);
+  headers[count++] = lasting("content-type", "application/grpc");
+  headers[count++] = lasting("grpc-accept-encoding", "identity, deflate, gzip");
+  headers[count++] = lasting("user-agent", user_agent);
   for (const auto& [key, value] : exchange.metadata) headers[count++] = header(key, value);
 
   exchange.prefix = message_prefix(exchange.payload->size() + exchange.suffix.size());

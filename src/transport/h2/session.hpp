@@ -60,7 +60,8 @@ class Session {
   [[nodiscard]] bool greeted() const noexcept { return greeted_; }
   [[nodiscard]] std::size_t streams() const noexcept { return streams_; }
 
-  /// Sends a request. False if no stream can be opened any more; the exchange is untouched then.
+  /// Sends a request. False if no stream can be opened any more; the exchange is untouched then. `scheme`,
+  /// `authority` and the exchange's path must outlive the session.
   [[nodiscard]] bool open(Exchange& exchange, std::string_view scheme, std::string_view authority, TimePoint now);
   /// Detaches an exchange and resets its stream, unless `tcp::ResetAllowance` is exhausted.
   void reset(Exchange& exchange);

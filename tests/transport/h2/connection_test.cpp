@@ -740,6 +740,21 @@ TEST_CASE("h2: the text about a server's certificate names OpenSSL's code") {
   CHECK(text.find("10, certificate has expired") != std::string::npos);
 }
 
+TEST_CASE("h2: the server gets the first requests of a large batch while the client is still busy") {
+  ScriptedServer server(always({}));
+  TestClient client(h2, {server.address()});
+  bool first = true;
+  client.on_anything = [&] {
+    if (!std::exchange(first, false)) return;
+    for (int i = 0; i < 64; ++i) client.start(server.address());
+    for (int i = 0; i < 10'000 && server.calls() == 1; ++i) std::this_thread::sleep_for(1ms);
+    CHECK(server.calls() > 1);
+  };
+  CHECK(client.call(server.address()).status == 0);
+  CHECK(client.run_until([&] { return server.calls() == 65; }));
+  client.on_anything = nullptr;
+}
+
 TEST_CASE("h2: large values in many streams at once arrive whole, both ways") {
   ScriptedServer server([](ServerCall& call) { call.answer({.body = call.request()}); });
   TestClient client(h2, {server.address()});
