@@ -97,6 +97,7 @@ Figures burst(Client& client, const std::string& verb, int count) {
 /// The value has one digit for each update of each writer, which counts how often that update was applied.
 Figures update_steadily(Client& client, std::size_t writer, std::size_t count) {
   Words ends(count);
+  Figures errors;
   const auto start = Clock::now();
   for (std::size_t n = 0; n < count; ++n) {
     std::this_thread::sleep_until(start + n * 5ms);
@@ -105,11 +106,13 @@ Figures update_steadily(Client& client, std::size_t writer, std::size_t count) {
       ++digits[writer * count + n];
       return norikv::Change::store(std::move(digits));
     };
-    client.client().update("shared", raise, [&end = ends[n]](const auto& result) {
+    client.client().update("shared", raise, [&errors, &end = ends[n]](const auto& result) {
+      if (!result) ++errors[result.error().message];
       end = result ? "succeeded" : result.error().maybe_applied ? "unknown" : "refused";
     });
   }
   static_cast<void>(client.drain());
+  for (const auto& [message, times] : errors) std::cerr << times << " times: " << message << '\n';
   std::this_thread::sleep_until(start + count * 5ms + 6s);  // until the others' timeouts have passed too
   const std::string digits = value_of(required(client.get("shared")));
   Figures figures;

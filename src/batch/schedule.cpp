@@ -161,6 +161,7 @@ void Schedule::on_success(const Item& item, Lane& lane, TimePoint now) {
   lane.counted_at = now;
   lane.skipped_until = {};
   lane.quiet_since = quiet_since_ = now;
+  if (lane.running == 0) lane.quiet_since.reset();  // among many shards its next turn may be far off
 }
 
 void Schedule::on_refusal(Item item, Lane& lane, TimePoint now) {

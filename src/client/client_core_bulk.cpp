@@ -53,7 +53,7 @@ std::uint64_t ClientCore::remove_many(KeySource source, BulkOptions options, Bul
     call->next = [next = std::move(source.next_)]() mutable -> std::optional<KeyValue> {
       std::optional<std::string> key = next();
       if (!key) return std::nullopt;
-      return KeyValue{std::move(*key), {}};
+      return KeyValue{std::move(*key), std::string{}};
     };
   }
   if (source.ask_) {

@@ -76,7 +76,7 @@ struct Load {
 
 TEST_CASE("A bulk call keeps a shard busy at any pace, with a short queue") {
   const int rate = GENERATE(20, 100, 1000);
-  Load load{.entries = 15U * rate, .shards = 1};
+  Load load{.entries = std::uint64_t{15} * rate, .shards = 1};
   TimePoint free{};
   Duration longest{};
   CHECK(load.run([&](const auto&) {
@@ -119,6 +119,14 @@ TEST_CASE("A dead shard does not keep a bulk call from writing to the others") {
   CHECK(result.succeeded == 5000);
   CHECK_FALSE(result.stopped);
   CHECK(load.now < TimePoint{6s});
+}
+
+TEST_CASE("A shard that has waited long for its turn is not skipped after one failure") {
+  Load load{.entries = 300, .shards = 100, .calls = 1000};
+  const BulkResult result = load.run([](const Schedule::Item& item) {
+    return item.index == 100 ? Answer{150ms, failure(ErrorCode::aborted)} : Answer{150ms};
+  });
+  CHECK(result.succeeded == 299);
 }
 
 TEST_CASE("A refused entry is started again after pauses, for about one timeout") {

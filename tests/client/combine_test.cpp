@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 
 #include "client/guest.hpp"
 
@@ -16,15 +17,28 @@ auto append(std::string text) {
 
 struct Combining {
   Cluster cluster = start();
-  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 30s, .writes = {.combine = true}}};
+  int turns = 0;
+  Guest guest{{.nodes = cluster.addresses(),
+               .total_shards = 4,
+               .timeout = 30s,
+               .writes = {.combine = true},
+               .around_callbacks = [this](const auto& run) { ++turns, run(); }}};
+
+  /// The node answers nothing until all that `submit` has submitted is waiting.
+  template <class Submit>
+  void at_once(Submit submit) {
+    REQUIRE(ended(guest.get("key")) == "ok");
+    cluster.freeze(0);
+    submit();
+    guest->post([this] { cluster.thaw(0); });
+  }
 };
 
 }  // namespace
 
 TEST_CASE_METHOD(Combining, "Of a thousand puts of one key the first and the last are sent") {
   const std::vector<PutOutcome> puts(1000);
-  REQUIRE(ended(guest.get("key")) == "ok");
-  guest->post([&] {
+  at_once([&] {
     for (std::size_t i = 0; i < puts.size(); ++i) guest->put("key", std::to_string(i), puts[i].callback());
   });
   REQUIRE(guest.wait(puts));
@@ -36,19 +50,22 @@ TEST_CASE_METHOD(Combining, "Of a thousand puts of one key the first and the las
 }
 
 TEST_CASE_METHOD(Combining, "A thousand updates of one key run over several turns, and a drain waits for all") {
-  int ran = 0, in_first_turn = 0, succeeded = 0, before_drain = -1;
+  std::map<int, int> ran_in_turn;
+  int succeeded = 0, before_drain = -1;
   const auto count = [&](const std::optional<Entry>& entry) {
-    if (++ran == 1) guest->post([&] { in_first_turn = ran; });
+    ++ran_in_turn[turns];
     return append("x")(entry);
   };
-  REQUIRE(ended(guest.get("key")) == "ok");
-  for (int i = 0; i < 1000; ++i) guest->update("key", count, [&](const auto& result) { succeeded += result ? 1 : 0; });
+  at_once([&] {
+    for (int i = 0; i < 1000; ++i)
+      guest->update("key", count, [&](const auto& result) { succeeded += result ? 1 : 0; });
+  });
   guest->drain([&] { before_drain = succeeded; });
   REQUIRE(guest.loop().run_until([&] { return before_drain >= 0; }));
   CHECK(before_drain == 1000);
-  CHECK(in_first_turn <= 256);
+  for (const auto& turn : ran_in_turn) CHECK(turn.second <= 256);
   CHECK(cluster.stored("key") == std::string(1000, 'x'));
-  CHECK(cluster.counters().applied_writes <= 2);
+  CHECK(cluster.counters().applied_writes == 1);
   CHECK((guest->stats().operations == 0 && guest->stats().bytes == 0));
 }
 

@@ -9,6 +9,9 @@ namespace norikv::core {
 namespace {
 
 constexpr Duration loop_check_interval = std::chrono::milliseconds{25};
+// A client with combined writes competes for a busy key all the time, so one that backed off further would get no
+// better chance, and its writes would time out.
+constexpr std::uint32_t most_commits_for_a_group = 3;
 
 }  // namespace
 
@@ -26,6 +29,7 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
   if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))
     contention = std::max(contention, 2U);
+  if (request.origin == Request::Origin::group) contention = std::min(contention, most_commits_for_a_group);
   return contention == 0 || is_reliable(leader) ? 0 : contention;
 }
 

@@ -26,6 +26,13 @@ TEST_CASE_METHOD(Part, "A node is trusted once it has answered with a real term"
   CHECK(confirmer.trusts(1));
 }
 
+TEST_CASE_METHOD(Part, "Combined writes back off for fewer commits than others") {
+  Request request;
+  CHECK(confirmer.commits_to_spread(request, 0, 16, start) == 16);
+  request.origin = Request::Origin::group;
+  CHECK(confirmer.commits_to_spread(request, 0, 16, start) == 3);
+}
+
 TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back to that timer") {
   confirmer.on_sent(start);
   CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 10ms).at == start + 10ms);
