@@ -206,12 +206,12 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT std::shared_ptr<const ClusterView> cluster() const;
 
   /// Whether the client has capacity for one more operation of any key: also in the longest write queue, with time to
-  /// drain it within `ClientOptions::timeout`. Writes with `ordered_by_key` count only against `LimitOptions`. An
+  /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted. An
   /// operation can still fail with `overloaded` if another thread takes the capacity, if the server stalls or, with
   /// several nodes, its node has reached `LimitOptions::queued_per_node`. After `overloaded`, wait with `when_room`.
   [[nodiscard]] NORIKV_EXPORT bool has_room() const noexcept;
-  /// Calls back once there is capacity for `operations` more operations, capped at the limit and at half of a write
-  /// queue; then submit while `has_room`. Waiters are served in FIFO order, as many as fit. Room that another thread
+  /// Calls back once there is capacity for `operations` more operations, capped at the limit, and `has_room`
+  /// holds; then submit while it does. Waiters are served in FIFO order, as many as fit. Room that another thread
   /// has waited for is not reported to other waiters for 100 ms. After an `overloaded` rejection it also waits until
   /// another operation completes, so a caller that resubmits to a full node, or with a value that does not fit yet,
   /// retries once per completion instead of spinning.

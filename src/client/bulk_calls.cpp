@@ -200,6 +200,7 @@ bool BulkCalls::try_start_entry(BulkCall& call) {
       call.schedule.try_start(call.reads() ? reading_ : calls_.size() - reading_, time);
   if (item == nullptr) return false;
   client::Draft draft = draft_of({client_.options_, time}, call.each, item->key, item->value);
+  draft.request.origin = core::Request::Origin::bulk;
   if (const auto admitted = client_.admit(draft); !admitted) {
     call.schedule.on_result(item->index, tl::make_unexpected(ClientCore::full(admitted.error())), time);
     return true;
@@ -208,7 +209,6 @@ bool BulkCalls::try_start_entry(BulkCall& call) {
   request.id = core::OpId{call.reads() ? call.id + item->index
                                        : client_.next_operation_.fetch_add(1, std::memory_order_relaxed)};
   request.trace = call.trace;
-  request.origin = core::Request::Origin::bulk;
   call.running.emplace(item->index, request.id);
   client_.pass_on(std::move(request), callback_of(call, item->index));
   return true;

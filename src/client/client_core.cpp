@@ -206,7 +206,7 @@ void ClientCore::run_user_code(const std::function<void()>& run) { run_around(op
 void ClientCore::deliver(core::Completion& completion) {
   if (completion.ticket) {
     admission_.release(*completion.ticket);
-    if (completion.ticket->write) admission_.set_write_depth(session_.write_depth());
+    if (completion.ticket->writes) admission_.set_write_depth(session_.write_depth());
     made_room();
   }
   core::invoke_callback(completion.callback, std::move(completion.outcome));

@@ -65,13 +65,15 @@ void ClientCore::pass_on(core::Request&& request, core::Callback&& callback) {
 
 tl::expected<void, core::Admission::Full> ClientCore::admit(client::Draft& draft) {
   core::Request& request = draft.request;
-  const auto write = request.effect() == core::Effect::write ? std::optional{request.place()} : std::nullopt;
-  const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, write);
+  const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, request.effect());
   if (!ticket) {
     if (ticket.error() == core::Admission::Full::client) filled_up();
     return tl::make_unexpected(ticket.error());
   }
   request.ticket = *ticket;
+  // A bulk call paces itself, and must not stop the application's producers.
+  if (ticket->writes && request.origin != core::Request::Origin::bulk)
+    admission_.add_to_backlog(request.ticket, request.place());
   used_room();
   request.payload = std::make_shared<const std::string>(draft.encode());
   return {};

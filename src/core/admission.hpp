@@ -14,6 +14,7 @@
 #include <norikv/options.hpp>
 
 #include "core/cluster/leader_table.hpp"
+#include "core/operations/status_policy.hpp"
 #include "core/writes/write_backlog.hpp"
 
 namespace norikv::core {
@@ -25,7 +26,8 @@ struct Ticket {
   bool beyond = false;     ///< It exceeds its node's limit, so it does not count against the client's.
   bool refused = false;    ///< A write queue rejected it after admission.
   bool spare = false;      ///< A read that was admitted although writes fill the client.
-  std::optional<Place> write{};
+  bool writes = false;
+  std::optional<Place> backlog{};  ///< Where it is counted in the `WriteBacklog`.
 };
 
 /// Admission control: counts pending operations and their bytes against the client's limits.
@@ -41,20 +43,25 @@ class Admission {
   /// The limit that was reached: the client's, or one node's share of operations or of bytes.
   enum class Full : std::uint8_t { client, node, node_bytes };
 
-  /// [any thread] Reserves capacity for one operation. Reserves nothing on error. `write`: none for a read.
+  /// [any thread] Reserves capacity for one operation. Reserves nothing on error.
   [[nodiscard]] tl::expected<Ticket, Full> try_admit(std::size_t bytes, std::uint32_t shard,
-                                                     std::optional<Place> write = {}) {
+                                                     Effect effect = Effect::read) {
     // Loaded first, so that a release after a failed attempt is not missed.
     const std::uint64_t released = released_.load(std::memory_order_acquire);
     tl::expected<Ticket, Full> ticket = try_take(bytes, shard);
-    if (ticket && write) {
-      ticket->write = write;
+    if (ticket && effect == Effect::write) {
+      ticket->writes = true;
       writes_.fetch_add(1, std::memory_order_relaxed);
-      if (!write->by_key) backlog_.add(*write);
     }
-    if (!ticket && !write && try_take_spare(bytes)) return Ticket{.bytes = bytes, .spare = true};
+    if (!ticket && effect == Effect::read && try_take_spare(bytes)) return Ticket{.bytes = bytes, .spare = true};
     if (!ticket) awaited_release_.store(released + 1, std::memory_order_relaxed);
     return ticket;
+  }
+
+  /// [any thread] Counts an admitted write for `has_room`.
+  void add_to_backlog(Ticket& ticket, const Place& place) {
+    ticket.backlog = place;
+    backlog_.add(place);
   }
 
   /// [any thread] Returns the capacity of an operation that will never reach the loop.
@@ -62,9 +69,8 @@ class Admission {
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
     bytes_.fetch_sub(ticket.bytes, std::memory_order_relaxed);
     if (ticket.node >= 0) release_share(ticket);
-    if (!ticket.write) return;
-    writes_.fetch_sub(1, std::memory_order_relaxed);
-    if (!ticket.write->by_key) backlog_.remove(*ticket.write);
+    if (ticket.writes) writes_.fetch_sub(1, std::memory_order_relaxed);
+    if (ticket.backlog) backlog_.remove(*ticket.backlog);
   }
   /// [loop thread] Returns capacity just before the operation's callback runs, so that the callback can use it. A
   /// `refused` ticket wakes no waiter, because the queue that rejected it is still full.
@@ -95,9 +101,10 @@ class Admission {
     return counted() + beyond_.load(std::memory_order_relaxed) + spare_.load(std::memory_order_relaxed);
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  /// Whether so many operations of any kind and key fit, after `reserved` others.
+  /// Whether so many operations fit after `reserved` others, and at least one write of any key. To require more of the
+  /// write queues would let a few steady writers block a waiter for good.
   [[nodiscard]] bool has_room(std::size_t operations = 1, std::size_t reserved = 0) const {
-    if (!backlog_.has_room(operations, reserved)) return false;
+    if (!backlog_.has_room(reserved)) return false;
     operations += reserved;
     const std::size_t held = bytes();
     // Assumes that the next operations are as large as the largest recent one. An empty client skips this estimate.
@@ -108,7 +115,7 @@ class Admission {
   /// keeps a producer at the limit from flapping.
   [[nodiscard]] bool has_recovered() const {
     return counted() <= limits_.operations - (limits_.operations + 3) / 4 &&
-           bytes() <= limits_.bytes - limits_.bytes / 4 && backlog_.has_room(SIZE_MAX);
+           bytes() <= limits_.bytes - limits_.bytes / 4 && backlog_.is_half_empty();
   }
 
   /// [any thread] Whether the client has been full, and has not recovered since.
@@ -227,7 +234,7 @@ class Admission {
   std::atomic<std::uint64_t> released_{0};         // number of releases; only the loop writes it
   std::atomic<std::uint64_t> awaited_release_{0};  // the first release after the latest rejection
   std::deque<Waiter> waiters_;
-  WriteBacklog backlog_;  // without writes that are ordered by key, whose callers limit them
+  WriteBacklog backlog_;
 };
 
 }  // namespace norikv::core

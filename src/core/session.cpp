@@ -108,8 +108,8 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   call.method = op.method();
   call.payload = op.payload();
   call.decided = now;
-  call.deadline = call.latest = request.deadline;
-  if (op.repeatable()) call.deadline = std::min(call.deadline, now + env_.options.retry.attempt_timeout);
+  call.latest = request.deadline;
+  call.deadline = op.attempt_deadline(env_.options.retry, now);
   call.suffix = op.suffix(dialect);
   if (request.trace) {
     call.metadata.emplace_back("traceparent", request.trace->traceparent);

@@ -37,29 +37,35 @@ TEST_CASE("Operations are admitted up to the limit") {
 
 TEST_CASE("Room ends with the longest queue of a shard or key") {
   Admission admission{limits(100, 1000), nobody, 1};
-  admission.set_write_depth({.of_shard = 4, .of_key = 2});
-  const bool one_key = GENERATE(false, true);
-  for (std::uint32_t shard = 1; shard < 9; ++shard) REQUIRE(admission.try_admit(1, 0, Place{shard, 100 + shard}));
+  const bool one_key = GENERATE(false, true), by_key = GENERATE(false, true), combined = GENERATE(false, true);
+  admission.set_write_depth({.of_shard = 4, .of_key = 2, .by_key = 6, .combined = combined});
+  const auto write = [&](const Place& place) {
+    Ticket ticket = admission.try_admit(1, 0, Effect::write).value();
+    admission.add_to_backlog(ticket, place);
+    return ticket;
+  };
+  for (std::uint32_t shard = 1; shard <= 10; ++shard) write({shard, 100 + shard});
   std::vector<Ticket> tickets;
-  while (admission.has_room()) tickets.push_back(*admission.try_admit(1, 0, Place{0, one_key ? 0 : tickets.size()}));
-  REQUIRE(tickets.size() == (one_key ? 2 : 4));
+  while (admission.has_room()) tickets.push_back(write({0, one_key ? 0 : tickets.size(), by_key}));
+  if (one_key)
+    CHECK(tickets.size() == (combined ? 90 : 2));
+  else
+    CHECK(tickets.size() == (by_key && !combined ? 6 : 4));
+  CHECK_FALSE(admission.has_recovered());
   admission.release(tickets[0]);
   CHECK(admission.has_room());
-  CHECK(admission.has_room(50) == one_key);  // half of a queue
-  admission.release(tickets[1]);
-  CHECK(admission.has_room(50));
 }
 
 TEST_CASE("A client that is full of writes admits some reads") {
   Admission admission{limits(16, 1000), nobody, 1};
-  for (std::uint64_t key = 0; key < 16; ++key) REQUIRE(admission.try_admit(1, 0, Place{0, key}));
-  CHECK_FALSE(admission.try_admit(1, 0, Place{}));
+  for (std::uint64_t key = 0; key < 16; ++key) REQUIRE(admission.try_admit(1, 0, Effect::write));
+  CHECK_FALSE(admission.try_admit(1, 0, Effect::write));
   const auto read = admission.try_admit(1, 0);
   REQUIRE(read);
   CHECK(admission.try_admit(1, 0));
   CHECK_FALSE(admission.try_admit(1, 0));
   admission.release(*read);
-  CHECK_FALSE(admission.try_admit(1, 0, Place{}));
+  CHECK_FALSE(admission.try_admit(1, 0, Effect::write));
   CHECK(admission.try_admit(1, 0));
 }
 

@@ -362,7 +362,9 @@ void Judge::check_budget(const OperationRecord& operation, const core::Call& cal
   if (entry.runs_on) return;
   if (call.deadline > operation.deadline) fail("budget", operation, "a request may take longer than its operation");
   const bool repeatable = !writes(call.method) || operation.may_repeat();
-  if (repeatable && call.deadline > agenda_.now() + scenario_.options.retry.attempt_timeout)
+  const Duration half =
+      operation.repeatable && writes(call.method) ? (operation.deadline - agenda_.now()) / 2 : Duration{0};
+  if (repeatable && call.deadline > agenda_.now() + std::max(scenario_.options.retry.attempt_timeout, half))
     fail("budget", operation, "attempt_timeout does not bound an attempt");
   if (!repeatable && call.deadline != operation.deadline)
     fail("budget", operation, "an attempt that can't be repeated does not have the operation's whole time");

@@ -1,5 +1,7 @@
 #include "core/operations/operation.hpp"
 
+#include <algorithm>
+
 namespace norikv::core {
 namespace {
 
@@ -22,6 +24,15 @@ std::string Operation::suffix(Dialect dialect) const {
   }
   if (write.idempotency_key().empty()) return {};
   return wire::encode_idempotency_key(write.idempotency_key(), method());
+}
+
+TimePoint Operation::attempt_deadline(const RetryOptions& retry, TimePoint now) const {
+  if (!repeatable()) return request_.deadline;
+  Duration limit = retry.attempt_timeout;
+  // On a slow server every repetition would take as long again.
+  if (request_.may_apply_twice && stage_effect() == Effect::write)
+    limit = std::max(limit, (request_.deadline - now) / 2);
+  return std::min(request_.deadline, now + limit);
 }
 
 Phase Operation::phase() const {

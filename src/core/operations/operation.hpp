@@ -56,6 +56,8 @@ class Operation {
   [[nodiscard]] Effect stage_effect() const { return effect_of(method()); }
   /// Whether the request is safe to send twice.
   [[nodiscard]] bool repeatable() const { return stage_effect() == Effect::read || request_.repeatable(); }
+  /// Of a request that is sent now.
+  [[nodiscard]] TimePoint attempt_deadline(const RetryOptions& retry, TimePoint now) const;
   /// Why the next request is sent, for the observer.
   void set_reason(AttemptReason reason) { reason_ = reason; }
   [[nodiscard]] AttemptReason take_reason() { return std::exchange(reason_, AttemptReason::first); }

@@ -61,6 +61,7 @@ class Confirmer {
   [[nodiscard]] bool proves_reliable(std::size_t node, Version acknowledged);
   [[nodiscard]] Acknowledgement acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
                                                 TimePoint now) const;
+  [[nodiscard]] TimePoint earliest_arrival(const CallRecord& call, TimePoint now) const;
   void on_read(const CallRecord& call, TimePoint now);
 
   /// Keeps a short timer running while an acknowledgement is expected. If the loop is blocked, the overdue timer lets
@@ -104,7 +105,6 @@ class Confirmer {
     bool warned = false;
   };
 
-  [[nodiscard]] TimePoint earliest_arrival(const CallRecord& call, TimePoint now) const;
   [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
   void warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
                          const CollisionDetector::Write& other);

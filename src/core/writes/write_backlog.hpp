@@ -22,27 +22,31 @@ class WriteBacklog {
   struct Depth {
     std::size_t of_shard = 0;
     std::size_t of_key = 0;
+    std::size_t by_key = 0;  ///< As `of_shard`, for writes that are ordered by key.
+    bool combined = false;   ///< The waiting writes of a key count as one. Never changes.
   };
   void set_depth(Depth depth) {
     shards_.depth = depth.of_shard;
-    keys_.depth = depth.of_key;
+    by_key_.depth = depth.by_key;
+    keys_.depth = depth.combined ? SIZE_MAX : depth.of_key;
+    combined_ = depth.combined;
   }
 
   void add(const Place& place) {
     const std::lock_guard lock{mutex_};
-    shards_.add(place.lane);
-    keys_.add(place.key);
+    if (keys_.add(PlaceHash{}(place)) == 1 || !combined_) queues_of(place).add(place.lane);
   }
   void remove(const Place& place) {
     const std::lock_guard lock{mutex_};
-    shards_.remove(place.lane);
-    keys_.remove(place.key);
+    if (keys_.remove(PlaceHash{}(place)) == 0 || !combined_) queues_of(place).remove(place.lane);
   }
 
-  /// Whether the longest queue takes `writes` more, after `reserved` others. At most half of a queue is required: with
-  /// a second producer it may never be empty.
-  [[nodiscard]] bool has_room(std::size_t writes, std::size_t reserved = 0) const {
-    return shards_.has_room(writes, reserved) && keys_.has_room(writes, reserved);
+  /// Whether the longest queue takes one more write, after `reserved` others.
+  [[nodiscard]] bool has_room(std::size_t reserved) const {
+    return shards_.has_room(reserved) && by_key_.has_room(reserved) && keys_.has_room(reserved);
+  }
+  [[nodiscard]] bool is_half_empty() const {
+    return shards_.is_half_empty() && by_key_.is_half_empty() && keys_.is_half_empty();
   }
 
  private:
@@ -51,22 +55,23 @@ class WriteBacklog {
    public:
     explicit Queues(std::pmr::memory_resource* memory) : lengths_(memory) {}
 
-    void add(std::uint64_t queue) {
+    // Both return the new length.
+    std::size_t add(std::uint64_t queue) {
       const std::size_t before = lengths_[queue]++;
       if (before == longer_than_.size()) longer_than_.push_back(0);
       ++longer_than_[before];
       longest_ = longer_than_.size();
+      return before + 1;
     }
-    void remove(std::uint64_t queue) {
+    std::size_t remove(std::uint64_t queue) {
       const std::size_t after = --lengths_.at(queue);
       if (after == 0) lengths_.erase(queue);
       if (--longer_than_[after] == 0) longer_than_.pop_back();
       longest_ = longer_than_.size();
+      return after;
     }
-    [[nodiscard]] bool has_room(std::size_t writes, std::size_t reserved) const {
-      const std::size_t limit = depth;
-      return longest_ + reserved + std::min(writes, limit - limit / 2) <= limit;
-    }
+    [[nodiscard]] bool has_room(std::size_t reserved) const { return longest_ + reserved < depth; }
+    [[nodiscard]] bool is_half_empty() const { return longest_ <= depth / 2; }
 
     std::atomic<std::size_t> depth{SIZE_MAX};
 
@@ -76,9 +81,13 @@ class WriteBacklog {
     std::atomic<std::size_t> longest_{0};
   };
 
+  [[nodiscard]] Queues& queues_of(const Place& place) { return place.by_key && !combined_ ? by_key_ : shards_; }
+
+  std::atomic<bool> combined_{false};
   std::mutex mutex_;
   util::Recycler memory_;
   Queues shards_{&memory_};
+  Queues by_key_{&memory_};
   Queues keys_{&memory_};
 };
 

@@ -114,7 +114,7 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
   applies_until_ = {};
   if (!is_of_key(request_.method)) return answer;  // vectors and administration are not confirmed
   const Version version = std::get<Version>(answer);
-  context.pipeline.observe(request_.place().lane, context.now - call.started);
+  context.pipeline.observe(request_.place().lane, context.confirmer.earliest_arrival(call, context.now) - call.started);
   if (context.confirmer.proves_reliable(call.node, version)) context.pipeline.on_reliable_server();
   if (unreadable_ || context.confirmer.trusts(call.node)) {
     context.confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,

@@ -135,16 +135,17 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
   };
   // A third of the time, which leaves the rest for repetitions.
   const std::size_t of_key = within(timeout / 3, std::max(typical_write_, options_.spacing));
-  std::size_t of_shard = within(timeout / 3, options_.spacing);
+  const std::size_t spaced = within(timeout / 3, options_.spacing);
+  std::size_t of_shard = spaced;
   if (!unlimited()) {
     // Writes that are spaced may all be queued, with none in flight.
     of_shard = std::min(
         {of_shard, of_key * options_.in_flight_per_shard, std::max<std::size_t>(options_.queued_per_shard, 1)});
   }
   // The pace can fall to a tenth while they wait.
-  if (options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never)
-    of_shard = std::min(of_shard, within(server::commit_interval + timeout / 24, pace_.distance()));
-  return {of_shard, of_key};
+  const std::size_t paced = within(server::commit_interval + timeout / 24, pace_.distance());
+  if (options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never) of_shard = std::min(of_shard, paced);
+  return {of_shard, of_key, std::min({paced, spaced, of_key * pipelined.in_flight_per_shard}), options_.combine};
 }
 
 TimePoint WritePipeline::next_send(std::uint32_t lane) const {

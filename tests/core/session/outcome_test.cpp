@@ -118,6 +118,13 @@ TEST_CASE("A repeatable write starts over after a lost answer, once the server c
   }
 }
 
+TEST_CASE("A repeatable write waits for a slow answer for half of its time") {
+  Led script;
+  static_cast<void>(script.put(0, {.timeout = 6s, .repeatable = true}));
+  const auto write = script.expect(a_put);
+  CHECK(write.deadline - write.started == 3s);
+}
+
 TEST_CASE("An unconfirmed put is sent again if it is repeatable, and otherwise its error names the option") {
   const bool repeatable = GENERATE(false, true);
   Led script{confirming(1)};
