@@ -60,8 +60,6 @@ TEST_CASE("Bytes become base64 without padding") {
   const std::vector<std::pair<std::string, std::string>> known{
       {"", ""}, {"f", "Zg"}, {"fo", "Zm8"}, {"foo", "Zm9v"}, {"foob", "Zm9vYg"}, {"\xff\xfe\xfd", "//79"}};
   for (const auto& [bytes, text] : known) CHECK(util::base64(bytes, util::Padding::without) == text);
-  CHECK(is_binary("trace-bin"));
-  CHECK_FALSE(is_binary("trace"));
 }
 
 }  // namespace norikv::text_test

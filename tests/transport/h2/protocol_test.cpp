@@ -42,6 +42,11 @@ std::vector<std::string> read_in_pieces(const std::string& bytes, std::size_t pi
   return messages;
 }
 
+TEST_CASE("A metadata key that ends in -bin has a binary value") {
+  CHECK(is_binary("trace-bin"));
+  CHECK_FALSE(is_binary("trace"));
+}
+
 TEST_CASE("Messages are put together wherever the bytes are cut") {
   const std::vector<std::string> sent{"one", "", std::string(300, 'x'), "\0\1\2", ""};
   std::string bytes;
