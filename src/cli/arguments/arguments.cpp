@@ -140,6 +140,7 @@ Entry serve_entry(CLI::App& program) {
   const CLI::Option* profile = add_text(app, "--profile", "NAME", "norikv [default] or replicated");
   const CLI::Option* delay =
       add_flag(app, "--commit-delay", "Writes take as long, and get lost as often, as on the real server");
+  const CLI::Option* vectors = add_flag(app, "--vectors", "Serve the Vector service, which the real server lacks");
   const CLI::Option* cert = add_text(app, "--tls-cert", "FILE", "Serve TLS with this certificate");
   const CLI::Option* key = add_text(app, "--tls-key", "FILE", "The key of --tls-cert");
   const CLI::Option* client_ca =
@@ -160,6 +161,7 @@ Entry serve_entry(CLI::App& program) {
             testing::ClusterConfig config;
             config.total_shards = settings.shards(own);
             config.port = 7447;
+            if (is_given(vectors)) config.vectors = testing::VectorService::working;
             config.commit_delay = is_given(delay);
             if (config.commit_delay)
               config.write_loss = testing::WriteLoss::measured;
