@@ -1,16 +1,23 @@
 #!/usr/bin/env python3
 """Builds the npm package `norikv` from the compiled TypeScript, the add-on and the documents.
 
-usage: package.py FOLDER ADD-ON [LICENSES]: LICENSES is a file with the licences of the statically linked libraries.
+usage: package.py FOLDER ADD-ON... [LICENSES]: one add-on (*.node) for each platform; LICENSES is a file with the licences
+of the statically linked libraries.
 """
 
+from __future__ import annotations
+
 import json
+import re
 import shutil
 import subprocess
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent
+# By the field e_machine of ELF: the architecture's name in Node and in GNU's tools.
+MACHINES = {62: ("x64", "x86_64"), 183: ("arm64", "aarch64")}
 
 
 def output(*command: str, cwd: Path) -> str:
@@ -18,32 +25,91 @@ def output(*command: str, cwd: Path) -> str:
     return subprocess.run(command, cwd=cwd, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
+@dataclass
+class Addon:
+    file: Path
+    platform: str  # as in Node: linux-x64
+    glibc: str | None  # the oldest version that has all its symbols
+    strip: str | None  # the program that can strip it
+
+
+def describe(file: Path, host: str) -> Addon:
+    """Only add-ons for Linux on one of MACHINES may be for another platform than `host`."""
+    content = file.read_bytes()
+    machine = MACHINES.get(int.from_bytes(content[18:20], "little")) if content.startswith(b"\x7fELF") else None
+    if machine is None:
+        return Addon(file, host, None, None)
+    platform = f"linux-{machine[0]}"
+    minors = [int(minor) for minor in re.findall(rb"\0GLIBC_2\.(\d+)", content)]
+    strip = shutil.which("strip" if platform == host else f"{machine[1]}-linux-gnu-strip")
+    return Addon(file, platform, f"2.{max(minors)}" if minors else None, strip)
+
+
+def store(addons: list[Addon], dist: Path) -> None:
+    """Copies the add-ons, and writes the module that src/addons.d.ts declares. Bundlers need its literal paths."""
+    entries = ""
+    for addon in addons:
+        name = f"{addon.platform}.node"
+        shutil.copy(addon.file, dist / name)
+        if addon.strip:
+            output(addon.strip, name, cwd=dist)
+        entries += f'  "{addon.platform}": {{ glibc: {json.dumps(addon.glibc)}, load: () => require("./{name}") }},\n'
+    (dist / "addons.js").write_text(f"exports.addons = {{\n{entries}}};\n")
+
+
+def manifest(addons: list[Addon]) -> str:
+    """The package.json of the package, with which npm refuses other platforms."""
+    fields = json.loads((SOURCE / "package.json").read_text())
+    del fields["scripts"]  # they compile the add-on
+    for part, name in enumerate(["os", "cpu"]):
+        fields[name] = sorted({addon.platform.split("-")[part] for addon in addons})
+    if all(addon.glibc for addon in addons):
+        fields["libc"] = ["glibc"]
+        fields["engines"]["glibc"] = f">=2.{max(int(str(addon.glibc)[2:]) for addon in addons)}"
+    return json.dumps(fields, indent=2) + "\n"
+
+
+def readme(addons: list[Addon]) -> str:
+    """In the package the linked documents have another path, and the platforms are known."""
+    platforms = [addon.platform + (f" (glibc {addon.glibc} or later)" if addon.glibc else "") for addon in addons]
+    text = (SOURCE / "README.md").read_text().replace("](../docs/", "](docs/")
+    return text.replace("## Installation\n", f"## Installation\n\nThis package runs on {' and '.join(platforms)}.\n")
+
+
 def install_tools(folder: Path) -> None:
-    """Installs TypeScript and the linter, unless the folder has them in these versions."""
+    """Installs TypeScript, the linter and the bundler of the tests, unless the folder has them in these versions."""
     lock, installed = SOURCE / "package-lock.json", folder / "node_modules" / "installed.json"
     if installed.exists() and installed.read_bytes() == lock.read_bytes():
         return
-    output("npm", "ci", "--no-audit", "--no-fund", cwd=folder)
+    output("npm", "ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund", cwd=folder)
     shutil.copy(lock, installed)
 
 
-def make(folder: Path, addon: Path, licenses: Path | None = None) -> Path:
-    """Returns the packed file, which is in the folder."""
+def assemble(folder: Path, *files: Path) -> None:
+    """Fills the folder with the content of the package."""
+    host = output("node", "-p", "`${process.platform}-${process.arch}`", cwd=SOURCE)
+    addons = [describe(file, host) for file in files if file.suffix == ".node"]
+    if not addons or len({addon.platform for addon in addons}) < len(addons):
+        sys.exit(__doc__)
     for made in ("dist", "src", "docs"):
         shutil.rmtree(folder / made, ignore_errors=True)
     shutil.copytree(SOURCE / "src", folder / "src")
-    for file in [*SOURCE.glob("*.json"), SOURCE / "README.md", *SOURCE.parent.glob("LICENSE-*")]:
-        shutil.copy(file, folder)
-    # The documents that the README links to. Their relative path differs in the package.
     shutil.copytree(SOURCE.parent / "docs", folder / "docs")
-    readme = folder / "README.md"
-    readme.write_text(readme.read_text().replace("](../docs/", "](docs/"))
+    for file in [*SOURCE.glob("*.json"), *SOURCE.parent.glob("LICENSE-*")]:
+        shutil.copy(file, folder)
     install_tools(folder)
     output("node_modules/.bin/tsc", cwd=folder)
-    platform = output("node", "-p", "`${process.platform}-${process.arch}`", cwd=folder)
-    output("strip", "-o", f"dist/{platform}.node", str(addon.resolve()), cwd=folder)
-    if licenses:
-        shutil.copy(licenses, folder / "dist" / "LICENSES")
+    store(addons, folder / "dist")
+    (folder / "package.json").write_text(manifest(addons))
+    (folder / "README.md").write_text(readme(addons))
+    for file in files:
+        if file.suffix != ".node":
+            shutil.copy(file, folder / "dist" / "LICENSES")
+
+
+def make(folder: Path, *files: Path) -> Path:
+    """Returns the packed file, which is in the folder."""
+    assemble(folder, *files)
     packed = json.loads(output("npm", "pack", "--json", cwd=folder))
     return folder / str(packed[0]["filename"])
 

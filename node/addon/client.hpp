@@ -12,11 +12,13 @@
 #include <norikv/norikv.hpp>
 
 #include "calls.hpp"
+#include "environment.hpp"
+#include "values.hpp"
 
 namespace norikv::node {
 
 /// The native part of the JavaScript class `NativeClient`: a client on the event loop of its Node thread. src/native.ts
-/// declares the methods; their only caller, src/client.ts, checks the argument types.
+/// declares the methods; their callers in src/ check the argument types.
 ///
 /// It is deleted once the JavaScript object has been collected and the client has closed. An exiting worker or program
 /// waits for the close, because the client's handles are on its loop.
@@ -29,19 +31,21 @@ class NativeClient {
   NativeClient& operator=(const NativeClient&) = delete;
 
  private:
-  explicit NativeClient(napi_env env) noexcept : env_(env) {}
+  explicit NativeClient(napi_env env) : env_(env), environment_(env, [this] { close(Task{}); }) {}
   ~NativeClient() = default;
 
   [[nodiscard]] static napi_value construct(napi_env env, napi_callback_info info);
   template <napi_value (NativeClient::*Method)(const Arguments&)>
   [[nodiscard]] static napi_value call(napi_env env, napi_callback_info info);
-  static void on_environment_end(napi_async_cleanup_hook_handle hook, void* self);
   static void on_collected(napi_env env, void* self, void* hint);
 
   napi_value get(const Arguments& arguments);
   napi_value put(const Arguments& arguments);
   napi_value remove(const Arguments& arguments);
   napi_value update(const Arguments& arguments);
+  napi_value put_many(const Arguments& arguments);
+  napi_value remove_many(const Arguments& arguments);
+  napi_value vectors(const Arguments& arguments);
   napi_value ready(const Arguments& arguments);
   napi_value cancel(const Arguments& arguments);
   napi_value cluster(const Arguments& arguments);
@@ -51,27 +55,42 @@ class NativeClient {
   napi_value hold(const Arguments& arguments);
   napi_value close(const Arguments& arguments);
 
-  /// Creates `promise`, and returns a callback that resolves it with the converted result or rejects it.
-  template <class Convert>
-  [[nodiscard]] auto settle(napi_value call, napi_value& promise, Convert convert);
-  /// Registers the operation for `cancel` under the call's id; 0 = not cancellable.
-  void keep(napi_value call, const Operation& operation);
+  /// Calls `submit(callback)`, and returns a promise of `convert(env, T)`. Registers the operation for `cancel` under
+  /// `call_id`; 0 = not cancellable.
+  template <class T, class Convert, class Submit>
+  [[nodiscard]] napi_value start(napi_value call_id, Convert convert, const Submit& submit);
   template <class Event>
-  [[nodiscard]] Subscription forward(const Observable<Event>& events, napi_value listener);
+  [[nodiscard]] Subscription forward(const Observable<Event>& events, const Arguments& arguments);
 
   void around_callbacks(const std::function<void()>& run);
   void close(Task callback);
-  void release();
 
   napi_env env_;
-  napi_async_cleanup_hook_handle hook_ = nullptr;  ///< Null once the client has closed and `release` has run.
-  napi_async_context context_ = nullptr;
+  Environment environment_;  ///< Released once the client has closed.
   bool closed_ = false;
   bool collected_ = false;
-  bool environment_ends_ = false;  ///< JavaScript does not run any more.
   std::optional<Client> client_;
   std::unordered_map<std::uint32_t, Operation> cancellable_;
   std::map<std::string, Subscription, std::less<>> subscriptions_;
 };
+
+template <class T, class Convert, class Submit>
+napi_value NativeClient::start(napi_value call_id, Convert convert, const Submit& submit) {
+  napi_value promise = nullptr;
+  const Promise pending{env_, promise};
+  if (promise == nullptr) return nullptr;
+  const std::uint32_t id = whole(env_, call_id);
+  const Operation operation = submit([this, pending, id, convert](const Result<T>& result) {
+    if (id != 0) cancellable_.erase(id);
+    if (environment_.ends()) return;
+    if (result) {
+      pending.resolve(convert(env_, *result));
+    } else {
+      pending.reject(to_js(env_, result.error()));
+    }
+  });
+  if (id != 0) cancellable_.emplace(id, operation);
+  return promise;
+}
 
 }  // namespace norikv::node

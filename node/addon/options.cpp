@@ -1,5 +1,6 @@
 #include "options.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -12,30 +13,20 @@ namespace norikv::node {
 namespace {
 
 /// The callback with which JavaScript answers a token request: (token, lifetime in ms) or (undefined, reason).
-napi_value on_token(napi_env env, napi_callback_info info) {
-  const Arguments arguments{env, info};
-  const auto& reply = *static_cast<const TokenReply*>(arguments.data());
-  if (!is(env, arguments[0], napi_string)) return reply.fail(text(env, arguments[1])), nullptr;
-  Token token{.text = text(env, arguments[0])};
-  if (const auto lifetime = milliseconds(env, arguments[1]); lifetime && *lifetime != Duration::max())
-    token.expires = std::chrono::steady_clock::now() + *lifetime;
-  reply.succeed(std::move(token));
-  return nullptr;
-}
-
-napi_value answer(napi_env env, TokenReply reply) {
-  const auto on_collected = [](napi_env, void* data, void*) { delete static_cast<TokenReply*>(data); };
-  auto owned = std::make_unique<TokenReply>(std::move(reply));
-  napi_value function = nullptr;
-  if (napi_create_function(env, "answer", NAPI_AUTO_LENGTH, on_token, owned.get(), &function) == napi_ok &&
-      napi_add_finalizer(env, function, owned.get(), on_collected, nullptr, nullptr) == napi_ok)
-    static_cast<void>(owned.release());  // the finalizer owns it
-  return function;
+napi_value token_answer(napi_env env, TokenReply given) {
+  return make_function(env, [env, reply = std::move(given)](napi_env, const Arguments& arguments) {
+    if (!is(env, arguments[0], napi_string)) return reply.fail(text(env, arguments[1])), nullptr;
+    Token token{.text = text(env, arguments[0])};
+    if (const auto lifetime = milliseconds(env, arguments[1]); lifetime && *lifetime != Duration::max())
+      token.expires = std::chrono::steady_clock::now() + *lifetime;
+    reply.succeed(std::move(token));
+    return nullptr;
+  });
 }
 
 TokenSource token_source(napi_env env, napi_value function) {
   return [env, source = std::make_shared<Function>(env, function)](TokenReason reason, TokenReply reply) {
-    (*source)({to_js(env, to_string(reason)), answer(env, std::move(reply))});
+    (*source)({to_js(env, to_string(reason)), token_answer(env, std::move(reply))});
   };
 }
 
@@ -46,18 +37,51 @@ TlsOptions tls_options(napi_env env, napi_value given) {
           .server_name = text(env, property(env, given, "serverName"))};
 }
 
+// Each `assign` leaves the default if nothing is given.
+void assign(napi_env env, napi_value given, Duration& time) { time = milliseconds(env, given).value_or(time); }
+
+void assign(napi_env env, napi_value given, std::uint32_t& count) {
+  if (is(env, given, napi_number)) count = whole(env, given);
+}
+
+void assign(napi_env env, napi_value given, Backoff& backoff) {
+  const auto base = milliseconds(env, property(env, given, "base"));
+  const auto cap = milliseconds(env, property(env, given, "cap"));
+  // A default must not contradict the value that is given.
+  backoff.base = base.value_or(std::min(backoff.base, cap.value_or(backoff.cap)));
+  backoff.cap = cap.value_or(std::max(backoff.cap, backoff.base));
+}
+
+void assign(napi_env env, napi_value given, RetryOptions& retry) {
+  assign(env, property(env, given, "notLeader"), retry.not_leader);
+  assign(env, property(env, given, "unavailable"), retry.unavailable);
+  assign(env, property(env, given, "ambiguous"), retry.ambiguous);
+  assign(env, property(env, given, "throttled"), retry.throttled);
+  assign(env, property(env, given, "attemptTimeout"), retry.attempt_timeout);
+  assign(env, property(env, given, "hedgeAfter"), retry.hedge_after);
+  const napi_value budget = property(env, given, "budget"), breaker = property(env, given, "breaker");
+  assign(env, property(env, budget, "burst"), retry.budget.burst);
+  assign(env, property(env, budget, "perSecond"), retry.budget.per_second);
+  assign(env, property(env, breaker, "failures"), retry.breaker.failures);
+  assign(env, property(env, breaker, "open"), retry.breaker.open);
+}
+
 }  // namespace
 
 ClientOptions client_options(napi_env env, napi_value given) {
   ClientOptions options{.nodes = texts(env, property(env, given, "nodes")), .writes = pipelined};
   options.connection.transport = TransportKind::h2;
-  // src/gate.ts limits calls and bytes and queues the excess, so the client itself must not reject any.
+  options.writes.repeatable = truth(env, property(env, given, "repeatable"));
+  options.writes.combine = truth(env, property(env, given, "combineWrites"));
+  // src/calls.ts limits calls and bytes and queues the excess, so the client itself must not reject any. It lets 8,448
+  // calls through at most, and bulk writes take up to a quarter of the limit.
+  options.limits.operations = options.limits.queued_per_node = 16'384;
   options.limits.bytes = std::size_t{1} << 40;
-  if (const napi_value shards = property(env, given, "totalShards"); is(env, shards, napi_number))
-    options.total_shards = static_cast<std::uint32_t>(number(env, shards));
+  assign(env, property(env, given, "totalShards"), options.total_shards);
+  assign(env, property(env, given, "timeout"), options.timeout);
+  assign(env, property(env, given, "retry"), options.retry);
   if (const napi_value size = property(env, given, "maxEntrySize"); is(env, size, napi_number))
     options.limits.entry_bytes = static_cast<std::size_t>(number(env, size));
-  if (const auto timeout = milliseconds(env, property(env, given, "timeout"))) options.timeout = *timeout;
   if (const napi_value tls = property(env, given, "tls"); is(env, tls, napi_object))
     options.tls = tls_options(env, tls);
   if (const napi_value token = property(env, given, "token"); is(env, token, napi_function)) {
@@ -70,6 +94,11 @@ ClientOptions client_options(napi_env env, napi_value given) {
 IdempotencyKey idempotency_key(napi_env env, napi_value given) {
   if (truth(env, given)) return automatic;
   return text(env, given);
+}
+
+Consistency consistency(napi_env env, napi_value given) {
+  return enumerator(env, given,
+                    {Consistency::lease, Consistency::linearizable, Consistency::stale, Consistency::bounded});
 }
 
 }  // namespace norikv::node

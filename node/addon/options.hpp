@@ -12,4 +12,7 @@ namespace norikv::node {
 /// Converts `true` (an automatic key), a string (the user's key) or undefined (no key).
 [[nodiscard]] IdempotencyKey idempotency_key(napi_env env, napi_value given);
 
+/// The consistency level with this name, or the default.
+[[nodiscard]] Consistency consistency(napi_env env, napi_value given);
+
 }  // namespace norikv::node

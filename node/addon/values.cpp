@@ -7,20 +7,22 @@
 namespace norikv::node {
 namespace {
 
-template <class Range, class Convert>
-napi_value list(napi_env env, const Range& range, const Convert& convert) {
-  napi_value array = nullptr;
-  napi_create_array_with_length(env, range.size(), &array);
-  std::uint32_t index = 0;
-  for (const auto& item : range) napi_set_element(env, array, index++, convert(item));
-  return array;
-}
-
 /// Replaces the C++ option names in a message with their JavaScript names.
 std::string message(std::string text) {
   static constexpr std::pair<std::string_view, std::string_view> names[] = {
       {"ClientOptions::total_shards", "totalShards"},
       {"ClientOptions::", ""},
+      {"Client::connect", "Client.connect"},
+      {"ConnectOptions::", ""},
+      {"PutOptions::repeatable", "repeatable"},
+      {"RemoveOptions::repeatable", "repeatable"},
+      {"put_many", "putMany"},
+      {"WriteOptions::combine", "combineWrites"},
+      {"RetryOptions::not_leader", "retry.notLeader"},
+      {"RetryOptions::attempt_timeout", "retry.attemptTimeout"},
+      {"RetryOptions::hedge_after", "retry.hedgeAfter"},
+      {"RetryOptions::", "retry."},
+      {"BreakerOptions::", "retry.breaker."},
       {"LimitOptions::entry_bytes", "maxEntrySize"},
       {"TlsOptions::certificate", "tls.cert"},
       {"TlsOptions::server_name", "tls.serverName"},
@@ -28,7 +30,6 @@ std::string message(std::string text) {
       {"TokenOptions::source", "token"},
       {"TokenOptions::allow_plaintext", "allowPlaintextToken"},
   };
-  if (text.find("Options::") == std::string::npos) return text;
   for (const auto& [from, to] : names)
     for (std::size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size())
       text.replace(at, from.size(), to);
@@ -56,6 +57,14 @@ napi_value node_stats(napi_env env, const NodeStats& node) {
       .value();
 }
 
+Object member_object(napi_env env, const MemberView& member) {
+  return Object{env}
+      .set("id", member.id)
+      .set("address", member.address)
+      .set("state", to_string(member.state))
+      .set("reportedBy", member.reported_by);
+}
+
 }  // namespace
 
 bool is(napi_env env, napi_value value, napi_valuetype type) {
@@ -66,12 +75,12 @@ bool is(napi_env env, napi_value value, napi_valuetype type) {
 Bytes::Bytes(napi_env env, napi_value value) {
   std::size_t size = 0;
   if (is(env, value, napi_string)) {
-    napi_get_value_string_utf8(env, value, short_.data(), short_.size(), &size);
+    check(env, napi_get_value_string_utf8(env, value, short_.data(), short_.size(), &size));
     view_ = {short_.data(), size};
     if (size + 4 >= short_.size()) {  // may have been truncated before a character of up to four bytes
-      napi_get_value_string_utf8(env, value, nullptr, 0, &size);
+      check(env, napi_get_value_string_utf8(env, value, nullptr, 0, &size));
       long_.resize(size + 1);
-      napi_get_value_string_utf8(env, value, long_.data(), long_.size(), &size);
+      check(env, napi_get_value_string_utf8(env, value, long_.data(), long_.size(), &size));
       view_ = {long_.data(), size};
     }
     valid_ = true;
@@ -80,7 +89,7 @@ Bytes::Bytes(napi_env env, napi_value value) {
   // Node 18 aborts in napi_get_buffer_info if the value is not a buffer.
   if (napi_is_buffer(env, value, &valid_) != napi_ok || !valid_) return;
   void* data = nullptr;
-  napi_get_buffer_info(env, value, &data, &size);
+  check(env, napi_get_buffer_info(env, value, &data, &size));
   if (size != 0) view_ = {static_cast<const char*>(data), size};
 }
 
@@ -90,52 +99,58 @@ std::string text(napi_env env, napi_value value) {
 
 double number(napi_env env, napi_value value) {
   double result = 0;
-  napi_get_value_double(env, value, &result);
-  return result;
+  return napi_get_value_double(env, value, &result) == napi_ok ? result : 0;
+}
+
+std::uint32_t whole(napi_env env, napi_value value) {
+  std::uint32_t result = 0;
+  return napi_get_value_uint32(env, value, &result) == napi_ok ? result : 0;
 }
 
 std::optional<Duration> milliseconds(napi_env env, napi_value value) {
   if (!is(env, value, napi_number)) return std::nullopt;
   const std::chrono::duration<double, std::milli> time{number(env, value)};
-  // Non-positive values and NaN are left for the client to reject; Infinity means no limit.
-  if (!(time.count() > 0)) return Duration{-1};
+  // Negative values and NaN are left for the client to reject; Infinity means no limit.
+  if (!(time.count() >= 0)) return Duration{-1};
   if (time >= max_duration) return Duration::max();
   return std::chrono::ceil<Duration>(time);
 }
 
-bool truth(napi_env env, napi_value value) {
+std::optional<bool> flag(napi_env env, napi_value value) {
   bool result = false;
-  napi_get_value_bool(env, value, &result);
-  return result;
+  return napi_get_value_bool(env, value, &result) == napi_ok ? std::optional{result} : std::nullopt;
 }
 
+bool truth(napi_env env, napi_value value) { return flag(env, value).value_or(false); }
+
 napi_value property(napi_env env, napi_value object, const char* name) {
+  if (!is(env, object, napi_object)) return nullptr;
   napi_value value = nullptr;
-  napi_get_named_property(env, object, name, &value);
+  check(env, napi_get_named_property(env, object, name, &value));
   return value;
 }
 
 std::vector<std::string> texts(napi_env env, napi_value array) {
   std::vector<std::string> result;
   std::uint32_t count = 0;
-  napi_get_array_length(env, array, &count);
+  check(env, napi_get_array_length(env, array, &count));
   for (std::uint32_t index = 0; index < count; ++index) {
     napi_value item = nullptr;
-    napi_get_element(env, array, index, &item);
-    result.push_back(text(env, item));
+    check(env, napi_get_element(env, array, index, &item));
+    result.emplace_back(Bytes{env, item}.view());
   }
   return result;
 }
 
 napi_value null(napi_env env) {
   napi_value value = nullptr;
-  napi_get_null(env, &value);
+  check(env, napi_get_null(env, &value));
   return value;
 }
 
 napi_value to_js(napi_env env, std::string_view text) {
   napi_value value = nullptr;
-  napi_create_string_utf8(env, text.data(), text.size(), &value);
+  check(env, napi_create_string_utf8(env, text.data(), text.size(), &value));
   return value;
 }
 
@@ -143,13 +158,13 @@ napi_value to_js(napi_env env, const char* text) { return to_js(env, std::string
 
 napi_value to_js(napi_env env, bool flag) {
   napi_value value = nullptr;
-  napi_get_boolean(env, flag, &value);
+  check(env, napi_get_boolean(env, flag, &value));
   return value;
 }
 
 napi_value to_js(napi_env env, double number) {
   napi_value value = nullptr;
-  napi_create_double(env, number, &value);
+  check(env, napi_create_double(env, number, &value));
   return value;
 }
 
@@ -166,7 +181,7 @@ napi_value to_js(napi_env env, const std::vector<std::string>& texts) {
 
 napi_value buffer(napi_env env, std::string_view bytes) {
   napi_value value = nullptr;
-  napi_create_buffer_copy(env, bytes.size(), bytes.data(), nullptr, &value);
+  check(env, napi_create_buffer_copy(env, bytes.size(), bytes.data(), nullptr, &value));
   return value;
 }
 
@@ -211,12 +226,17 @@ napi_value to_js(napi_env env, const ClusterView& cluster) {
         .value();
   };
   napi_value leaders = nullptr;
-  napi_create_array_with_length(env, cluster.shards.size(), &leaders);
+  check(env, napi_create_array_with_length(env, cluster.shards.size(), &leaders));
   for (std::uint32_t shard = 0; shard < cluster.shards.size(); ++shard) {
     const NodeView* leader = cluster.leader_of(shard);
-    napi_set_element(env, leaders, shard, leader == nullptr ? null(env) : to_js(env, leader->address));
+    check(env, napi_set_element(env, leaders, shard, leader == nullptr ? null(env) : to_js(env, leader->address)));
   }
-  return Object{env}.set("nodes", list(env, cluster.nodes, node)).set("leaders", leaders).value();
+  const auto member = [env](const MemberView& it) { return member_object(env, it).value(); };
+  return Object{env}
+      .set("nodes", list(env, cluster.nodes, node))
+      .set("leaders", leaders)
+      .set("members", list(env, cluster.members, member))
+      .value();
 }
 
 napi_value to_js(napi_env env, const Stats& stats) {
@@ -246,6 +266,13 @@ napi_value to_js(napi_env env, const TopologyEvent& event) {
       .set("nodesRemoved", event.nodes_removed)
       .set("nodesChanged", event.nodes_changed)
       .set("leadersChanged", list(env, event.leaders_changed, change))
+      .value();
+}
+
+napi_value to_js(napi_env env, const MemberEvent& event) {
+  return member_object(env, event.member)
+      .set("change", to_string(event.change))
+      .set("replay", event.kind == EventKind::replay)
       .value();
 }
 

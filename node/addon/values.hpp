@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,8 +15,10 @@
 #include <norikv/error.hpp>
 #include <norikv/stats.hpp>
 
-// Conversions between JavaScript and C++ values. When JavaScript can no longer run, e.g. in a terminating worker, they
-// return null, and Node-API calls with that value have no effect.
+#include "status.hpp"
+
+// Conversions between JavaScript and C++ values. If one fails, e.g. in a terminating worker, it returns null (see
+// `check`), and Node-API calls with that value have no effect.
 namespace norikv::node {
 
 [[nodiscard]] bool is(napi_env env, napi_value value, napi_valuetype type);
@@ -43,11 +46,27 @@ class Bytes {
 [[nodiscard]] std::string text(napi_env env, napi_value value);
 /// A number; 0 for anything else.
 [[nodiscard]] double number(napi_env env, napi_value value);
+[[nodiscard]] std::uint32_t whole(napi_env env, napi_value value);
 /// Converts a number of milliseconds; nullopt for other types.
 [[nodiscard]] std::optional<Duration> milliseconds(napi_env env, napi_value value);
+/// A boolean; nullopt for other types.
+[[nodiscard]] std::optional<bool> flag(napi_env env, napi_value value);
 [[nodiscard]] bool truth(napi_env env, napi_value value);
+/// Null if `object` is none, such as a group of options that was left out.
 [[nodiscard]] napi_value property(napi_env env, napi_value object, const char* name);
+/// The bytes of each element.
 [[nodiscard]] std::vector<std::string> texts(napi_env env, napi_value array);
+
+/// The choice with this name, or else the first.
+template <class Enum>
+[[nodiscard]] Enum enumerator(napi_env env, napi_value name, std::initializer_list<Enum> choices) {
+  if (is(env, name, napi_string)) {
+    const Bytes given{env, name};
+    for (const Enum choice : choices)
+      if (given.view() == to_string(choice)) return choice;
+  }
+  return *choices.begin();
+}
 
 [[nodiscard]] napi_value null(napi_env env);
 [[nodiscard]] napi_value to_js(napi_env env, std::string_view text);
@@ -62,9 +81,19 @@ class Bytes {
 [[nodiscard]] napi_value to_js(napi_env env, const ClusterView& cluster);
 [[nodiscard]] napi_value to_js(napi_env env, const Stats& stats);
 [[nodiscard]] napi_value to_js(napi_env env, const TopologyEvent& event);
+[[nodiscard]] napi_value to_js(napi_env env, const MemberEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const ConnectionEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const WarningEvent& event);
 [[nodiscard]] napi_value buffer(napi_env env, std::string_view bytes);
+
+template <class Range, class Convert>
+[[nodiscard]] napi_value list(napi_env env, const Range& range, const Convert& convert) {
+  napi_value array = nullptr;
+  check(env, napi_create_array_with_length(env, range.size(), &array));
+  std::uint32_t index = 0;
+  for (const auto& item : range) check(env, napi_set_element(env, array, index++, convert(item)));
+  return array;
+}
 
 /// In JavaScript a version is an opaque string, because it does not fit in a number.
 [[nodiscard]] std::string version_text(Version version);
@@ -73,13 +102,13 @@ class Bytes {
 /// An object that is filled one property at a time.
 class Object {
  public:
-  explicit Object(napi_env env) : env_(env) { napi_create_object(env, &value_); }
+  explicit Object(napi_env env) : env_(env) { check(env, napi_create_object(env, &value_)); }
   template <class T>
   Object& set(const char* name, const T& value) {
     return set(name, to_js(env_, value));
   }
   Object& set(const char* name, napi_value value) {
-    napi_set_named_property(env_, value_, name, value);
+    check(env_, napi_set_named_property(env_, value_, name, value));
     return *this;
   }
   [[nodiscard]] napi_value value() const noexcept { return value_; }

@@ -2,36 +2,81 @@ import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
 import { invalid, type NorikvError } from './errors';
-import type { Bytes, ClientOptions, GetOptions, PutOptions, RemoveOptions, TlsOptions, UpdateOptions } from './options';
+import type {
+  Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
+  RemoveOptions, RetryOptions, SearchOptions, TlsOptions, UpdateOptions, WriteOptions,
+} from './options';
 
 type Rule = [expected: string, holds: (value: unknown) => boolean];
 type Rules<Options> = Record<keyof Options, Rule>;
 
 const isString = (value: unknown) => typeof value === 'string';
 const isPem = (value: unknown) => isString(value) || Buffer.isBuffer(value);
-const levels = ['lease', 'linearizable', 'stale', 'bounded'];
+const isBytes = (value: unknown): value is Bytes => typeof value === 'string' || isUint8Array(value);
+const isSignal = (value: Partial<AbortSignal> | null) =>
+  typeof value?.aborted === 'boolean' && typeof value.addEventListener === 'function';
+
+function oneOf(...names: string[]): Rule {
+  return [`one of ${names.join(', ')}`, (value) => names.includes(value as string)];
+}
+
+function whole(least: number, most = 2 ** 32 - 1): Rule {
+  const holds = (value: unknown) => Number.isInteger(value) && (value as number) >= least && (value as number) <= most;
+  return [`a whole number from ${least} to ${most}`, holds];
+}
+
+/** For an option that has options of its own. Throws for a wrong one of them, in order to name it. */
+function group(name: string, rules: Record<string, Rule>): Rule {
+  return ['an object', (value) => {
+    if (kindOf(value) !== 'Object') return false;
+    check(name, rules, value as object);
+    return true;
+  }];
+}
 
 const time: Rule = ['a positive number of milliseconds', (value) => typeof value === 'number' && value > 0];
 const count: Rule = ['a positive whole number', (value) => Number.isSafeInteger(value) && (value as number) > 0];
 const flag: Rule = ['true or false', (value) => typeof value === 'boolean'];
 const pem: Rule = ['a string or a Buffer', isPem];
-const signal: Rule = ['an AbortSignal', (value) => typeof (value as AbortSignal | null)?.aborted === 'boolean'];
-const encoding: Rule = ["'utf8'", (value) => value === 'utf8'];
-const consistency: Rule = [`one of ${levels.join(', ')}`, (value) => levels.includes(value as string)];
+const timeOrZero: Rule = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
+const totalShards = whole(1, 2 ** 20);
+const signal: Rule = ['an AbortSignal', (value) => isSignal(value as AbortSignal)];
+const encoding = oneOf('utf8', 'json');
+const consistency = oneOf('lease', 'linearizable', 'stale', 'bounded');
 const ifVersion: Rule = ['the version of an entry', isString];
 const idempotencyKey: Rule = ['true or a string', (value) => isString(value) || typeof value === 'boolean'];
-const read: Rules<GetOptions> = { timeout: time, signal, consistency, encoding };
+const progress: Rule = ['a function', (value) => typeof value === 'function'];
+const backoff = group('a back-off', { base: time, cap: time } satisfies Rules<Backoff>);
+
+const read: Rules<ReadOptions> = { timeout: time, signal, consistency };
+const get: Rules<GetOptions> = { ...read, encoding };
+const write: Rules<WriteOptions> = { timeout: time, signal, idempotencyKey };
+const remove: Rules<RemoveOptions> = { ...write, repeatable: flag };
+const removeMany: Rules<RemoveManyOptions> = { timeout: time, signal, repeatable: flag, maxFailures: count, progress };
 
 /** The options that each call takes. */
 const rulesOf = {
   Client: {
     nodes: ['host:port, or an array of them', (value) => [value].flat().every(isString)],
-    totalShards: ['a whole number from 1 to 1048576', (value) => count[1](value) && (value as number) <= 2 ** 20],
+    totalShards,
     timeout: time,
     tls: ['true, false or an object', (value) => typeof value === 'boolean' || kindOf(value) === 'Object'],
     token: ['a string or a function', (value) => isString(value) || typeof value === 'function'],
     allowPlaintextToken: flag,
     maxEntrySize: count,
+    keyPrefix: ['a string or a Uint8Array', isBytes],
+    retry: group('retry', {
+      notLeader: backoff,
+      unavailable: backoff,
+      ambiguous: backoff,
+      throttled: backoff,
+      attemptTimeout: time,
+      hedgeAfter: timeOrZero,
+      budget: group('budget', { burst: whole(1), perSecond: whole(0) }),
+      breaker: group('breaker', { failures: whole(0), open: backoff }),
+    } satisfies Rules<RetryOptions>),
+    repeatable: flag,
+    combineWrites: flag,
   } satisfies Rules<ClientOptions>,
   tls: {
     ca: ['a string, a Buffer or an array of them', (value) => [value].flat().every(isPem)],
@@ -39,23 +84,45 @@ const rulesOf = {
     key: pem,
     serverName: ['a string', isString],
   } satisfies Rules<TlsOptions>,
-  get: read,
-  getEntry: read,
-  put: { timeout: time, signal, ttl: time, ifAbsent: flag, ifVersion, idempotencyKey } satisfies Rules<PutOptions>,
-  remove: { timeout: time, signal, idempotencyKey } satisfies Rules<RemoveOptions>,
+  connect: { timeout: time, signal },
+  get,
+  getEntry: get,
+  getMany: get,
+  put: { ...remove, ttl: time, ifAbsent: flag, ifVersion, encoding } satisfies Rules<PutOptions>,
+  putMany: { ...removeMany, ttl: time, encoding } satisfies Rules<PutManyOptions>,
+  remove,
+  removeMany,
   update: { timeout: time, signal, ttl: time, encoding, idempotencyKey: flag } satisfies Rules<UpdateOptions>,
   ready: { timeout: time, allNodes: flag },
   watch: { signal },
-  close: { grace: ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0] },
+  members: { signal },
+  close: { grace: timeOrZero },
+  'vectors.createIndex': {
+    ...write,
+    dimensions: count,
+    distance: oneOf('euclidean', 'cosine', 'inner_product'),
+    type: oneOf('hnsw', 'brute_force'),
+  } satisfies Rules<IndexOptions>,
+  'vectors.dropIndex': write,
+  'vectors.insert': write,
+  'vectors.remove': write,
+  'vectors.search': { ...read, includeVectors: flag } satisfies Rules<SearchOptions>,
+  'vectors.get': read,
+  startServer: { command: ['a string', isString], totalShards, timeout: time },
 } satisfies Record<string, Record<string, Rule>>;
+
+export type CallName = keyof typeof rulesOf;
 
 /**
  * Throws for options that violate the TypeScript types, which plain JavaScript can pass. Ignoring them would be
  * harmful: with a misspelled `TTL`, or a `ttl` string from the environment, a key would never expire.
  */
-export function checkOptions(call: keyof typeof rulesOf, options: object): void {
+export function checkOptions(call: CallName, options: object): void {
   if (typeof options !== 'object' || options === null) throw mustBe('the options', 'an object', options);
-  const rules: Record<string, Rule> = rulesOf[call];
+  check(call, rulesOf[call], options);
+}
+
+function check(call: string, rules: Record<string, Rule>, options: object): void {
   for (const name in options) {
     if (!Object.hasOwn(rules, name))
       throw invalid(`${call} has no option ${name}; it takes ${Object.keys(rules).join(', ')}`);
@@ -69,11 +136,27 @@ function mustBe(name: string, expected: string, value: unknown): NorikvError {
   return invalid(`${name} must be ${expected}, not ${typeof value === 'object' ? kindOf(value) : inspect(value)}`);
 }
 
-/** The size of a key or value, for a string in characters. Throws for anything else. */
-export function sizeOf(name: string, bytes: Bytes): number {
-  if (typeof bytes === 'string' || isUint8Array(bytes)) return bytes.length;
-  const error = new TypeError(`${name} must be a string or a Uint8Array, not ${kindOf(bytes)}`);
-  throw Object.assign(error, { code: 'ERR_INVALID_ARG_TYPE' });
+/** Returns a positive number of 32 bits. Throws for anything else. */
+export function checkCount(name: string, value: unknown): number {
+  const [expected, holds] = whole(1);
+  if (!holds(value)) throw mustBe(name, expected, value);
+  return value as number;
+}
+
+/** Returns a key or value. Throws for anything else. */
+export function checkBytes(name: string, value: unknown): Bytes {
+  if (!isBytes(value)) throw wrongType(name, 'a string or a Uint8Array', value);
+  return value;
+}
+
+/** A single key is iterable too, but its characters are not meant as keys. */
+export function checkIterable(name: string, value: unknown): void {
+  if (isBytes(value) || !(Symbol.iterator in Object(value))) throw wrongType(name, 'an array or another iterable', value);
+}
+
+export function wrongType(name: string, expected: string, value: unknown): TypeError {
+  const error = new TypeError(`${name} must be ${expected}, not ${kindOf(value)}`);
+  return Object.assign(error, { code: 'ERR_INVALID_ARG_TYPE' });
 }
 
 /** The type or class of a value. Omits the content, which may be secret. */

@@ -1,30 +1,36 @@
-import { EventEmitter, on } from 'node:events';
+import { EventEmitter } from 'node:events';
 
-import { checkOptions, sizeOf } from './checks';
-import type { ClientEvents, ClusterState, Stats, TopologyEvent } from './cluster';
-import { aborted, invalid, NorikvError, toError, unsent } from './errors';
-import { Gate } from './gate';
-import { asText, NativeClientClass, withVersion, type NativeClient } from './native';
+import { Bulk } from './bulk';
+import { Calls } from './calls';
+import { checkIterable, checkOptions } from './checks';
+import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
+import { encode, Keys } from './codec';
+import { findTotalShards } from './connect';
+import { asyncDispose } from './dispose';
+import { type BulkResult, invalid, toError } from './errors';
+import { Events } from './events';
+import { asText, withVersion } from './native';
 import type {
-  Bytes, CallOptions, ClientOptions, Entry, GetOptions, PutOptions, RemoveOptions, TextOptions, UpdateOptions, Version,
+  BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, Entry, GetOptions, JsonOptions, KeyList,
+  PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source, TextOptions,
+  UpdateOptions, Version, WatchOptions,
 } from './options';
 import { nativeOptions } from './settings';
-import { onAbort } from './signals';
-import { processWarnings } from './warnings';
+import { clearTimeout, setTimeout } from './timers';
+import { traced } from './tracing';
+import { update } from './update';
+import { Vectors } from './vectors';
 
-const maxBytes = 64 * 1024 * 1024;
-const maxReads = 4096;
-// A higher limit is not faster, and with thousands in flight the client can't detect in time which writes NoriKV 0.1.0
-// has lost.
-const maxWrites = 256;
-
-// Node 18 does not have the symbol.
-const asyncDispose: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose');
+type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
 
 export interface Client {
-  on<Name extends keyof ClientEvents>(name: Name, listener: (...event: ClientEvents[Name]) => void): this;
-  once<Name extends keyof ClientEvents>(name: Name, listener: (...event: ClientEvents[Name]) => void): this;
-  off<Name extends keyof ClientEvents>(name: Name, listener: (...event: ClientEvents[Name]) => void): this;
+  on<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
+  once<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
+  off<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
+  addListener<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
+  removeListener<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
+  prependListener<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
+  prependOnceListener<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
 }
 
 /**
@@ -33,58 +39,111 @@ export interface Client {
  */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only narrows methods of EventEmitter
 export class Client extends EventEmitter {
-  readonly #native: NativeClient;
-  readonly #reads = new Gate(maxReads, maxBytes);
-  readonly #writes = new Gate(maxWrites, maxBytes);
-  readonly #warnProcess = processWarnings();
-  #calls = 0;
-  #watchers = 0;
-  #referenced = false;
-  #refuses = false;
+  /** As given, or as `connect` has found it. */
+  readonly totalShards: number;
+  readonly vectors: Vectors;
+  readonly #calls: Calls;
+  readonly #events: Events;
+  readonly #keys: Keys;
   #closed: Promise<void> | undefined;
 
   constructor(options: ClientOptions) {
     super();
-    try {
-      this.#native = new NativeClientClass(nativeOptions(options));
-    } catch (error) {
-      throw toError(error);
-    }
-    this.#followListeners();
+    const native = nativeOptions(options);
+    this.totalShards = native.totalShards;
+    this.#calls = new Calls(native);
+    this.#events = new Events(this.#calls.native, this);
+    this.#keys = new Keys(options.keyPrefix);
+    this.vectors = new Vectors(this, this.#calls);
+  }
+
+  /**
+   * Finds the server's number of shards, and creates a client with it in place of `totalShards`. This takes seconds,
+   * and makes NoriKV 0.1.0 create a few shards, each with 256 MiB of disk space.
+   */
+  static async connect(options: ClientOptions, how: ConnectOptions = {}): Promise<Client> {
+    checkOptions('connect', how);
+    return new Client({ ...options, totalShards: await findTotalShards(nativeOptions(options), how) });
   }
 
   /** The key's value; null if it is missing. */
+  get(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Buffer | null>;
   get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>;
-  get(key: Bytes, options?: GetOptions): Promise<Buffer | null>;
+  get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>;
+  get(key: Bytes, options?: RawOptions<GetOptions>): Promise<Buffer | string | null>;
+  get(key: Bytes, options?: GetOptions): Promise<unknown>;
   async get(key: Bytes, options: GetOptions = {}): Promise<unknown> {
     checkOptions('get', options);
-    return await this.#get(key, options, 0);
+    const stored = this.#keys.stored(key);
+    return await traced(this, 'get', key, () => this.#get(stored, options, 0));
   }
 
   /** The key's value with its version; null if it is missing. */
+  getEntry(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry | null>;
   getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>;
-  getEntry(key: Bytes, options?: GetOptions): Promise<Entry | null>;
+  getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>;
+  getEntry(key: Bytes, options?: RawOptions<GetOptions>): Promise<Entry<Buffer | string> | null>;
+  getEntry(key: Bytes, options?: GetOptions): Promise<Entry<unknown> | null>;
   async getEntry(key: Bytes, options: GetOptions = {}): Promise<unknown> {
     checkOptions('getEntry', options);
-    return await this.#get(key, options, withVersion);
+    const stored = this.#keys.stored(key);
+    return await traced(this, 'getEntry', key, () => this.#get(stored, options, withVersion));
+  }
+
+  /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
+  getMany(keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(Buffer | null)[]>;
+  getMany(keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]>;
+  getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>;
+  getMany(keys: KeyList, options?: RawOptions<GetOptions>): Promise<(Buffer | string | null)[]>;
+  getMany(keys: KeyList, options?: GetOptions): Promise<unknown[]>;
+  async getMany(keys: KeyList, options: GetOptions = {}): Promise<unknown[]> {
+    checkOptions('getMany', options);
+    checkIterable('keys', keys);
+    const stored = Array.from(keys, (key) => this.#keys.stored(key));
+    return await traced(this, 'getMany', undefined, () => Promise.all(stored.map((key) => this.#get(key, options, 0))));
   }
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
-  async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Version> {
+  put(key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version>;
+  put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>;
+  async put(key: Bytes, value: unknown, options: PutOptions = {}): Promise<Version> {
     checkOptions('put', options);
-    const { timeout, ttl, ifAbsent, ifVersion, idempotencyKey } = options;
+    const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
-    const condition = ifAbsent ? null : ifVersion;
-    return await this.#run(this.#writes, sizeOf('key', key) + sizeOf('value', value), options, (call) =>
-      this.#native.put(key, value, timeout, call, ttl, condition, idempotencyKey));
+    const stored = this.#keys.stored(key);
+    const bytes = encode('value', value, options.encoding);
+    const calls = this.#calls;
+    return await traced(this, 'put', key, () => calls.run(calls.writes, stored, bytes.length, options, (timeout, id) =>
+      calls.native.put(stored, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable)));
   }
 
   /** Removes a key, if it exists. */
   async remove(key: Bytes, options: RemoveOptions = {}): Promise<void> {
     checkOptions('remove', options);
-    const { timeout, idempotencyKey } = options;
-    await this.#run(this.#writes, sizeOf('key', key), options, (call) =>
-      this.#native.remove(key, timeout, call, idempotencyKey));
+    const { idempotencyKey, repeatable } = options;
+    const stored = this.#keys.stored(key);
+    const calls = this.#calls;
+    await traced(this, 'remove', key, () => calls.run(calls.writes, stored, 0, options, (timeout, id) =>
+      calls.native.remove(stored, timeout, id, idempotencyKey, repeatable)));
+  }
+
+  /**
+   * Stores any number of entries, taking them from the source as it proceeds. Those of one key keep their order. Unless
+   * all succeed, it rejects with a `BulkError`, whose `result` lists those that failed or were not tried.
+   */
+  putMany(entries: Source<readonly [Bytes, unknown]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>;
+  putMany(entries: Source<readonly [Bytes, Bytes]>, options?: PutManyOptions): Promise<BulkResult>;
+  async putMany(entries: Source<unknown>, options: PutManyOptions = {}): Promise<BulkResult> {
+    checkOptions('putMany', options);
+    const bulk = new Bulk('putMany', this.#keys, entries, { ...options });
+    return await traced(this, 'putMany', undefined, () => bulk.run(this.#calls));
+  }
+
+  /** Removes any number of keys, in the way of `putMany`. */
+  async removeMany(keys: Source<Bytes>, options: RemoveManyOptions = {}): Promise<BulkResult> {
+    checkOptions('removeMany', options);
+    const bulk = new Bulk('removeMany', this.#keys, keys, { ...options });
+    return await traced(this, 'removeMany', undefined, () => bulk.run(this.#calls));
   }
 
   /**
@@ -94,93 +153,62 @@ export class Client extends EventEmitter {
    */
   update(key: Bytes, change: (value: string | null) => Bytes | undefined,
          options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>;
+  update<T = unknown>(key: Bytes, change: (value: T | null) => T | undefined,
+                      options: JsonOptions<UpdateOptions>): Promise<Entry<T> | null>;
   update(key: Bytes, change: (value: Buffer | null) => Bytes | undefined,
-         options?: UpdateOptions): Promise<Entry | null>;
-  async update(key: Bytes, change: (value: never) => Bytes | undefined,
+         options?: BufferOptions<UpdateOptions>): Promise<Entry | null>;
+  update(key: Bytes, change: (value: unknown) => Bytes | undefined,
+         options?: UpdateOptions): Promise<Entry<unknown> | null>;
+  async update(key: Bytes, change: (value: never) => unknown,
                options: UpdateOptions = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
-    const { timeout, ttl, idempotencyKey, encoding } = options;
-    const decode = (value: Bytes) => {
-      const bytes = Buffer.from(value as string);
-      return encoding === undefined ? bytes : bytes.toString(encoding);
-    };
-    let latest: Bytes | null = null;
-    let failure: { error: unknown } | undefined;
-    const step = (entry: Entry | null): Bytes | undefined => {
-      latest = entry === null ? null : entry.value;
-      try {
-        const value = change((latest === null ? null : decode(latest)) as never);
-        if (value !== undefined) {
-          sizeOf('what `change` returned', value);
-          latest = value;
-        }
-        return value;
-      } catch (error) {
-        failure = { error };
-        return undefined;
-      }
-    };
-    const version = await this.#run(this.#writes, sizeOf('key', key), options, (call) =>
-      this.#native.update(key, step, timeout, call, ttl, idempotencyKey));
-    if (failure !== undefined) throw failure.error;
-    return version === null || latest === null ? null : { value: decode(latest), version };
+    const stored = this.#keys.stored(key);
+    return await traced(this, 'update', key, () => update(this.#calls, stored, change, options));
   }
 
   /** Resolves once a node has answered or, with `allNodes`, every node. */
-  async ready(options: { timeout?: number; allNodes?: boolean } = {}): Promise<this> {
+  async ready(options: ReadyOptions = {}): Promise<this> {
     checkOptions('ready', options);
     try {
-      await this.#native.ready(options.timeout, options.allNodes ?? false);
+      await this.#calls.native.ready(options.timeout, options.allNodes ?? false);
     } catch (error) {
       throw toError(error);
     }
     return this;
   }
 
-  /** What the client knows about nodes and leaders. */
+  /** The shard that holds a key, with `keyPrefix` applied: an index of `cluster().leaders`. */
+  shardOf(key: Bytes): number {
+    return this.#calls.shardOf(this.#keys.stored(key));
+  }
+
+  /** What the client knows about nodes, members and leaders. */
   cluster(): ClusterState {
-    return this.#native.cluster();
+    return this.#calls.native.cluster();
   }
 
   stats(): Stats {
-    return this.#native.stats();
+    return this.#calls.stats();
   }
 
   /** Yields the `topology` events until the client closes. Keeps the process alive. */
-  async *watch(options: { signal?: AbortSignal } = {}): AsyncGenerator<TopologyEvent, void, undefined> {
-    checkOptions('watch', options);
-    const { signal } = options;
-    if (signal?.aborted) throw aborted(signal);
-    const end = new AbortController();
-    const stop = () => end.abort();
-    this.once('close', stop);
-    void this.#closed?.then(stop);
-    const forget = signal && onAbort(signal, stop);
-    this.#watchers += 1;
-    this.#hold();
-    try {
-      for await (const [event] of on(this, 'topology', { signal: end.signal })) yield event as TopologyEvent;
-    } catch (error) {
-      if (signal?.aborted) throw aborted(signal);
-      if (!end.signal.aborted) throw error;
-    } finally {
-      this.off('close', stop);
-      forget?.();
-      this.#watchers -= 1;
-      this.#hold();
-    }
+  watch(options: WatchOptions = {}): AsyncGenerator<TopologyEvent, void, undefined> {
+    return this.#events.iterate('watch', options);
+  }
+
+  /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
+  members(options: WatchOptions = {}): AsyncGenerator<MemberEvent, void, undefined> {
+    return this.#events.iterate('members', options);
   }
 
   /** Keeps the process alive even while no call is pending, so that listeners receive events. */
   ref(): this {
-    this.#referenced = true;
-    this.#hold();
+    this.#events.referenced = true;
     return this;
   }
 
   unref(): this {
-    this.#referenced = false;
-    this.#hold();
+    this.#events.referenced = false;
     return this;
   }
 
@@ -188,13 +216,11 @@ export class Client extends EventEmitter {
    * Rejects new calls, waits up to `grace` milliseconds (default 5000) for pending ones, and fails the rest with
    * `CLOSED`. May be called repeatedly; the grace period that expires first applies.
    */
-  async close(options: { grace?: number } = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
-    this.#closed ??= this.#finish();
-    const timer = setTimeout(() => {
-      this.#refuses = true;
-      void this.#native.close();
-    }, Math.min(options.grace ?? 5000, 2 ** 31 - 1));  // the maximum of setTimeout
+    this.#closed ??= this.#calls.close().then(() => this.#events.close());
+    const grace = Math.min(options.grace ?? 5000, 2 ** 31 - 1);  // the maximum of setTimeout
+    const timer = setTimeout(() => this.#calls.abandon(), grace);
     try {
       await this.#closed;
     } finally {
@@ -208,81 +234,21 @@ export class Client extends EventEmitter {
 
   override removeAllListeners(...name: [name?: string | symbol]): this {
     super.removeAllListeners(...name);  // an explicit undefined would be treated as an event name
-    if (name.length === 0) this.#followListeners();
+    if (name.length === 0) this.#events.followListeners();
     return this;
   }
 
-  async #finish(): Promise<void> {
-    await Promise.all([this.#reads.idle(), this.#writes.idle()]);
-    await this.#native.close();
-    process.nextTick(() => this.emit('close'));  // a listener that throws must not make `close` reject
-  }
-
   #get(key: Bytes, options: GetOptions, form: number): Promise<unknown> {
-    const { timeout, consistency, encoding } = options;
-    return this.#run(this.#reads, sizeOf('key', key), options, (call) =>
-      this.#native.get(key, timeout, call, encoding === undefined ? form : form + asText, consistency));
-  }
-
-  async #run<T>(gate: Gate, size: number, options: CallOptions, start: (call: number) => Promise<T>): Promise<T> {
-    if (this.#closed !== undefined) throw closed();
-    const { signal } = options;
-    try {
-      if (signal === undefined) return await gate.run(size, () => this.#start(0, start));
-      return await this.#runUntilAborted(gate, size, signal, start);
-    } catch (error) {
-      throw toError(error, signal);
-    }
-  }
-
-  #start<T>(call: number, start: (call: number) => Promise<T>): Promise<T> {
-    return this.#refuses ? Promise.reject(closed()) : start(call);
-  }
-
-  async #runUntilAborted<T>(gate: Gate, size: number, signal: AbortSignal,
-                            start: (call: number) => Promise<T>): Promise<T> {
-    if (signal.aborted) throw aborted(signal);
-    this.#calls = (this.#calls % 0xffff_ffff) + 1;
-    const call = this.#calls;
-    let forget = () => {};
-    try {
-      return await new Promise<T>((resolve, reject) => {
-        let started = false;
-        forget = onAbort(signal, () => (started ? this.#native.cancel(call) : reject(aborted(signal))));
-        gate.run(size, () => {
-          if (signal.aborted) return Promise.reject(aborted(signal));
-          started = true;
-          return this.#start(call, start);
-        }).then(resolve, reject);
-      });
-    } finally {
-      forget();
-    }
-  }
-
-  #hold(): void {
-    this.#native.hold(this.#referenced || this.#watchers > 0);
-  }
-
-  /**
-   * Subscribes to native events only while they have listeners, because a subscription has overhead and prevents
-   * garbage collection of the client. Warnings without a listener become process warnings.
-   */
-  #followListeners(): void {
-    const events = ['topology', 'connection', 'warning'];
-    this.#native.subscribe('warning', this.#warnProcess);
-    super.on('newListener', (name: string) => {
-      if (events.includes(name) && this.listenerCount(name) === 0)
-        this.#native.subscribe(name, (event) => this.emit(name, event));
-    });
-    super.on('removeListener', (name: string) => {
-      if (!events.includes(name) || this.listenerCount(name) > 0) return;
-      if (name === 'warning') this.#native.subscribe(name, this.#warnProcess);
-      else this.#native.unsubscribe(name);
-    });
+    const { consistency, encoding } = options;
+    const calls = this.#calls;
+    const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
+      calls.native.get(key, timeout, id, encoding === undefined ? form : form + asText, consistency));
+    return encoding === 'json' ? parsed(found as Promise<string | Entry<string> | null>) : found;
   }
 }
 
-function closed(): NorikvError {
-  return new NorikvError(unsent('CLOSED', 'the client was closed'));
+async function parsed(pending: Promise<string | Entry<string> | null>): Promise<unknown> {
+  const found = await pending;
+  if (found === null) return null;
+  return typeof found === 'string' ? JSON.parse(found) : { ...found, value: JSON.parse(found.value) };
 }

@@ -1,12 +1,32 @@
 /** How well a node is doing, as this client sees it. */
 export type NodeHealth = 'unknown' | 'up' | 'suspect' | 'down';
 
+/** A node as the cluster's gossip reports it, whether or not this client is connected to it. */
+export interface Member {
+  id: string;
+  /** As advertised. NoriKV 0.1.0 advertises addresses that a client can't dial. */
+  address: string;
+  state: 'alive' | 'suspected' | 'failed' | 'left';
+  /** The addresses of this client's nodes that report this state. */
+  reportedBy: string[];
+}
+
+/** One change of one member, however many nodes report it. */
+export interface MemberEvent extends Member {
+  /** A member's first event is `joined` if it is alive, otherwise `suspected` or `failed`. */
+  change: 'joined' | 'suspected' | 'failed' | 'recovered' | 'left';
+  /** Whether this describes a member that was known when the loop over `members()` began. */
+  replay: boolean;
+}
+
 /** What the client knows about the cluster at this moment. */
 export interface ClusterState {
   /** `id` is the name that the node reports; null until it is known. */
   nodes: { address: string; id: string | null; health: NodeHealth }[];
   /** The address of each shard's leader, by the shard's number; null if none is known. */
   leaders: (string | null)[];
+  /** Sorted by id, without those that have left. */
+  members: Member[];
 }
 
 export interface LeaderChange {
@@ -37,7 +57,7 @@ export interface ConnectionEvent {
 
 /** A problem that no single call can report. */
 export interface WarningEvent {
-  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped';
+  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders';
   message: string;
   node: string | null;
   shard: number;
@@ -46,6 +66,7 @@ export interface WarningEvent {
 /** The events of a client, and the arguments of their listeners. */
 export interface ClientEvents {
   topology: [event: TopologyEvent];
+  member: [event: MemberEvent];
   connection: [event: ConnectionEvent];
   warning: [event: WarningEvent];
   close: [];
@@ -70,6 +91,8 @@ export interface Stats {
   retries: number;
   /** Calls that have not ended. */
   pending: number;
+  /** Those of `pending` that wait in the client's queue. */
+  queued: number;
   reads: Latency;
   writes: Latency;
   nodes: { address: string; health: NodeHealth; inFlight: number }[];

@@ -1,3 +1,8 @@
+import { inspect } from 'node:util';
+import { isNativeError } from 'node:util/types';
+
+import type { Bytes } from './options';
+
 /** Why a call failed. */
 export type ErrorCode =
   | 'INVALID_ARGUMENT' | 'CLOSED' | 'CANCELLED' | 'DEADLINE_EXCEEDED' | 'OVERLOADED' | 'UNAVAILABLE' | 'NOT_LEADER'
@@ -67,6 +72,41 @@ export class AbortError extends NorikvError {
   declare readonly cause: unknown;
 }
 
+/**
+ * The outcome of `putMany` or `removeMany`. An index is a position in the source, from 0. A key is a string if it is
+ * UTF-8, otherwise a Buffer.
+ */
+export interface BulkResult {
+  succeeded: number;
+  failed: { index: number; key: Bytes; error: NorikvError }[];
+  /** Entries that were skipped without effect: the call stopped, or their shard was not answering. */
+  notTried: { index: number; key: Bytes }[];
+  /** The sum of the three above. If the call has stopped, the entries from this index on were not tried either. */
+  taken: number;
+}
+
+/** Not all entries have succeeded. `code` and `cause` are those of what stopped the call, or of the first failure. */
+export class BulkError extends NorikvError {
+  override name = 'BulkError';
+  declare readonly cause: unknown;
+  /** Whether the call has ended early. */
+  readonly stopped: boolean;
+
+  constructor(method: string, readonly result: BulkResult, stopped: NorikvError | null) {
+    const { succeeded, failed, notTried } = result;
+    const reason = stopped ?? failed[0].error;
+    const counts = `${succeeded} succeeded, ${failed.length} failed, ${notTried.length} not tried`;
+    super({
+      ...reason,
+      message: `${method} ${stopped ? 'stopped' : 'ended'} with ${counts}: ${reason.message}`,
+      maybeApplied: succeeded > 0 || failed.some(({ error }) => error.maybeApplied),
+      attempts: reason.attempts,
+    }, 'cause' in reason ? { cause: reason.cause } : {});
+    this.stopped = stopped !== null;
+    Object.defineProperty(this, 'result', { enumerable: false });  // as `attempts`
+  }
+}
+
 function codeOf(name: string): ErrorCode {
   return name.toUpperCase() as ErrorCode;
 }
@@ -76,17 +116,31 @@ export function unsent(code: ErrorCode, message: string): NativeError {
   return { code, message, node: null, shard: null, maybeApplied: false, advice: 'do_not_retry', attempts: [] };
 }
 
+export const cancelled = unsent('CANCELLED', 'the call was aborted');
+export const closed = unsent('CLOSED', 'the client was closed');
+
+/** Describes whatever a function of the application has thrown. */
+export function messageOf(thrown: unknown): string {
+  if (typeof thrown === 'string') return thrown;
+  return isError(thrown) ? thrown.message : inspect(thrown);
+}
+
+// In Jest's sandbox, errors of Node itself are not instances of the global `Error`.
+function isError(value: unknown): value is Error {
+  return value instanceof Error || isNativeError(value);
+}
+
 export function invalid(message: string): NorikvError {
   return new NorikvError(unsent('INVALID_ARGUMENT', message));
 }
 
-export function aborted(signal: AbortSignal, error = unsent('CANCELLED', 'the call was aborted')): AbortError {
+export function aborted(signal: AbortSignal, error = cancelled): AbortError {
   return new AbortError(error, { cause: signal.reason });
 }
 
 /** Converts a `NativeError` to the matching error class. Returns any other value unchanged. */
 export function toError(error: unknown, signal?: AbortSignal): unknown {
-  if (error instanceof Error || typeof error !== 'object' || error === null) return error;
+  if (isError(error) || typeof error !== 'object' || error === null) return error;
   const native = error as NativeError;
   switch (codeOf(native.code)) {
     case 'DEADLINE_EXCEEDED':

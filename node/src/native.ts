@@ -1,60 +1,85 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-
 import type { ClusterState, Stats } from './cluster';
-import type { Bytes, Entry, GetOptions, TokenReason, Version } from './options';
+import type { NativeError } from './errors';
+import type {
+  Bytes, Entry, GetOptions, IndexOptions, PutManyOptions, RetryOptions, SearchOptions, TokenReason, Version,
+} from './options';
 
 /** Bit flags for the result of a get. */
 export const asText = 1;
 export const withVersion = 2;
 
 export interface NativeOptions {
-  nodes: string[];
-  totalShards: number | undefined;
-  timeout: number | undefined;
+  nodes: readonly string[];
+  totalShards: number;
+  timeout: number;
   maxEntrySize: number | undefined;
   tls: { ca: string; cert: string | undefined; key: string | undefined; serverName: string | undefined } | undefined;
   /** Must call `answer` once: with a token and its lifetime in milliseconds, or with undefined and a reason. */
   token: ((reason: TokenReason, answer: (token?: string, more?: number | string) => void) => void) | undefined;
   allowPlaintextToken: boolean | undefined;
+  retry: RetryOptions | undefined;
+  repeatable: boolean | undefined;
+  combineWrites: boolean | undefined;
 }
+
+/** Answers a request for entries with keys and values in turn; `removeMany` ignores the values. Empty = the end. */
+export type Supply = (batch: Bytes[]) => void;
+
+export interface NativeBulkResult {
+  succeeded: number;
+  failed: { index: number; key: Buffer; error: NativeError }[];
+  notTried: { index: number; key: Buffer }[];
+  taken: number;
+  stopped: NativeError | null;
+}
+
+export interface VectorRequest extends Partial<IndexOptions>, SearchOptions {
+  method: 'createIndex' | 'dropIndex' | 'insert' | 'remove' | 'search' | 'get';
+  name: string;
+  id?: string;
+  vector?: Float32Array;
+  k?: number;
+}
+
+type IdempotencyKey = string | boolean | undefined;
 
 /**
  * The client of the add-on (addon/client.cpp). It throws and rejects with `NativeError`. `call` is an id for `cancel`;
  * 0 = not cancellable.
  */
 export interface NativeClient {
-  get(key: Bytes, timeout: number | undefined, call: number, form: number,
-      consistency: GetOptions['consistency']): Promise<unknown>;
+  get(key: Bytes, timeout: number, call: number, form: number, consistency: GetOptions['consistency']): Promise<unknown>;
   /** `condition`: a version, null if the key has to be missing, or undefined. */
-  put(key: Bytes, value: Bytes, timeout: number | undefined, call: number, ttl: number | undefined,
-      condition: Version | null | undefined, idempotencyKey: string | true | undefined): Promise<Version>;
-  remove(key: Bytes, timeout: number | undefined, call: number,
-         idempotencyKey: string | true | undefined): Promise<unknown>;
+  put(key: Bytes, value: Bytes, timeout: number, call: number, ttl: number | undefined,
+      condition: Version | null | undefined, idempotencyKey: IdempotencyKey,
+      repeatable: boolean | undefined): Promise<Version>;
+  remove(key: Bytes, timeout: number, call: number, idempotencyKey: IdempotencyKey,
+         repeatable: boolean | undefined): Promise<unknown>;
   /** `change` returns the new value, or undefined to keep the entry. */
-  update(key: Bytes, change: (entry: Entry | null) => Bytes | undefined, timeout: number | undefined, call: number,
-         ttl: number | undefined, idempotencyKey: true | undefined): Promise<Version | null>;
+  update(key: Bytes, change: (entry: Entry | null) => Bytes | undefined, timeout: number, call: number,
+         ttl: number | undefined, idempotencyKey: IdempotencyKey): Promise<Version | null>;
+  putMany(ask: (supply: Supply) => void, options: PutManyOptions, call: number): Promise<NativeBulkResult>;
+  removeMany(ask: (supply: Supply) => void, options: PutManyOptions, call: number): Promise<NativeBulkResult>;
+  vectors(request: VectorRequest, timeout: number, call: number): Promise<unknown>;
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
   cancel(call: number): void;
   cluster(): ClusterState;
-  stats(): Stats;
-  /** Replaces the event's listener, if it has one. */
-  subscribe(name: string, listener: (event: unknown) => void): void;
-  unsubscribe(name: string): void;
+  stats(): Omit<Stats, 'queued'>;
+  /** Replaces the subscription with this id, if there is one. Does nothing on a closed client. */
+  subscribe(id: string, event: string, listener: (event: unknown) => void, replay: boolean): void;
+  unsubscribe(id: string): void;
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;
   close(): Promise<unknown>;
 }
 
-interface Addon {
+/** The exports of addon/module.cpp. */
+export interface Addon {
   NativeClient: new (options: NativeOptions) => NativeClient;
+  shardOf(key: Bytes, totalShards: number): number;
+  /** Returns a function that ends the search without a result. */
+  findTotalShards(options: NativeOptions, timeout: number | undefined, resolve: (count: number) => void,
+                  reject: (error: NativeError) => void): () => void;
+  /** Calls `task` as a callback that belongs to no asynchronous resource. */
+  withoutContext<T>(task: () => T): T;
 }
-
-function load(): Addon {
-  const platform = `${process.platform}-${process.arch}`;
-  const file = join(__dirname, `${platform}.node`);
-  if (!existsSync(file)) throw new Error(`this package of norikv has no add-on for ${platform}`);
-  return require(file) as Addon;
-}
-
-export const { NativeClient: NativeClientClass } = load();

@@ -15,57 +15,133 @@ export interface Entry<Value = Buffer> {
 /** Certificates and keys are in PEM format. */
 export interface TlsOptions {
   /** The trusted certificate authorities; default: those that Node trusts. */
-  ca?: string | Buffer | (string | Buffer)[];
+  ca?: string | Buffer | readonly (string | Buffer)[] | undefined;
   /** The client's certificate and its private key, for nodes that ask for one. */
-  cert?: string | Buffer;
-  key?: string | Buffer;
+  cert?: string | Buffer | undefined;
+  key?: string | Buffer | undefined;
   /** The name to verify a node's certificate against, instead of the host in `nodes`. */
-  serverName?: string;
+  serverName?: string | undefined;
 }
 
 /** Why a token is requested: there is none yet, it expires soon, or a node rejected it. */
 export type TokenReason = 'first' | 'expiring' | 'refused';
 
 /** A bearer token, optionally with the milliseconds until it expires. */
-export type Token = string | { token: string; expiresIn?: number };
+export type Token = string | { token: string; expiresIn?: number | undefined };
+
+/** Before the n-th retry the client waits a random time of up to `min(cap, base * 2 ** (n - 1))` milliseconds. */
+export interface Backoff {
+  base?: number | undefined;
+  cap?: number | undefined;
+}
+
+/** When attempts are retried. Their number has no limit: the call's timeout ends them. Times are milliseconds. */
+export interface RetryOptions {
+  /** While a shard has no leader; default 20 to 250. */
+  notLeader?: Backoff | undefined;
+  /** After a request that was not sent; default 20 to 1000. */
+  unavailable?: Backoff | undefined;
+  /** After an unknown outcome, for calls that may be repeated; default 25 to 1000. */
+  ambiguous?: Backoff | undefined;
+  /** When the server is out of some resource; default 100 to 2000. */
+  throttled?: Backoff | undefined;
+  /** For each attempt that may be repeated; default 1000. */
+  attemptTimeout?: number | undefined;
+  /** A `stale` or `bounded` read without an answer after this time is sent to a second node too; default 0 = never. */
+  hedgeAfter?: number | undefined;
+  /** Limits the rate of retries; default 1024 at once and 512 per second. `perSecond: 0` = no limit. */
+  budget?: { burst?: number | undefined; perSecond?: number | undefined } | undefined;
+  /** After `failures` in a row (default 5; 0 = never) a node is avoided for the time `open` (default 250 to 5000). */
+  breaker?: { failures?: number | undefined; open?: Backoff | undefined } | undefined;
+}
 
 export interface ClientOptions {
   /** `host:port`, `[::1]:7447` or `unix:/path`. */
-  nodes: string | string[];
-  /** The server's number of shards, which the client can not query; default 1024. */
-  totalShards?: number;
+  nodes: string | readonly string[];
+  /** The server's number of shards; default 1024. `Client.connect` finds it. */
+  totalShards?: number | undefined;
   /** Milliseconds for each call, retries included; default 5000. */
-  timeout?: number;
+  timeout?: number | undefined;
   /** Enables TLS; `true` uses the certificate authorities that Node trusts. */
-  tls?: boolean | TlsOptions;
+  tls?: boolean | TlsOptions | undefined;
   /** Sent with every request. A function is called whenever another token is needed. */
-  token?: string | ((reason: TokenReason) => Token | Promise<Token>);
+  token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined;
   /** Sends the token over connections without TLS too, where anyone on the network can read it. */
-  allowPlaintextToken?: boolean;
+  allowPlaintextToken?: boolean | undefined;
   /** The maximum bytes of key plus value; default 131,062. NoriKV 0.1.0 can't read larger entries after a restart. */
-  maxEntrySize?: number;
+  maxEntrySize?: number | undefined;
+  /** Put before every key. It counts towards the size limits, and does not apply to vectors. */
+  keyPrefix?: Bytes | undefined;
+  retry?: RetryOptions | undefined;
+  /** The default of `repeatable` for puts and removes without a condition or an idempotency key of your own. */
+  repeatable?: boolean | undefined;
+  /**
+   * Sends the waiting writes of one key as one: of puts the last, updates applied in order. A write that a later one of
+   * its group has replaced gets a version that matches no key.
+   */
+  combineWrites?: boolean | undefined;
+}
+
+export interface ConnectOptions {
+  /** Milliseconds for the whole search; default 60,000. */
+  timeout?: number | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface ReadyOptions {
+  timeout?: number | undefined;
+  allNodes?: boolean | undefined;
+}
+
+export interface WatchOptions {
+  /** Ends the loop with an AbortError. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface CloseOptions {
+  /** Milliseconds that pending calls get; default 5000. */
+  grace?: number | undefined;
 }
 
 export interface CallOptions {
-  /** Overrides the client's `timeout`, in milliseconds. It starts when the call leaves the client's queue. */
-  timeout?: number;
+  /** Overrides the client's `timeout`, in milliseconds. Waiting in a queue that makes progress does not count. */
+  timeout?: number | undefined;
   /** Ends the call with an AbortError. A write that had been sent may still be applied. */
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
 }
 
-export interface GetOptions extends CallOptions {
+export interface ReadOptions extends CallOptions {
   /** How fresh the value has to be; default `lease`. */
-  consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded';
-  /** Returns strings instead of Buffers. */
-  encoding?: 'utf8';
+  consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded' | undefined;
 }
 
+/** `utf8`: values are strings. `json`: they pass through `JSON.stringify` and `JSON.parse`. Without: Buffers. */
+export type Encoding = 'utf8' | 'json';
+
+export interface GetOptions extends ReadOptions {
+  encoding?: Encoding | undefined;
+}
+
+/** Options of a call that returns Buffers. */
+export type BufferOptions<Options> = Options & { encoding?: undefined };
 /** Options of a call that returns strings. */
 export type TextOptions<Options> = Options & { encoding: 'utf8' };
+/** Options of a call that returns Buffers or strings. */
+export type RawOptions<Options> = Options & { encoding?: 'utf8' | undefined };
+/** Options of a call whose values are JSON. */
+export type JsonOptions<Options> = Options & { encoding: 'json' };
 
-export interface RemoveOptions extends CallOptions {
+export interface WriteOptions extends CallOptions {
   /** Lets the client retry the write after a lost connection. `true` generates a key; never reuse your own. */
-  idempotencyKey?: string | true;
+  idempotencyKey?: string | boolean | undefined;
+}
+
+export interface RemoveOptions extends WriteOptions {
+  /**
+   * Repeats the write after an unknown outcome, until its timeout. It may then be applied twice, and overwrite what
+   * another program has written in between. Not with a condition or an idempotency key of your own.
+   */
+  repeatable?: boolean | undefined;
 }
 
 export interface PutOptions extends RemoveOptions {
@@ -73,11 +149,12 @@ export interface PutOptions extends RemoveOptions {
    * Time to live in milliseconds. NoriKV 0.1.0 forgets it at a restart and at every flush, about every 30 s on an
    * active shard, and expiry can uncover an older value.
    */
-  ttl?: number;
+  ttl?: number | undefined;
   /** Writes only if the key is missing. */
-  ifAbsent?: boolean;
+  ifAbsent?: boolean | undefined;
   /** Writes only if the key has this version. */
-  ifVersion?: Version;
+  ifVersion?: Version | undefined;
+  encoding?: Encoding | undefined;
 }
 
 export interface UpdateOptions extends CallOptions {
@@ -85,9 +162,49 @@ export interface UpdateOptions extends CallOptions {
    * Time to live in milliseconds. NoriKV 0.1.0 forgets it at a restart and at every flush, about every 30 s on an
    * active shard, and expiry can uncover an older value.
    */
-  ttl?: number;
+  ttl?: number | undefined;
   /** Lets the client retry a write after a lost connection. */
-  idempotencyKey?: true;
-  /** Uses strings instead of Buffers. */
-  encoding?: 'utf8';
+  idempotencyKey?: boolean | undefined;
+  encoding?: Encoding | undefined;
+}
+
+/** An array, a Set, a generator, but not a string. */
+export type KeyList = Iterable<Bytes> & object;
+
+/** An array, a Map, a generator, a stream, but not a string. */
+export type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
+
+/** Numbers of entries so far. */
+export interface BulkProgress {
+  succeeded: number;
+  failed: number;
+}
+
+export interface RemoveManyOptions {
+  /** Milliseconds for each entry; overrides the client's `timeout`. */
+  timeout?: number | undefined;
+  /** Stops the call. Once that has begun, its error is a BulkError with the code `CANCELLED`. */
+  signal?: AbortSignal | undefined;
+  /** As for a single write, but true by default. */
+  repeatable?: boolean | undefined;
+  /** The call stops when so many entries have failed or were skipped; default 10,000. */
+  maxFailures?: number | undefined;
+  /** Called when the numbers have changed. If it throws, no further entries are taken from the source. */
+  progress?: ((progress: BulkProgress) => void) | undefined;
+}
+
+export interface PutManyOptions extends RemoveManyOptions, Pick<PutOptions, 'ttl' | 'encoding'> {}
+
+export interface IndexOptions extends WriteOptions {
+  /** Of each vector, 1 to 4096. */
+  dimensions: number;
+  /** Default `euclidean`. */
+  distance?: 'euclidean' | 'cosine' | 'inner_product' | undefined;
+  /** `hnsw` (the default) is approximate, `brute_force` exact. */
+  type?: 'hnsw' | 'brute_force' | undefined;
+}
+
+export interface SearchOptions extends ReadOptions {
+  /** Whether each match has its `vector`. */
+  includeVectors?: boolean | undefined;
 }

@@ -1,14 +1,17 @@
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import * as tls from 'node:tls';
 
 import { checkOptions } from './checks';
+import { messageOf } from './errors';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
 /** Converts the options for the add-on. Throws if they are invalid. */
 export function nativeOptions(options: ClientOptions): NativeOptions {
   checkOptions('Client', options);
-  const { nodes, totalShards, timeout, maxEntrySize, allowPlaintextToken } = options;
+  const { nodes = [], totalShards = 1024, timeout = 5000, maxEntrySize, allowPlaintextToken } = options;
+  const { retry, repeatable, combineWrites } = options;
   return {
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
     totalShards,
@@ -17,7 +20,20 @@ export function nativeOptions(options: ClientOptions): NativeOptions {
     tls: options.tls ? nativeTls(options.tls === true ? {} : options.tls) : undefined,
     token: nativeToken(options.token),
     allowPlaintextToken,
+    retry,
+    repeatable,
+    combineWrites,
   };
+}
+
+/**
+ * The garbage collector can't see through the add-on, so a token function that captures its client would keep both for
+ * ever. The caller must keep `options` for as long as it needs tokens.
+ */
+export function withWeakToken(options: NativeOptions): NativeOptions {
+  if (options.token === undefined) return options;
+  const token = new WeakRef(options.token);
+  return { ...options, token: (reason, answer) => token.deref()?.(reason, answer) };
 }
 
 function nativeTls(options: TlsOptions): NativeOptions['tls'] {
@@ -36,11 +52,22 @@ function defaultAuthorities(): string {
   // Only newer versions of Node have the function.
   const { getCACertificates } = tls as { getCACertificates?: (type: 'default') => string[] };
   if (getCACertificates !== undefined) return getCACertificates('default').join('\n');
-  const more = process.env.NODE_EXTRA_CA_CERTS;
-  return [...tls.rootCertificates, ...(more ? [readFileSync(more, 'utf8')] : [])].join('\n');
+  return [...tls.rootCertificates, ...extraAuthorities()].join('\n');
 }
 
-// The returned function must not refer to the client, which would prevent its garbage collection.
+function extraAuthorities(): string[] {
+  const file = process.env.NODE_EXTRA_CA_CERTS;
+  const found: string[] = [];
+  try {
+    const text = file ? readFileSync(file, 'utf8') : '';
+    for (const [pem] of text.matchAll(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g))
+      found.push(new X509Certificate(pem).toString());
+  } catch {
+    // Node has printed a warning about the file, and goes on without it too.
+  }
+  return found;
+}
+
 function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
   if (token === undefined) return undefined;
   return async (reason, answer) => {
@@ -50,7 +77,7 @@ function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
       else if (typeof given?.token === 'string') answer(given.token, given.expiresIn);
       else answer(undefined, 'it must return a string or { token, expiresIn }');
     } catch (error) {
-      answer(undefined, error instanceof Error ? error.message : String(error));
+      answer(undefined, messageOf(error));
     }
   };
 }

@@ -3,19 +3,22 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
+import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
+
+export { type Server, type ServerOptions, startServer } from './server';
 
 export interface ServeOptions {
   /** How many nodes; default 1. */
-  nodes?: number;
+  nodes?: number | undefined;
   /** Default 16. */
-  totalShards?: number;
+  totalShards?: number | undefined;
   /** `norikv` behaves as NoriKV 0.1.0, `replicated` as a cluster of several nodes should; default `replicated`. */
-  profile?: 'norikv' | 'replicated';
+  profile?: 'norikv' | 'replicated' | undefined;
   /** The program; default: the `norikv` in the PATH. */
-  command?: string;
+  command?: string | undefined;
   /** More arguments of `norikv serve`. */
-  arguments?: string[];
+  arguments?: string[] | undefined;
 }
 
 /** An in-memory cluster in a child process. It stops when this process exits, at the latest. */
@@ -64,6 +67,5 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     kill();
     await ended;
   };
-  const dispose: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose');
-  return { options: { nodes, totalShards }, close, [dispose]: close } as Cluster;
+  return { options: { nodes, totalShards }, close, [asyncDispose]: close } as Cluster;
 }

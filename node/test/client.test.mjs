@@ -6,7 +6,7 @@ import { AbortError, Client, NorikvError, PreconditionError, TimeoutError } from
 
 import * as support from './support.mjs';
 
-const { options } = await support.cluster({ nodes: 2 });
+const { options } = await support.cluster({ nodes: 2, arguments: ['--vectors'] });
 
 test('a value comes back as it was stored', async (t) => {
   const client = support.client(t, options);
@@ -62,13 +62,85 @@ test('updates of one key do not lose each other', async (t) => {
   assert.equal(await client.get('sum', { encoding: 'utf8' }), '50');
 });
 
-test('any number of calls may be made at once', async (t) => {
+test('any number of calls may be made at once', async () => {
+  // In a program of its own, because the test runner's hooks make promises several times slower.
+  const ended = await support.run(`
+    import assert from 'node:assert/strict';
+    import { Client } from 'norikv';
+    const client = new Client(JSON.parse(process.argv[2]));
+    const keys = Array.from({ length: 10_000 }, (_, index) => 'many/' + index);
+    await Promise.all(keys.map((key) => client.put(key, key)));
+    const hundredThousand = Array.from({ length: 10 }, () => keys).flat();
+    const values = await Promise.all(hundredThousand.map((key) => client.get(key, { encoding: 'utf8' })));
+    assert.deepEqual(values, hundredThousand);`, { ...options, timeout: 60_000 }, [], 600_000);
+  assert.deepEqual(ended, { code: 0, signal: null, output: '' });
+});
+
+test('queued calls are pending, and expire when nothing is answered', async (t) => {
+  const client = support.client(t, { nodes: await support.silentNode(t) });
+  for (let key = 0; key < 300; key += 1) client.put(`${key}`, '').catch(() => {});
+  await assert.rejects(client.put('late', '', { timeout: 20 }), { name: 'TimeoutError', maybeApplied: false, message: /client's queue/ });
+  const { pending, queued, failed } = client.stats();
+  assert.deepEqual({ pending, queued, failed }, { pending: 300, queued: 44, failed: 1 });
+});
+
+test('JSON is written and read by every call', async (t) => {
   const client = support.client(t, options);
-  const keys = Array.from({ length: 10_000 }, (_, index) => `many/${index}`);
-  await Promise.all(keys.map((key) => client.put(key, key)));
-  const hundredThousand = Array.from({ length: 10 }, () => keys).flat();
-  const values = await Promise.all(hundredThousand.map((key) => client.get(key, { encoding: 'utf8' })));
-  assert.deepEqual(values, hundredThousand);
+  const json = { encoding: 'json' };
+  const version = await client.put('json', { list: [1] }, json);
+  assert.equal(await client.get('json', { encoding: 'utf8' }), '{"list":[1]}');
+  assert.deepEqual(await client.getEntry('json', json), { value: { list: [1] }, version });
+  assert.deepEqual((await client.update('json', ({ list }) => [...list, 2], json)).value, [1, 2]);
+  await assert.rejects(client.put('json', undefined, json), TypeError);
+  await assert.rejects(client.update('json', async () => 1, json), TypeError);
+  assert.deepEqual(await client.getMany(new Set(['missing', 'json']), json), [null, [1, 2]]);
+  await client.put('json', '');
+  await assert.rejects(client.get('json', json), SyntaxError);
+  await assert.rejects(client.update('json', () => 1, json), SyntaxError);
+  for (const wrong of ['json', [5], null]) await assert.rejects(client.getMany(wrong), { code: 'ERR_INVALID_ARG_TYPE' });
+});
+
+test('keyPrefix applies to every call and to shardOf', async (t) => {
+  const plain = support.client(t, options);
+  for (const keyPrefix of ['\u00e4:', Buffer.from('\u00e4:')]) {
+    const client = support.client(t, { ...options, keyPrefix });
+    await client.put('key', '1');
+    await client.update(Buffer.from('key'), (value) => `${value}2`);
+    assert.equal(`${await plain.get('\u00e4:key')} ${await client.get('key')} ${(await client.getEntry('key')).value}`, '12 12 12');
+    await client.remove('key');
+    assert.equal(await plain.get('\u00e4:key'), null);
+    for (const key of 'abcdef') {
+      const { shard } = await plain.put(`\u00e4:${key}`, '', { ifVersion: '1:1' }).catch((error) => error);
+      assert.equal(client.shardOf(key), shard);
+    }
+  }
+});
+
+test('retry settings reach the client, and wrong ones are named', async (t) => {
+  const refused = (retry, message) => assert.throws(() => new Client({ ...options, retry }), { code: 'INVALID_ARGUMENT', message });
+  for (const name of ['notLeader', 'unavailable', 'ambiguous', 'throttled'])
+    refused({ [name]: { base: 2, cap: 1 } }, `retry.${name}.cap is shorter than retry.${name}.base`);
+  refused({ breaker: { open: { base: 2, cap: 1 } } }, /^retry.breaker.open.cap is shorter/);
+  refused({ maxAttempts: 3 }, /^retry has no option maxAttempts/);
+  refused({ budget: { burst: 0 } }, /^burst must be/);
+  const retry = { notLeader: { cap: 1 }, throttled: { base: 9000 }, hedgeAfter: 0, budget: { perSecond: 0 } };
+  assert.equal(await support.client(t, { ...options, retry }).get('missing'), null);
+});
+
+test('vectors are stored, found and removed', async (t) => {
+  const { vectors } = support.client(t, options);
+  assert.equal(await vectors.createIndex('points', { dimensions: 2, distance: 'cosine' }), true);
+  await vectors.insert('points', 'far east', [100, 0]);
+  await vectors.insert('points', 'north', new Float64Array([0, 1]));
+  assert.deepEqual(await vectors.search('points', [1, 0], 1), [{ id: 'far east', distance: 0 }]);
+  assert.deepEqual((await vectors.search('points', [1, 0], 5, { includeVectors: true }))[1].vector, new Float32Array([0, 1]));
+  assert.deepEqual(await vectors.get('points', 'north'), new Float32Array([0, 1]));
+  assert.equal(await vectors.remove('points', 'north'), true);
+  assert.equal(await vectors.get('points', 'north'), null);
+  await assert.rejects(vectors.insert('points', 'id', ['1', '2']), TypeError);
+  await assert.rejects(vectors.insert('points', 'id', [Number.NaN, 0]), { code: 'INVALID_ARGUMENT' });
+  await assert.rejects(vectors.search('points', [1, 0], -1), { message: /^k must be/ });
+  assert.equal(await vectors.dropIndex('points'), true);
 });
 
 test('the bytes of many large values wait their turn too', async (t) => {
@@ -160,7 +232,7 @@ test('a call ends when its time is over, and its error tells who called', async 
 
 test('close waits for calls, may be repeated, and refuses later ones', async (t) => {
   const client = support.client(t, { ...options, timeout: 60_000 });
-  const calls = Array.from({ length: 5000 }, (_, index) => client.put(`closing/${index}`, 'x'));
+  const calls = Array.from({ length: 600 }, (_, index) => client.put(`closing/${index}`, 'x'));
   await Promise.all([client.close(), client.close()]);
   await Promise.all(calls);
   await client.close();

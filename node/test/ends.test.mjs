@@ -9,6 +9,7 @@ const ends = Number(process.env.NORIKV_TEST_ENDS ?? 10);
 const calls = `
   const client = new Client(options);
   client.on('topology', () => {});
+  client.removeMany((async function* () { for (let i = 0; i < 50; i += 1) yield 'b' + i; })(), { progress: () => {} });
   const call = (i) => {
     const calls = [client.get('k' + i), client.put('k' + i, 'v'), client.update('u' + i, () => 'v')];
     for (const each of calls) each.then(() => call(i), () => {});

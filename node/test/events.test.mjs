@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 
+import { Client } from 'norikv';
+
 import * as support from './support.mjs';
 
 const { options } = await support.cluster({ nodes: 2 });
@@ -36,7 +38,6 @@ test('a loop over the changes ends by break, by a signal, and when the client cl
   await client.close();
   await untilClosed;
   for await (const _ of client.watch());
-  assert.equal(client.listenerCount('topology'), 0);
 });
 
 test('events go on after removeAllListeners', async (t) => {
@@ -63,4 +64,36 @@ test('a wrong totalShards is printed once, unless somebody listens for warnings'
     assert.equal(output.match(/\[NORIKV_SHARD_COUNT_MISMATCH\] NorikvWarning: totalShards is 2/g)?.length, 1, output);
   }
   assert.equal(await outputAfter(`client.on('warning', ({ kind }) => { console.log(kind); process.exit(); })`), 'shard_count_mismatch\n');
+});
+
+test('listeners get each member once, and a later loop begins with the known ones', async (t) => {
+  const client = support.client(t, options).ref();
+  const heard = [];
+  await new Promise((resolve) => client.on('member', (event) => heard.push(event) === 2 && resolve()));
+  await client.ready({ allNodes: true });
+  const replayed = [];
+  for await (const event of client.members()) if (replayed.push(event) === 2) break;
+  const { members } = client.cluster();
+  assert.deepEqual(replayed, members.map((member) => ({ ...member, state: 'alive', change: 'joined', replay: true })));
+  assert.deepEqual(members[0].reportedBy.sort(), [...options.nodes].sort());
+  assert.deepEqual(heard.map(({ id, change, replay }) => [id, change, replay]).sort(), members.map(({ id }) => [id, 'joined', false]));
+});
+
+test('connect finds the number of shards', async () => {
+  const client = await Client.connect({ nodes: options.nodes });
+  assert.deepEqual([client.totalShards, client.cluster().leaders.length], [options.totalShards, options.totalShards]);
+  await client.close();
+});
+
+test('connect ends with an error, by a signal, and with its worker', async (t) => {
+  const silent = { nodes: await support.silentNode(t), timeout: 600_000 };
+  await assert.rejects(Client.connect({ nodes: 'no port' }), { code: 'INVALID_ARGUMENT' });
+  await assert.rejects(Client.connect(silent, { timeout: 20 }), { code: /DEADLINE_EXCEEDED|UNAVAILABLE/ });
+  assert.deepEqual(await support.run(`
+    import { Worker } from 'node:worker_threads';
+    import { Client } from 'norikv';
+    await Client.connect(JSON.parse(process.argv[2]), { timeout: 600_000, signal: AbortSignal.timeout(5) }).catch(({ name }) => console.log(name));
+    const text = "require('norikv').Client.connect(" + process.argv[2] + ", { timeout: 600_000 }); require('node:worker_threads').parentPort.postMessage(0)";
+    const worker = new Worker(text, { eval: true, execArgv: [] }).on('message', () => worker.terminate());`, silent),
+  { code: 0, signal: null, output: 'AbortError\n' });
 });

@@ -32,7 +32,8 @@ test('a worker has a client of its own, and ends by itself', async () => {
 });
 
 test('a program with an idle client ends by itself', async () => {
-  await succeeds(`const client = new Client(options); await client.put('a', 'b'); client.on('topology', () => {});`, options);
+  await succeeds(`const client = new Client(options); await client.put('a', 'b'); client.on('topology', () => {});
+    for await (const _ of client.members()) break;`, options);
 });
 
 test('a program that does not close its cluster ends by itself', async () => {
@@ -66,4 +67,29 @@ test('a forgotten client is collected, but not while somebody listens or waits',
     while (!collected.has('idle')) { await sleep(5); gc(); }
     if (collected.size !== 1) throw new Error([...collected].join());
     await waits;`, options, ['--expose-gc']);
+});
+
+test('clients and ended calls are collected, whatever their functions capture', async () => {
+  await succeeds(`
+    import { setTimeout as sleep } from 'node:timers/promises';
+    let alive = 0;
+    const registry = new FinalizationRegistry(() => { alive -= 1; });
+    const follow = (object) => { alive += 1; registry.register(object); return object; };
+    const create = () => {
+      const client = new Client({ ...options, allowPlaintextToken: true, token: () => client && 'token' });
+      return client;
+    };
+    const kept = create();
+    await (async () => {
+      const pending = follow(create()).get('key');
+      await sleep(0).then(gc);
+      await pending;
+      const closed = follow(create()).on('topology', () => {});
+      await closed.close();
+      closed.on('member', () => {});
+      await kept.update('key', follow(() => 'value'), { signal: follow(new AbortController().signal) });
+      await kept.removeMany(follow(['key']), { progress: follow(() => {}) });
+    })();
+    while (alive > 0) { await sleep(5); gc(); }
+    await kept.get('key');`, options, ['--expose-gc']);
 });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
@@ -40,5 +41,18 @@ test('a function that returns no token is told what to return', async (t) => {
   for (const wrong of [undefined, { access_token: 'secret' }]) {
     const client = support.client(t, { ...options, token: () => wrong, allowPlaintextToken: true });
     await assert.rejects(client.get('key'), { code: 'UNAUTHENTICATED', message: /must return a string or/ });
+  }
+});
+
+test('a missing or damaged NODE_EXTRA_CA_CERTS is ignored, and a good one is trusted', async (t) => {
+  const options = await support.maybeSecure(t, true);
+  t.after(() => delete process.env.NODE_EXTRA_CA_CERTS);
+  writeFileSync('damaged.pem', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n');
+  writeFileSync('good.pem', options.tls.ca);
+  for (const [name, call] of [['missing', 'close()'], ['damaged', 'close()'], ['good', 'get("key")']]) {
+    process.env.NODE_EXTRA_CA_CERTS = `${name}.pem`;
+    const { code, output } = await support.run(
+      `import { Client } from 'norikv'; await new Client(JSON.parse(process.argv[2])).${call};`, { ...options, tls: true, timeout: 60_000 });
+    assert.equal(code, 0, output);
   }
 });

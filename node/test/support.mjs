@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
@@ -18,15 +18,32 @@ export async function cluster(options) {
 
 /** A client that is closed after the test `t`. */
 export function client(t, options) {
-  const created = new Client(options);
+  const created = new Client({ timeout: 60_000, ...options });
   t.after(() => created.close({ grace: 0 }));
   return created;
 }
 
 /** The address of a node that accepts connections and never responds. */
-export async function silentNode(t) {
+export function silentNode(t) {
+  return listen(t, () => {});
+}
+
+/** The address of a relay to `node` that drops the first connection on which the client sends `marker`. */
+export function cutOnce(t, node, marker) {
+  let cut = false;
+  return listen(t, (socket) => {
+    const upstream = connect(node.split(':')[1], '127.0.0.1').on('error', () => {}).setNoDelay();
+    upstream.pipe(socket.setNoDelay()).on('close', () => upstream.destroy()).on('data', (data) => {
+      if (cut || !data.includes(marker)) return upstream.write(data);
+      cut = true;
+      socket.destroy();
+    });
+  });
+}
+
+async function listen(t, accept) {
   const sockets = new Set();
-  const server = createServer((socket) => sockets.add(socket.on('error', () => {})));
+  const server = createServer((socket) => sockets.add(socket.on('error', () => {}))).on('connection', accept);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => {
     server.close();
@@ -63,7 +80,8 @@ export async function run(text, settings = {}, flags = [], timeout = 60_000) {
 export function certificate() {
   const folder = mkdtempSync(join(tmpdir(), 'norikv-'));
   const files = { cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };
-  execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', '/CN=norikv',
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
+    '-nodes', '-days', '2', '-subj', '/CN=norikv',
     '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', files.key, '-out', files.cert], { stdio: 'ignore' });
   const ca = readFileSync(files.cert, 'utf8');
   return { ca, arguments: ['--tls-cert', files.cert, '--tls-key', files.key], remove: () => rmSync(folder, { recursive: true }) };

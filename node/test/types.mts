@@ -1,6 +1,6 @@
 // Checks the package's TypeScript types. Compiled, but never run.
-import { AbortError, Client, NorikvError, type Version } from 'norikv';
-import { serve } from 'norikv/testing';
+import { AbortError, BulkError, Client, type GetOptions, NorikvError, type Version } from 'norikv';
+import { serve, startServer } from 'norikv/testing';
 
 await using cluster = await serve({ nodes: 2 });
 await using client = new Client({ ...cluster.options, token: async (reason) => ({ token: reason, expiresIn: 5 }) });
@@ -16,4 +16,25 @@ client.on('nonsense', () => {});
 try { await client.update('a', (value) => `${value}${text}${bytes}${version}`); } catch (error) {
   if (error instanceof NorikvError && error.code === 'UNAVAILABLE') error.attempts.length;
   if (error instanceof AbortError) error.cause;
+  if (error instanceof BulkError) error.result.failed[0]?.error.maybeApplied;
 }
+
+await using server = await startServer({ command: undefined });
+await Client.connect({ ...server.options, tls: undefined, retry: { notLeader: { cap: undefined } } }, { signal: undefined });
+await client.put('a', 'b', { signal: undefined, ifVersion: undefined, idempotencyKey: false });
+declare const anyOptions: GetOptions;
+// @ts-expect-error: these options may have an encoding
+(await client.get('a', anyOptions))?.byteLength;
+(await client.get<{ name: string }>('a', { encoding: 'json' }))?.name.length;
+(await client.getMany(new Set(['a']), { encoding: 'utf8' }))[0]?.trim();
+await client.update('a', (value) => value?.subarray(1), { timeout: 5 });
+await client.update('a', (value) => value?.trim(), { encoding: 'utf8' });
+await client.update<number>('a', (count) => (count ?? 0) + 1, { encoding: 'json' });
+await client.putMany(new Map([['a', { b: 1 }]]), { encoding: 'json' });
+await client.putMany(['a'].map((key) => [key, 'b']));
+// @ts-expect-error: an object needs the encoding
+await client.put('a', { b: 1 });
+// @ts-expect-error: a key is no list of keys
+await client.removeMany('a');
+for await (const { change, reportedBy } of client.members()) change === 'failed' && reportedBy.length;
+(await client.vectors.search('index', [1], 1))[0]?.distance;

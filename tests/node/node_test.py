@@ -1,15 +1,18 @@
 #!/usr/bin/env python3
 """The package for Node: packs it, installs the file elsewhere, and runs node/test there, each test counted by itself.
 
-usage: node_test.py NORIKV FOLDER [ADD-ON [LICENSES]]: without an add-on Node is not installed, and that is said.
+usage: node_test.py NORIKV FOLDER [ADD-ON... [LICENSES]]: without an add-on Node is not installed, and that is said.
 """
 
+import json
 import os
 import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -37,22 +40,23 @@ def install():
 
 
 def outcomes(file):
-    """The tests of a file: name, whether it passed, and the output if not. A file that breaks off is a test that failed."""
-    environment = os.environ | {"PATH": f"{norikv.parent}{os.pathsep}{os.environ['PATH']}"}
+    """The tests of a file: name, whether it passed, the output if not, why it was skipped. A file that breaks off fails."""
+    programs = [str(norikv.parent), str(folder / "package" / "node_modules" / ".bin"), os.environ["PATH"]]
+    environment = os.environ | {"PATH": os.pathsep.join(programs)}
     command = ["node", "--test-reporter=tap", file]
     done = subprocess.run(command, check=False, cwd=file.parent, capture_output=True, text=True, env=environment)
     output = done.stdout + done.stderr
-    found = [(match[2], not match[1]) for match in END.finditer(done.stdout)]
-    if not found or (done.returncode != 0 and all(passed for _, passed in found)):
-        found.append((f"{file.name} ends with exit code 0, not {done.returncode}", False))
-    return [(name, passed, "" if passed else output) for name, passed in found]
+    found = [(match[2], not match[1], match[3] or "") for match in END.finditer(done.stdout)]
+    if not found or (done.returncode != 0 and all(passed for _, passed, _ in found)):
+        found.append((f"{file.name} ends with exit code 0, not {done.returncode}", False, ""))
+    return [(name, passed, "" if passed else output, skipped) for name, passed, skipped in found]
 
 
 def types(app):
     """Compiles a program that uses the types."""
     modules = folder / "package" / "node_modules"
     options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022,esnext.disposable", "--typeRoots", modules / "@types"]
-    command = [modules / ".bin" / "tsc", "--noEmit", *options, "types.mts"]
+    command = [modules / ".bin" / "tsc", "--noEmit", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck", *options, "types.mts"]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
     return "TypeScript accepts what the types allow, and nothing else", done.returncode == 0, done.stdout
 
@@ -60,7 +64,7 @@ def types(app):
 def lint():
     """Runs the linter, with its recommended rules, on the sources, the tests and the benchmark."""
     biome = folder / "package" / "node_modules" / ".bin" / "biome"
-    command = [biome, "lint", "--error-on-warnings", "--colors=off", "src", "test", ROOT / "bench" / "node"]
+    command = [biome, "lint", "--error-on-warnings", "--colors=off", "git", "src", "test", ROOT / "bench" / "node"]
     done = subprocess.run(command, check=False, cwd=ROOT / "node", capture_output=True, text=True)
     return "Biome finds nothing in the TypeScript and JavaScript", done.returncode == 0, done.stdout + done.stderr
 
@@ -84,12 +88,49 @@ class NodeTest(unittest.TestCase):
         self.assertTrue(self.passed, self.output)
 
 
-def load_tests(_loader, _tests, _pattern):
+class Packaging(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.folder)
+
+    def test_platforms(self):
+        """the package states the architectures and the glibc of its add-ons"""
+        addons = []
+        for machine, versions in [(62, b"\0GLIBC_2.4\0GLIBC_2.34"), (183, b"\0GLIBC_2.36\0GLIBCXX_3.4.40")]:
+            file = self.folder / f"{machine}.node"
+            file.write_bytes(b"\x7fELF".ljust(18) + machine.to_bytes(2, "little") + versions)
+            addons.append(package.describe(file, "linux-x64"))
+        fields = json.loads(package.manifest(addons))
+        self.assertEqual((fields["os"], fields["cpu"], fields["engines"]["glibc"]), (["linux"], ["arm64", "x64"], ">=2.36"))
+        self.assertIn("linux-x64 (glibc 2.34 or later) and linux-arm64 (glibc 2.36 or later)", package.readme(addons))
+
+    def test_manifests(self):
+        """the package.json for git addresses agrees with that of the package"""
+        root, own = (json.loads((place / "package.json").read_text()) for place in (ROOT, ROOT / "node"))
+        for field in ("name", "version", "license", "engines"):
+            self.assertEqual(root[field], own[field])
+        self.assertEqual(list(root["exports"]), list(own["exports"]))
+
+    def test_unbuilt(self):
+        """an installation from git says what to run if it lacks tools, or was not built"""
+        git = shutil.copytree(ROOT / "node" / "git", self.folder / "node" / "git")
+        (self.folder / "cat").symlink_to(shutil.which("cat"))
+        (self.folder / "dirname").symlink_to(shutil.which("dirname"))
+        for program, file, advice in [("sh", "build.sh", "(?s)meson is missing.*apt-get install"), ("node", "index.js", "--ignore-scripts")]:
+            done = subprocess.run([shutil.which(program), git / file], check=False, capture_output=True, text=True, env={"PATH": self.folder})
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, advice)
+
+
+def load_tests(loader, _tests, _pattern):
     if not addon:
         return unittest.TestSuite([NodeTest("the package for Node", skipped="Node 18 or later with its headers is not installed")])
     app = install()
-    ran = [outcome for file in sorted(app.glob("*.test.mjs")) for outcome in outcomes(file)]
-    return unittest.TestSuite(NodeTest(*outcome) for outcome in [lint(), types(app), *ran])
+    with ThreadPoolExecutor(2) as pool:  # one file takes about as long as all others, which mostly wait
+        files = pool.map(outcomes, sorted(app.glob("*.test.mjs")))
+        checks = [pool.submit(lint), pool.submit(types, app)]
+    ran = [check.result() for check in checks] + [outcome for file in files for outcome in file]
+    return unittest.TestSuite([*(NodeTest(*outcome) for outcome in ran), loader.loadTestsFromTestCase(Packaging)])
 
 
 if __name__ == "__main__":

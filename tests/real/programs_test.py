@@ -55,6 +55,10 @@ class Node(Case):
             caller.process.stdin.close()
             self.assertEqual(caller.process.wait(20), 0)  # the call takes 5 s, the opening request may run for 60
 
+    def test_own_server(self):
+        """norikv/testing starts the server, connect finds its shards, and what putMany has stored outlasts a restart"""
+        subprocess.run(["node", Path(__file__).with_name("own_server.cjs"), self.package / "dist"], check=True)
+
     def test_under_load(self):
         """after a kill under load each shard is opened once, and every report is true"""
         server, ledger = self.use(real_server()), Ledger()

@@ -1,0 +1,5 @@
+try {
+  module.exports = require('../dist/testing.js');
+} catch (error) {
+  throw require('./unbuilt.js')(error);
+}

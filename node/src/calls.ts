@@ -1,0 +1,104 @@
+import type { Stats } from './cluster';
+import { detached } from './context';
+import { cancelled, closed, toError } from './errors';
+import { Call, Gate, type Host, type Start } from './gate';
+import { addon } from './load';
+import type { NativeClient, NativeOptions } from './native';
+import type { Bytes, CallOptions } from './options';
+import { withWeakToken } from './settings';
+import { onAbort } from './signals';
+import { clearInterval, now, setInterval } from './timers';
+
+// addon/options.cpp sets the limits of the C++ client above these.
+const bytes = 64 * 1024 * 1024;
+const maxReads = 4096;
+// A higher limit is not faster, and with thousands in flight the client can't detect in time which writes NoriKV 0.1.0
+// has lost.
+const maxWrites = 256;
+// Only writes that have reached the add-on can be combined.
+const maxCombinedWrites = 4096;
+/** How late a queued call may expire, in milliseconds. */
+const expiryInterval = 50;
+
+/** Owns the add-on's client, and takes each call through its gate, its signal and the closing of the client. */
+export class Calls implements Host {
+  readonly native: NativeClient;
+  readonly reads = new Gate({ calls: maxReads, bytes }, this);
+  readonly writes: Gate;
+  /** For calls that pace themselves. */
+  readonly unlimited = new Gate({ calls: Number.POSITIVE_INFINITY, bytes }, this);
+  readonly now = now;
+  readonly #options: NativeOptions;
+  #lastId = 0;
+  #closing = false;
+
+  constructor(options: NativeOptions) {
+    this.#options = options;
+    const followers = options.combineWrites ? maxCombinedWrites : maxWrites;
+    this.writes = new Gate({ calls: maxWrites, followers, bytes }, this);
+    try {
+      this.native = detached(() => new addon.NativeClient(withWeakToken(options)));
+    } catch (error) {
+      throw toError(error);
+    }
+  }
+
+  stats(): Stats {
+    const stats = this.native.stats();
+    const queued = this.reads.queued + this.writes.queued;
+    const failed = stats.failed + this.reads.failedUnsent + this.writes.failedUnsent;
+    return { ...stats, failed, pending: stats.pending + queued, queued };
+  }
+
+  shardOf(key: Bytes): number {
+    return addon.shardOf(key, this.#options.totalShards);
+  }
+
+  repeat(task: () => void): () => void {
+    const timer = detached(() => setInterval(task, expiryInterval));
+    return () => clearInterval(timer);
+  }
+
+  /** Runs a call. `size` is that of its data besides the key. */
+  async run<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>): Promise<T> {
+    const { signal, timeout = this.#options.timeout } = options;
+    let forget: (() => void) | undefined;
+    try {
+      if (this.#closing) throw closed;
+      if (signal?.aborted) throw cancelled;
+      return await new Promise<T>((resolve, reject) => {
+        const id = signal === undefined ? 0 : this.#nextId();
+        const call = new Call(key, key.length + size, timeout, id, start, resolve, reject);
+        if (signal !== undefined)
+          forget = onAbort(signal, () => (call.queue ? gate.withdraw(call, cancelled) : this.native.cancel(id)));
+        gate.add(call);
+      });
+    } catch (error) {
+      throw toError(error, signal);  // created here, so that its stack names the caller
+    } finally {
+      forget?.();
+    }
+  }
+
+  /** Refuses further calls, and closes after the pending ones. */
+  async close(): Promise<void> {
+    this.#closing = true;
+    await Promise.all(this.#gates().map((gate) => gate.idle()));
+    await this.native.close();
+  }
+
+  /** Fails the calls that `close` waits for. */
+  abandon(): void {
+    for (const gate of this.#gates()) gate.withdrawAll(closed);
+    void this.native.close();
+  }
+
+  #gates(): Gate[] {
+    return [this.reads, this.writes, this.unlimited];
+  }
+
+  #nextId(): number {
+    this.#lastId = (this.#lastId % 0xffff_ffff) + 1;
+    return this.#lastId;
+  }
+}

@@ -1,0 +1,92 @@
+import type { EventEmitter } from 'node:events';
+
+import { checkOptions } from './checks';
+import { detached } from './context';
+import { aborted } from './errors';
+import type { NativeClient } from './native';
+import type { WatchOptions } from './options';
+import { onAbort } from './signals';
+import { setImmediate } from './timers';
+import { processWarnings } from './warnings';
+
+const names = ['topology', 'member', 'connection', 'warning'];
+
+/**
+ * Passes the add-on's events to listeners and iterators. It subscribes only while there are any, because a subscription
+ * has overhead and prevents garbage collection of the client. Warnings without a listener become process warnings.
+ */
+export class Events {
+  readonly #warnProcess = processWarnings();
+  /** The function that wakes each iterator. */
+  readonly #iterators = new Set<() => void>();
+  #lastIterator = 0;
+  #referenced = false;
+  #closed = false;
+
+  constructor(private readonly native: NativeClient, private readonly emitter: EventEmitter) {
+    this.followListeners();
+  }
+
+  /** To be called again after the emitter has lost all its listeners. */
+  followListeners(): void {
+    const { native, emitter } = this;
+    const unheard = (name: string) => names.includes(name) && emitter.listenerCount(name) === 0;
+    native.subscribe('warning', 'warning', this.#warnProcess, false);
+    emitter.on('newListener', (name: string) => {
+      if (unheard(name)) native.subscribe(name, name, (event) => emitter.emit(name, event), false);
+    });
+    emitter.on('removeListener', (name: string) => {
+      if (!unheard(name)) return;
+      if (name === 'warning') native.subscribe(name, name, this.#warnProcess, false);
+      else native.unsubscribe(name);
+    });
+  }
+
+  /** The iterator of the client's method `call`. Each has a subscription of its own, and so its own replay. */
+  async *iterate<Event>(call: 'watch' | 'members', options: WatchOptions): AsyncGenerator<Event, void, undefined> {
+    checkOptions(call, options);
+    const { signal } = options;
+    const events: Event[] = [];
+    let resume = () => {};
+    const wake = () => resume();
+    const forget = signal && onAbort(signal, wake);
+    const id = `${++this.#lastIterator}`;
+    try {
+      this.native.subscribe(id, call === 'watch' ? 'topology' : 'member', (event) => {
+        events.push(event as Event);
+        wake();
+      }, call === 'members');
+      this.#iterators.add(wake);
+      this.#hold();
+      while (!signal?.aborted) {
+        if (events.length > 0) yield events.shift() as Event;
+        else if (this.#closed) return;
+        else await new Promise<void>((resolve) => { resume = resolve; });
+      }
+      throw aborted(signal);
+    } finally {
+      forget?.();
+      this.native.unsubscribe(id);
+      this.#iterators.delete(wake);
+      this.#hold();
+    }
+  }
+
+  /** Whether listeners keep the process alive. */
+  set referenced(referenced: boolean) {
+    this.#referenced = referenced;
+    this.#hold();
+  }
+
+  /** Ends the iterators and emits `close`. */
+  close(): void {
+    this.#closed = true;
+    for (const wake of this.#iterators) wake();
+    // Later, because a listener that throws must not make `Client.close` reject.
+    detached(() => setImmediate(() => this.emitter.emit('close')));
+  }
+
+  #hold(): void {
+    this.native.hold(this.#referenced || this.#iterators.size > 0);
+  }
+}

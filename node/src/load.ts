@@ -1,0 +1,34 @@
+import { addons } from './addons';
+import type { Addon } from './native';
+
+const bundling = 'In a bundle, mark norikv as external, or have the bundler copy .node files ' +
+  '(esbuild: --loader:.node=copy, webpack: node-loader).';
+const building = 'Install it from its git address to compile an add-on for this system.';
+
+function load(): Addon {
+  // They load add-ons, but abort at the first call of libuv.
+  const runtime = ['Bun', 'Deno'].find((name) => name.toLowerCase() in process.versions);
+  if (runtime !== undefined) throw unusable(`runs on Node's libuv loop, which ${runtime} does not provide: use Node`);
+
+  const platform = `${process.platform}-${process.arch}`;
+  const found = addons[platform];
+  if (found === undefined)
+    throw unusable(`has no add-on for ${platform}, only for ${Object.keys(addons).join(' and ')}. ${building}`);
+  let loaded: Partial<Addon> | undefined;
+  try {
+    loaded = found.load() as Partial<Addon>;
+  } catch (cause) {
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const needs = found.glibc === null ? '' : `It needs glibc ${found.glibc} or later. `;
+    const advice = code === 'ERR_DLOPEN_FAILED' ? needs + building : bundling;
+    throw unusable(`can't load its add-on (${message.split('\n')[0]}). ${advice}`, { cause });
+  }
+  if (loaded?.NativeClient === undefined) throw unusable(`got something else in place of its add-on. ${bundling}`);
+  return loaded as Addon;
+}
+
+function unusable(problem: string, options?: ErrorOptions): Error {
+  return Object.assign(new Error(`norikv ${problem}`, options), { code: 'ERR_NORIKV_ADDON' });
+}
+
+export const addon = load();

@@ -1,0 +1,32 @@
+import type { Calls } from './calls';
+import { wrongType } from './checks';
+import { decode, encode } from './codec';
+import { bound } from './context';
+import type { Bytes, Entry, UpdateOptions } from './options';
+
+/** `Client.update`, for a stored key. */
+export async function update(calls: Calls, key: Bytes, change: (value: never) => unknown,
+                             options: UpdateOptions): Promise<Entry<unknown> | null> {
+  if (typeof change !== 'function') throw wrongType('change', 'a function', change);
+  const { ttl, idempotencyKey, encoding } = options;
+  let latest: Bytes | null = null;
+  let failure: { error: unknown } | undefined;
+  const step = bound((entry: Entry | null): Bytes | undefined => {
+    latest = entry === null ? null : entry.value;
+    // A combined update runs again if its group meets a conflict; only the last round counts.
+    failure = undefined;
+    try {
+      const value = change((latest === null ? null : decode(latest, encoding)) as never);
+      if (value === undefined) return undefined;
+      latest = encode('what `change` returned', value, encoding);
+      return latest;
+    } catch (error) {
+      failure = { error };
+      return undefined;
+    }
+  });
+  const version = await calls.run(calls.writes, key, 0, options, (timeout, id) =>
+    calls.native.update(key, step, timeout, id, ttl, idempotencyKey));
+  if (failure !== undefined) throw failure.error;
+  return version === null || latest === null ? null : { value: decode(latest, encoding), version };
+}
