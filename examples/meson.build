@@ -40,6 +40,11 @@ foreach name, needed : example_programs
 endforeach
 
 if testing_enabled
+  # guide/meson.build is a project of its own.
+  foreach name, source : {'collector': 'guide/main.cpp', 'collector_test': 'guide/collector_test.cpp'}
+    examples += {name: executable('example_' + name, source, dependencies: [norikv_user_dep, norikv_testing_user_dep],
+      override_options: example_options)}
+  endforeach
   norikv_demo = executable('norikv-demo', 'demo.cpp', dependencies: [norikv_user_dep, norikv_testing_user_dep],
     override_options: example_options)
 endif

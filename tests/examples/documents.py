@@ -175,7 +175,7 @@ def snippets():
     """The C++ texts of the documents: (document, first line, the file that it is quoted from, text)."""
     for document in sorted(documents()):
         text = read(document)
-        for found in re.finditer(r"(?:^<!-- (\S+\.cpp) -->\n)?^```cpp\n(.*?)^```", text, re.DOTALL | re.MULTILINE):
+        for found in re.finditer(r"(?:^<!-- (\S+\.[ch]pp) -->\n)?^```cpp\n(.*?)^```", text, re.DOTALL | re.MULTILINE):
             yield document, text.count("\n", 0, found.start(2)) + 1, found[1], found[2]
 
 
@@ -186,6 +186,11 @@ class Snippets(unittest.TestCase):
         for document, _, path, text in quoted:
             self.assertIn(text, read(ROOT / path), f"{document.name} quotes {path}")
         self.assertGreaterEqual(len(quoted), 6)
+
+    def test_guide(self):
+        """the guide shows each file of its project in full"""
+        guide = read(DOCS / "guide.md")
+        self.assertEqual([path.name for path in (ROOT / "examples" / "guide").glob("*.*") if read(path) not in guide], [])
 
     def test_compiled(self):
         """every other program text in a document compiles"""
