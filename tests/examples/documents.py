@@ -145,10 +145,10 @@ class Reference(unittest.TestCase):
 
     def test_operation_options(self):
         """docs/options.md has every option of an operation, and no other"""
-        found = structs("options.hpp") | structs("vectors.hpp") | structs("admin.hpp")
+        found = structs("options.hpp") | structs("vectors.hpp") | structs("admin.hpp") | structs("bulk.hpp")
         names = [name for name in found if name.endswith("Options") and name not in structs("options.hpp").keys() - {
-            "PutOptions", "GetOptions", "RemoveOptions", "UpdateOptions", "ReadyOptions", "CloseOptions"}]
-        self.assertEqual(len(names), 10)
+            "PutOptions", "GetOptions", "RemoveOptions", "UpdateOptions", "ReadyOptions", "CloseOptions", "ConnectOptions"}]
+        self.assertEqual(len(names), 12)
         listed = first_cells(section(DOCS / "options.md", "## Options of an operation"))
         self.assertEqual(sorted(listed), sorted({field for name in names for field in found[name]}))
 
@@ -241,6 +241,12 @@ class Architecture(unittest.TestCase):
             if not any(re.search(rf"\b{member}\b", body) for body in bodies):
                 missing.append(f"{owner}::{member}")
         self.assertEqual(missing, [])
+
+    def test_folders(self):
+        """CONTRIBUTING.md names every folder of src/, and no folder that is missing"""
+        listed = set(re.findall(r"^\| `([\w/]+)` \|", section(ROOT / "CONTRIBUTING.md", "## Where things belong"), re.MULTILINE))
+        self.assertEqual({f"src/{path.name}" for path in (ROOT / "src").iterdir() if path.is_dir()} - listed, set())
+        self.assertEqual([name for name in listed if not (ROOT / name).is_dir()], [])
 
     def test_put(self):
         """the path of a put has under 20 steps in under 8 files"""
