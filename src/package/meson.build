@@ -1,7 +1,8 @@
 # The installed libraries: the layers are linked whole, and only the public API is exported (tests/build/exports.py).
 # norikv-testing has a hidden copy of util and wire, so it needs no internal symbol of norikv and may come from a
 # different build. A process may contain the lite proto twice (tests/build/two_copies).
-# nodelete: gRPC's threads outlive the last client, so a dlclose must not unmap the code that they run.
+# nodelete: gRPC's threads and OpenSSL's clean-up outlive the last client, so a dlclose must not unmap the code that they
+# run. That includes a plug-in into which the static library is linked.
 nodelete = cpp.get_supported_link_arguments('-Wl,-z,nodelete')
 norikv_map = meson.current_source_dir() / 'norikv.map'
 norikv_testing_map = meson.current_source_dir() / 'norikv-testing.map'
@@ -15,7 +16,8 @@ norikv_library = library('norikv',
   dependencies: [uv_dep, grpc_dep, openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep],
   version: meson.project_version(), soversion: soversion, install: true)
 # A program that gives a client its loop calls libuv itself.
-norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: uv_dep)
+norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: uv_dep,
+  link_args: get_option('default_library') == 'static' ? nodelete : [])
 meson.override_dependency('norikv', norikv_dep)
 
 # A parent project needs norikv-testing only for its tests, so a subproject does not install it.
@@ -47,7 +49,7 @@ endif
 bundled_cflags = expected_bundled ? ['-I${includedir}/' + bundled_include] : []
 pkg.generate(norikv_library, name: 'norikv', description: 'Client of NoriKV, a sharded, replicated key-value store',
   requires: uv_dep.type_name() == 'pkgconfig' ? ['libuv >= 1.44'] : [],
-  libraries: uv_dep.type_name() == 'pkgconfig' ? [] : ['-luv'], extra_cflags: bundled_cflags)
+  libraries: uv_dep.type_name() == 'pkgconfig' ? [] : ['-luv'], libraries_private: nodelete, extra_cflags: bundled_cflags)
 if install_testing
   pkg.generate(norikv_testing_library, name: 'norikv-testing', description: 'An ephemeral NoriKV cluster for tests',
     requires: norikv_library)
@@ -74,6 +76,7 @@ cmake_values = {
   'TESTING_FILE': install_testing ? fs.name(norikv_testing_library.full_path()) : '',
   'PROMETHEUS_FILE': install_prometheus ? fs.name(norikv_prometheus_library.full_path()) : '',
   'TRANSPORT_MODULES': ' '.join([protobuf_name, grpc_enabled ? ['grpc++'] : [], h2_enabled ? ['libnghttp2', 'zlib'] : []]),
+  'NODELETE': get_option('default_library') == 'static' ? ';'.join(nodelete) : '',
   'VERSION': meson.project_version(),
   'POINTER_SIZE': cpp.sizeof('void*').to_string(),
 }

@@ -26,6 +26,13 @@ std::string damaged(std::string pem) {
   return pem.replace(data, 2, "!!");
 }
 
+TEST_CASE("A certificate with a damaged or missing line is not decodable") {
+  std::string text = certificates().ca;
+  CHECK(pem::is_decodable(text));
+  CHECK_FALSE(pem::is_decodable(std::string{text}.erase(100, 65)));
+  CHECK_FALSE(pem::is_decodable(text.replace(100, 1, "!")));
+}
+
 TEST_CASE("A bundle is split into its whole certificates") {
   const std::string plain = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
   const std::string trusted = "-----BEGIN TRUSTED CERTIFICATE-----\r\nBBBB\r\n-----END TRUSTED CERTIFICATE-----";

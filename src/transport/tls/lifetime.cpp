@@ -1,6 +1,7 @@
 #include "transport/tls/lifetime.hpp"
 
 #include <openssl/crypto.h>
+#include <pthread.h>
 
 #include <atomic>
 #include <chrono>
@@ -22,7 +23,7 @@ std::atomic<void (*)()> stop_others{nullptr};
 #ifdef NORIKV_OPENSSL_ENDS
 void on_cleanup() {
   cleaning_up = true;
-  // Bounded, because a use may belong to a thread that a fork has not copied, or that a signal has interrupted.
+  // Bounded, because a use may belong to a thread that a signal has interrupted.
   const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds{5};
   while (uses > 0 && std::chrono::steady_clock::now() < limit)
     std::this_thread::sleep_for(std::chrono::milliseconds{1});
@@ -33,6 +34,7 @@ void on_cleanup() {
 [[gnu::constructor(101)]] void keep_openssl_at_exit() {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   OPENSSL_atexit(on_cleanup);  // not `atexit`: TLS has to work in static destructors for as long as OpenSSL does
+  pthread_atfork(nullptr, nullptr, [] { uses = 0; });  // a child lacks the threads
 }
 #endif
 

@@ -68,6 +68,21 @@ std::vector<std::string_view> split_certificates(std::string_view text) {
   return blocks;
 }
 
+bool is_decodable(std::string_view block) {
+  unsigned char* bytes = nullptr;
+  long size = 0;
+  const bool good = PEM_bytes_read_bio(&bytes, &size, nullptr, PEM_STRING_X509_TRUSTED, reader(block).get(),
+                                       no_passphrase, nullptr) == 1;
+  // A missing line leaves valid base64, but less than the outer length announces.
+  const unsigned char* content = bytes;
+  long length = 0;
+  int tag = 0, kind = 0;
+  const bool whole = good && (ASN1_get_object(&content, &length, &tag, &kind, size) & 0x80) == 0;
+  OPENSSL_free(bytes);
+  ERR_clear_error();
+  return whole;
+}
+
 std::string take_reason() {
   const char* const text = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();

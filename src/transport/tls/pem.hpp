@@ -38,6 +38,9 @@ enum class PublicKeys : std::uint8_t { decode, skip };
 /// The part of the text for each certificate, from BEGIN to END, without decoding it.
 [[nodiscard]] std::vector<std::string_view> split_certificates(std::string_view text);
 
+/// Whether the base64 of such a part is intact. Much faster than `read_certificates`.
+[[nodiscard]] bool is_decodable(std::string_view block);
+
 /// OpenSSL's reason for the last error, which contains none of the input. Clears the thread's error queue, because
 /// other users of OpenSSL share it.
 [[nodiscard]] std::string take_reason();

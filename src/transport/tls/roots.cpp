@@ -65,9 +65,12 @@ std::optional<std::string> roots_of_environment() {
     add_file(file.empty() ? X509_get_default_cert_file() : file, roots);
     add_directories(directories.empty() ? X509_get_default_cert_dir() : directories, roots);
   }
-  std::string pem;
-  for (const std::string& root : roots) pem.append(root).append("\n");
-  return pem;
+  std::string bundle;
+  for (const std::string& root : roots) {
+    // Readers stop at a damaged certificate, and would miss those after it.
+    if (pem::is_decodable(root)) bundle.append(root).append("\n");
+  }
+  return bundle;
 }
 
 }  // namespace norikv::transport
