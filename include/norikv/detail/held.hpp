@@ -33,6 +33,9 @@ class Held {
       owned_.assign(all.begin(), all.end());
     }
   }
+  /// `{{1.0F, 2.0F}}`.
+  template <std::size_t size>
+  requires std::same_as<View, std::span<const float>> Held(float (&&given)[size]) : owned_(given, given + size) {}
   /// `{data, size}` and `{begin, end}`.
   template <class Begin, class End>
   requires std::constructible_from<View, Begin, End> Held(Begin begin, End end) : borrowed_(begin, end) {}
