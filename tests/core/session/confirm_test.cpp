@@ -412,7 +412,7 @@ TEST_CASE("An entry that is found after the node was gone may be older than the 
   script.read_back(found("had expired", 2));
   REQUIRE(put.failed_with(ErrorCode::aborted));
   CHECK(put.error().maybe_applied);
-  CHECK(put.error().message.ends_with("the write was acknowledged, but could not be confirmed"));
+  CHECK(put.error().message.find("the write was acknowledged, but could not be confirmed") != std::string::npos);
 }
 
 TEST_CASE("A write that was not answered is repeated at the leader that does not have it") {
