@@ -126,8 +126,9 @@ class Client {
 
   /// Reads several keys and calls back once, with one result per key in the order of `keys`. Each key is an independent
   /// `get`: the reads are not atomic, and a duplicate key is read twice. The keys are paced and given up like the
-  /// entries of `put_many`, within half of `LimitOptions::operations`; the timeout applies to each key from its start,
-  /// the deadline to all. An empty list gives an empty result. The returned handle cancels the reads still pending.
+  /// entries of `put_many`, within half of `LimitOptions::operations`. A timeout or deadline in `options` covers the
+  /// whole call, the client's default timeout each key from its start. An empty list gives an empty result. The
+  /// returned handle cancels the reads still pending.
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetManyCallback callback);
 
@@ -144,7 +145,8 @@ class Client {
   ///
   /// Failures: an invalid entry fails alone. If an entry fails after nothing has succeeded for about one timeout, the
   /// call stops; if that holds only for its shard, the shard's entries are skipped for one more timeout. Beyond
-  /// `LimitOptions::operations` pending bulk calls, further ones stop with `overloaded`.
+  /// `LimitOptions::operations` pending bulk calls, or `LimitOptions::bytes` in their containers (each counts as at
+  /// most half of that), further calls stop with `overloaded`; `has_room` does not show this.
   ///
   /// For `cancel`, scopes, `drain` and `close` the call is one operation, also while it waits for its source. For
   /// `stats` and observers each started entry is one.

@@ -30,7 +30,6 @@ Request request_for(const Request& last) {
   request.has_idempotency_key = last.has_idempotency_key;
   request.user_idempotency_key = last.user_idempotency_key;
   request.may_apply_twice = last.may_apply_twice;
-  request.ordered_by_key = last.ordered_by_key;
   request.trace = last.trace;
   request.origin = Request::Origin::group;
   if (last.conditional) request.conditional = core::Conditional{last.conditional->kind, last.conditional->key, {}};
@@ -76,6 +75,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
   }
   Request request = request_for(*last);
   request.id = first.id;
+  request.ordered_by_key = first.ordered_by_key || last->ordered_by_key;
   request.submitted = first.submitted;
   request.deadline = deadline;
   if (request.is_update()) request.conditional->max_rounds = rounds;
@@ -94,25 +94,26 @@ core::Callback Combiner::callback_of(Key& key, const Request& request) {
 
 // --- 2. run the functions of updates ---
 
-void Combiner::start_round(Key& key, const std::optional<Entry>& found, TimePoint now) {
+void Combiner::start_round(Key& key, const std::optional<Entry>& found) {
   key.group.round = Round{core::version_of(found), found};
   key.next = key.members.begin();
-  // Updates that have arrived since the group began join it, unless its deadline would cost them half of their time.
-  for (Member& member : key.members) {
-    const Member& first = key.members.front();
-    const bool has_time = key.group.deadline - now >= (member.request.deadline - now) / 2;
-    if (!first.grouped || !has_time || !combines(first.request, member.request)) break;
-    member.grouped = true;
-    member.stores = false;
-  }
+  for (Member& member : key.members) member.stores = false;
+}
+
+/// Whether an update that has arrived since the group began joins it. The read may be older than that update, so only
+/// a round that writes, and thereby checks the read, takes it; and not if that would cost it half of its time.
+bool Combiner::joins(const Member& member, const Key& key, TimePoint now) {
+  const Member& first = key.members.front();
+  return key.group.round->state > 0 && first.grouped && combines(first.request, member.request) &&
+         key.group.deadline - now >= (member.request.deadline - now) / 2;
 }
 
 std::optional<core::Decide> Combiner::next_update(const core::Decide& of_group, TimePoint now) {
   Key& key = *groups_.at(of_group.operation);
-  if (!key.group.round || !key.group.round->running) start_round(key, of_group.found, now);
-  while (key.next != key.members.end() && key.next->grouped) {
+  if (!key.group.round || !key.group.round->running) start_round(key, of_group.found);
+  while (key.next != key.members.end() && (key.next->grouped || joins(*key.next, key, now))) {
     const auto member = key.next++;
-    member->stores = false;
+    member->grouped = true;
     if (rounds_left(member->request) == 0) {
       fail_alone({&key, member}, ErrorCode::precondition_failed, "the key has another version", now);
       continue;
@@ -170,6 +171,8 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
     const bool again = starts_over(*member, key.group, outcome.error());
     if (again && !member->leaving) {
       member->grouped = member->stores = member->has_stored = false;
+      // It has lost its place in the shard's queue through no fault of its own.
+      if (key.group.withdrawn) member->request.ordered_by_key = true;
       continue;
     }
     if (member->leaving && (again || key.group.withdrawn)) {

@@ -85,7 +85,8 @@ class Combiner {
 
   void start_group(Key& key, TimePoint now);
   [[nodiscard]] core::Callback callback_of(Key& key, const core::Request& request);
-  static void start_round(Key& key, const std::optional<Entry>& found, TimePoint now);
+  static void start_round(Key& key, const std::optional<Entry>& found);
+  [[nodiscard]] static bool joins(const Member& member, const Key& key, TimePoint now);
   void finish_group(Key& key, const core::Outcome& outcome, TimePoint now);
   [[nodiscard]] static core::Success success_of(const Member& member, const Group& group, const core::Success& success);
   [[nodiscard]] static bool starts_over(const Member& member, const Group& group, const Error& error);

@@ -17,8 +17,6 @@ constexpr Duration pause_after_refusal = std::chrono::milliseconds{20};
 
 std::size_t size_of(const Schedule::Item& item) { return item.key.size() + item.value.size(); }
 
-double faded(double count, Duration age) { return count * std::exp(-(age / horizon)); }
-
 /// Leaves room for the client's other operations. Writes also leave slots at the node, because a read-back that waits
 /// for one is inconclusive.
 std::size_t share_of(const LimitOptions& limits, Access access) {
@@ -87,6 +85,11 @@ void Schedule::replace(Item& earlier, Item later) {
 
 // --- 2. start them ---
 
+double Schedule::recently_completed(const Lane& lane, TimePoint now) const {
+  const auto span = std::min(horizon, std::chrono::duration<double>{timeout_} / 4);
+  return lane.completed * std::exp(-((now - lane.counted_at) / span));
+}
+
 void Schedule::offer(Lane& lane) {
   if (!lane.ready.empty() && !std::exchange(lane.listed, true)) turns_.push_back(&lane);
 }
@@ -107,7 +110,7 @@ const Schedule::Item* Schedule::try_start(std::size_t calls, TimePoint now) {
     Lane& lane = *turns_.front();
     turns_.pop_front();
     lane.listed = false;
-    const std::size_t window = spare + static_cast<std::size_t>(faded(lane.completed, now - lane.counted_at));
+    const std::size_t window = spare + static_cast<std::size_t>(recently_completed(lane, now));
     if (lane.ready.empty() || lane.paused || lane.running >= window) continue;
 
     const std::uint64_t index = lane.ready.front().index;
@@ -157,7 +160,7 @@ std::optional<Schedule::Item> Schedule::leave_key(const Item& item) {
 void Schedule::on_success(const Item& item, Lane& lane, TimePoint now) {
   held_bytes_ -= size_of(item);
   result_.succeeded += 1 + item.replaced.size();
-  lane.completed = faded(lane.completed, now - lane.counted_at) + 1;
+  lane.completed = recently_completed(lane, now) + 1;
   lane.counted_at = now;
   lane.skipped_until = {};
   lane.quiet_since = quiet_since_ = now;

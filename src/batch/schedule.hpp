@@ -82,6 +82,7 @@ class Schedule {
 
   [[nodiscard]] std::uint64_t held() const;
   [[nodiscard]] bool is_overdue(std::optional<TimePoint> quiet_since, TimePoint now) const;
+  [[nodiscard]] double recently_completed(const Lane& lane, TimePoint now) const;
   void place(Item item, TimePoint now);
   void offer(Lane& lane);
   void replace(Item& earlier, Item later);

@@ -75,9 +75,9 @@ std::uint64_t BulkCalls::submit(std::unique_ptr<BulkCall> call, std::uint64_t id
   };
   if (client_.forked()) return refuse(*call, closed_by_fork()), 0;
   if (scope_is_over(*call)) call->schedule.stop(scope_ended());
-  if (pending_.fetch_add(1, std::memory_order_relaxed) >= client_.options_.limits.operations) {
-    call->schedule.stop(
-        client::make_error(ErrorCode::overloaded, "too many bulk calls are pending (LimitOptions::operations)"));
+  if (!try_admit(*call)) {
+    call->schedule.stop(client::make_error(
+        ErrorCode::overloaded, "too many bulk calls are pending (LimitOptions); wait for one, or use a source"));
     call->entries = std::vector<KeyValue>{};
   }
   call->id = client_.next_operation_.fetch_add(ids, std::memory_order_relaxed);
@@ -85,10 +85,25 @@ std::uint64_t BulkCalls::submit(std::unique_ptr<BulkCall> call, std::uint64_t id
   const std::uint64_t id = call->schedule.stopped() ? 0 : call->id;
   client_.enter([this, refuse, call = std::move(call)](ClientCore::Context context) mutable {
     if (context == ClientCore::Context::on_loop) return start(std::move(call));
-    pending_.fetch_sub(1, std::memory_order_relaxed);
+    release(*call);
     refuse(*call, closed());
   });
   return id;
+}
+
+/// `release` follows in either case. A container counts as at most half of the limit, so one of any size fits and
+/// leaves room for others.
+bool BulkCalls::try_admit(BulkCall& call) {
+  const LimitOptions& limits = client_.options_.limits;
+  for (const KeyValue& entry : call.entries) call.bytes += entry.first.size() + entry.second.size();
+  call.bytes = std::min(call.bytes, limits.bytes / 2);
+  const bool fits = (call.reads() ? bytes_to_read_ : bytes_to_write_).fetch_add(call.bytes) < limits.bytes;
+  return pending_++ < limits.operations && fits;
+}
+
+void BulkCalls::release(const BulkCall& call) {
+  --pending_;
+  (call.reads() ? bytes_to_read_ : bytes_to_write_) -= call.bytes;
 }
 
 void BulkCalls::start(std::unique_ptr<BulkCall> owned) {
@@ -113,6 +128,10 @@ void BulkCalls::request_step(BulkCall& call) {
 void BulkCalls::step(BulkCall& call) {
   const BulkProgress before = call.schedule.progress();
   const bool has_more = repeat([&] { return try_take(call) || try_pull(call); });
+  // Running keys are ended by the session, with a more precise error.
+  if (call.reads() && call.running.empty() &&
+      std::get<GetOptions>(call.each).deadline.value_or(TimePoint::max()) <= now())
+    call.schedule.stop(client::make_error(ErrorCode::deadline_exceeded, "out of time"));
   const bool may_start_more = repeat([&] { return try_start_entry(call); });
   if (call.schedule.stopped()) cancel_running(call);
   const BulkProgress progress = call.schedule.progress();
@@ -256,7 +275,7 @@ void BulkCalls::cancel_running(BulkCall& call) {
 void BulkCalls::finish(BulkCall& call) {
   wake_at(call, std::nullopt);
   if (call.reads()) --reading_;
-  pending_.fetch_sub(1, std::memory_order_relaxed);
+  release(call);
   client_.session_.release(call.hold);
   BulkCallback callback = std::move(call.callback);
   BulkResult result = call.schedule.take_result();

@@ -31,6 +31,7 @@ struct BulkCall {
   Each each;
   batch::Schedule schedule;
   std::uint64_t id = 0;
+  std::size_t bytes = 0;  ///< What its container counts against the limit.
   std::shared_ptr<const TraceContext> trace;
 
   // The source: first `entries`, then one of the functions.
@@ -70,6 +71,8 @@ class BulkCalls {
  private:
   class Answer;
 
+  [[nodiscard]] bool try_admit(BulkCall& call);
+  void release(const BulkCall& call);
   void start(std::unique_ptr<BulkCall> owned);
   void request_step(BulkCall& call);
   void step(BulkCall& call);
@@ -86,6 +89,7 @@ class BulkCalls {
 
   ClientCore& client_;
   std::atomic<std::size_t> pending_{0};  // calls whose callback has not run; any thread
+  std::atomic<std::size_t> bytes_to_read_{0}, bytes_to_write_{0};
   std::unordered_map<std::uint64_t, std::unique_ptr<BulkCall>> calls_;
   std::size_t reading_ = 0;  // of `calls_`
   std::set<std::pair<TimePoint, std::uint64_t>> wakes_;

@@ -79,6 +79,8 @@ std::uint64_t ClientCore::write_many(std::unique_ptr<BulkCall> call, BulkOptions
 
 std::uint64_t ClientCore::get_many(const Keys& keys, GetOptions options, GetManyCallback callback) {
   ScopeMember* const member = tie_to(options.scope, callback);
+  const auto deadline = client::deadline_of(options.timeout, options.deadline, options_.timeout, now());
+  if (options.timeout && deadline) options.deadline = *deadline;
   auto call = std::make_unique<BulkCall>(std::move(options), options_, std::numeric_limits<std::size_t>::max());
   call->entries = without_values(keys);
   call->member = member;

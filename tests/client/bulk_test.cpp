@@ -183,6 +183,26 @@ TEST_CASE_METHOD(Loading, "Invalid options and too many calls stop a bulk call b
   CHECK(stopped(result()) == "overloaded");
 }
 
+TEST_CASE_METHOD(Loading, "Containers of any size are taken, but not any number of them") {
+  Guest small{{.nodes = cluster.addresses(), .total_shards = 4, .limits = {.bytes = 100}}};
+  const std::vector<Outcome<BulkResult>> calls(3);
+  for (const auto& call : calls) small->put_many(numbered(20), call.callback());
+  REQUIRE(small.wait(calls));
+  CHECK(calls[1].result()->succeeded == 20);
+  CHECK(stopped(*calls[2].result()) == "overloaded");
+  CHECK(small->put_many(numbered(20), {}).id() != 0);
+}
+
+TEST_CASE_METHOD(Loading, "A get_many keeps its deadline in a full client") {
+  const auto slow = cluster.delay(60s, {.key = "slow"});
+  for (int i = 0; i < 32; ++i) guest->get("slow", {});
+  const GetOutcome read;
+  guest->get_many({"key"}, {.deadline = std::chrono::steady_clock::now() + 10ms},
+                  [read](const auto& found) { read.callback()(found[0]); });
+  REQUIRE(guest.wait(read));
+  CHECK(ended(read) == "deadline_exceeded");
+}
+
 TEST_CASE_METHOD(Loading, "Bulk calls can be awaited") {
   std::vector<std::uint64_t> counts;
   auto task = [](Client& client, std::vector<std::uint64_t>& to) -> coro::Task<> {

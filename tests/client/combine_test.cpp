@@ -89,6 +89,19 @@ TEST_CASE_METHOD(Combining, "Combined updates end alone if they are cancelled, l
   CHECK(cluster.stored("key") == "af");
 }
 
+TEST_CASE_METHOD(Combining, "An update that arrives during a read does not rely on it unless a write checks it") {
+  const Outcome<Updated> later;
+  std::string seen;
+  const auto look = [&](const std::optional<Entry>& entry) { return seen = entry ? entry->value : "", Change::keep(); };
+  const auto change_behind_the_read = [&](const auto&) { return cluster.seed("key", "new"), Change::keep(); };
+  at_once([&] {
+    guest->update("key", change_behind_the_read, {});
+    guest->update("key", look, later.callback());
+  });
+  REQUIRE(guest.wait(later));
+  CHECK(seen == "new");
+}
+
 TEST_CASE_METHOD(Combining, "An unknown outcome is reported to all updates of a combined write") {
   const auto fault =
       cluster.reply_with(testing::replies::commit_timeout(), {.method = testing::Method::put, .times = 1});
