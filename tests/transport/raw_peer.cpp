@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -163,6 +164,11 @@ void RawConnection::read_to_end() {
 }
 
 void RawConnection::end_writing() { shutdown(fd_, SHUT_WR); }
+
+bool RawConnection::wait_for_reset(std::chrono::milliseconds limit) const {
+  pollfd socket{fd_, 0, 0};
+  return ::poll(&socket, 1, static_cast<int>(limit.count())) == 1 && (socket.revents & POLLERR) != 0;
+}
 
 void RawConnection::reset() {
   const linger now{1, 0};

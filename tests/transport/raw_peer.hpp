@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -48,6 +49,8 @@ class RawConnection {
   void read_to_end();
   /// Whether a read has failed with ECONNRESET.
   [[nodiscard]] bool was_reset() const noexcept { return was_reset_; }
+  /// Waits, without reading, until the client resets the connection. False if it has not after `limit`.
+  [[nodiscard]] bool wait_for_reset(std::chrono::milliseconds limit) const;
   /// Closes with RST instead of FIN.
   void reset();
 

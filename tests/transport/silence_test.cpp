@@ -58,7 +58,7 @@ TEST_CASE("a connection that was forgotten is replaced within two seconds of the
 
 TEST_CASE("without the kernel's statistics a forgotten connection is replaced within five seconds, and closed",
           "[slow]") {
-  const PlainKernel kernel;
+  const PlainKernel kernel(GENERATE(PlainKernel::Sockets::known, PlainKernel::Sockets::unknown));
   std::atomic<int> connections{0};
   std::atomic<bool> forgotten{false};
   const std::atomic<bool> never{false};
@@ -78,6 +78,28 @@ TEST_CASE("without the kernel's statistics a forgotten connection is replaced wi
   CHECK(client.call(peer.address()).status == 0);
   CHECK(std::chrono::steady_clock::now() - start < 5s + 10 * lateness.worst());
   CHECK(client.run_until([&] { return peer.finished() > 0; }));
+}
+
+// Without a reset the old requests could still arrive, and gRPC would keep their calls until then.
+TEST_CASE("without the kernel's statistics a connection with a full send buffer is reset", "[slow]") {
+  const PlainKernel kernel;
+  std::atomic<int> connections{0};
+  std::atomic<bool> reset{false};
+  const std::atomic<bool> never{false};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    if (connections++ > 0) return answer_until(connection, never);
+    if (!take_request(connection)) return;
+    constexpr int window_update = 8;
+    connection.write_frame(settings, 0, 0, std::string{"\0\x04\x40\0\0\0", 6});  // windows of 1 GiB
+    connection.write_frame(window_update, 0, 0, std::string{"\x40\0\0\0", 4});
+    answer_ok(connection, connection.stream());
+    reset = connection.wait_for_reset(15s);
+  });
+  TestClient client(each_kind(), {peer.address()});
+  REQUIRE(client.call(peer.address()).status == 0);
+
+  CHECK(client.call(peer.address(), {.body = std::string(16 << 20, 'x'), .timeout = 8s}).status == 14);
+  CHECK(client.run_until([&] { return reset.load(); }));
 }
 
 TEST_CASE("a load balancer that leads the first new connection nowhere costs one more second") {

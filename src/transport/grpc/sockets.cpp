@@ -80,6 +80,7 @@ void ChannelSockets::limit(Duration time) {
 }
 
 bool ChannelSockets::add(int descriptor) {
+  tcp::ensure_identity(descriptor);
   if (tls_ && !try_add_tls_socket(descriptor)) return false;
   const TimePoint now = std::chrono::steady_clock::now();
   const std::uint64_t identity = tcp::identity_of(descriptor);

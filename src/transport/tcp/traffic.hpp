@@ -49,7 +49,9 @@ class TrafficEstimate {
 /// Returns nullopt if the descriptor is not an established TCP connection, or statistics are unavailable.
 [[nodiscard]] std::optional<Traffic> traffic_of(int descriptor) noexcept;
 
-/// An id of the socket that is unique until reboot; 0 = unknown.
+/// Gives a non-blocking socket an id, unless the kernel has one.
+void ensure_identity(int descriptor) noexcept;
+/// Tells a socket that had `ensure_identity` from others that get its descriptor later; 0 = unknown.
 [[nodiscard]] std::uint64_t identity_of(int descriptor) noexcept;
 
 }  // namespace norikv::transport::tcp
