@@ -27,6 +27,8 @@ run_command('sh', '-c', configure, meson.current_build_dir(), perl.full_path(), 
 jobs = run_command('getconf', '_NPROCESSORS_ONLN', check: true).stdout().strip()
 libraries = custom_target('openssl', output: ['libssl.a', 'libcrypto.a'], depend_files: meson.current_build_dir() / 'arguments',
   command: [make, '-s', '-j', jobs, '-C', '@OUTDIR@', 'libssl.a', 'libcrypto.a'])
-openssl_dep = declare_dependency(sources: libraries, include_directories: include_directories('include', is_system: true),
+# Users wait for this header. As sources, the archives themselves would be added to every static library.
+built = custom_target('openssl_built', input: libraries, output: 'built.h', command: ['touch', '@OUTPUT@'])
+openssl_dep = declare_dependency(sources: built, include_directories: include_directories('include', is_system: true),
   link_args: [libraries[0].full_path(), libraries[1].full_path()],
   dependencies: [dependency('threads'), cc.find_library('dl', required: false)])
