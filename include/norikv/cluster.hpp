@@ -175,7 +175,8 @@ struct NORIKV_EXPORT ConnectionEvent {
   std::optional<Duration> retry_in;  ///< With `backing_off`.
 };
 
-/// How full the client is. One event when it fills up, one when it has room again (at three quarters of the limit).
+/// How full the client is. One event when `Client::has_room` becomes false, and one when the load has fallen to three
+/// quarters of the limits and half of the write queues.
 struct NORIKV_EXPORT LoadEvent {
   EventKind kind = EventKind::change;
   bool has_room = true;

@@ -46,8 +46,7 @@ struct WriteOptions {
   /// Sends writes that wait for the same key as one. Of consecutive puts and removes the last is sent; consecutive
   /// updates run in order on each other's results, and become one conditional write. Writes with a precondition or an
   /// idempotency key of your own are sent alone. Only the writes of one key keep their order.
-  /// - Each keeps its own timeout, cancellation and result. An unknown outcome is reported to all that were in the
-  /// write.
+  /// - Each keeps its own timeout, cancellation and result. An unknown outcome is reported to all in that write.
   /// - A value that was not sent itself has the version {0, 0}, in results and for the next update function.
   /// - If the server loses an update (docs/server.md, "Limits of confirmation"), all that were in that write are lost.
   /// - `stats` and observers see one operation, with the id of the first write.
