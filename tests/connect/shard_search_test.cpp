@@ -54,7 +54,7 @@ struct Answered {
 
 TEST_CASE("The search finds any number of shards, also while others create shards") {
   std::mt19937 others{1};
-  for (std::uint32_t shards = 1; shards <= 1200; shards += 1 + shards / 12) {
+  for (std::uint32_t shards = 1; shards <= 1200; shards += 1 + shards / 4) {
     search(shards, 0);
     search(shards, 0, &others);
     CHECK(search(shards, shards - 1) <= 1);

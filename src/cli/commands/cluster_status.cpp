@@ -59,16 +59,6 @@ std::string no_leader(const ClusterStatus& status) {
                                   : "start all nodes, and name them with --nodes");
 }
 
-std::map<std::uint32_t, Shards> copies_of(const std::vector<NodeReport>& nodes, std::uint32_t shards) {
-  std::map<std::uint32_t, Shards> copies;
-  for (std::uint32_t shard = 0; shard < shards; ++shard) {
-    const auto count = std::ranges::count_if(
-        nodes, [shard](const NodeReport& node) { return has_view(node) && node.view->shards[shard].listed; });
-    if (count > 0) copies[static_cast<std::uint32_t>(count)].push_back(shard);
-  }
-  return copies;
-}
-
 /// As `Client::members` judges first reports: a node that sends views is alive, otherwise the worst report counts.
 std::vector<MemberView> members_of(std::vector<NodeReport> nodes) {
   std::erase_if(nodes, [](const NodeReport& node) { return !has_view(node); });
@@ -100,14 +90,17 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
   ClusterStatus status;
   std::vector<std::uint32_t> leaders(target.shards);
   std::vector<bool> exists(target.shards);
-  bool all_known = true;  // if false, a shard may have a leader that we can't identify
+  std::map<std::uint32_t, std::uint32_t> copies;  // by shard
+  bool all_known = true;                          // if false, a shard may have a leader that we can't identify
   for (const NodeReport& node : nodes) {
     status.nodes.push_back({node.address, view_of(node).health, node.round_trip, led_by(node)});
     const std::optional<Shards>& leads = status.nodes.back().leads;
     if (has_view(node) && !leads) all_known = false;
     for (const std::uint32_t shard : leads.value_or(Shards{})) ++leaders[shard];
     for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
-      if (node.view->shards[shard].listed) exists[shard] = true;
+      if (!node.view->shards[shard].listed) continue;
+      exists[shard] = true;
+      if (has_view(node)) ++copies[shard];
     }
     if (auto problem = problem_of(node, target)) status.problems.push_back(std::move(*problem));
   }
@@ -126,7 +119,7 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
     status.problems.push_back(
         fmt::format("several leaders for {}: name the nodes of one cluster only", shards_text(several_leaders)));
   }
-  status.copies = copies_of(nodes, target.shards);
+  for (const auto& [shard, count] : copies) status.copies[count].push_back(shard);
   status.members = members_of(nodes);
   const auto answering = std::ranges::count_if(nodes, has_view);
   if (answering > 1 && several_leaders.empty() && status.copies.contains(1)) {
