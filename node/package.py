@@ -98,7 +98,7 @@ def assemble(folder: Path, *files: Path) -> None:
     for file in [*SOURCE.glob("*.json"), *SOURCE.parent.glob("LICENSE-*")]:
         shutil.copy(file, folder)
     install_tools(folder)
-    output("node_modules/.bin/tsc", cwd=folder)
+    subprocess.run(["node_modules/.bin/tsc"], cwd=folder, check=True, stdout=sys.stderr)  # it prints errors to stdout
     store(addons, folder / "dist")
     (folder / "package.json").write_text(manifest(addons))
     (folder / "README.md").write_text(readme(addons))

@@ -45,7 +45,7 @@ napi_value find_total_shards(napi_env env, const Arguments& arguments) {
       reject({to_js(env, count.error())});
     }
   };
-  Client::find_total_shards(search->environment.loop(), std::move(options), std::move(how), std::move(finish));
+  Client::find_total_shards(search->environment.loop(), std::move(options), how, std::move(finish));
   return make_function(env, [weak = std::weak_ptr{search}](napi_env, const Arguments&) {
     if (const auto running = weak.lock()) running->scope.end();
     return nullptr;

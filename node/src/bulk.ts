@@ -16,7 +16,9 @@ const invalidKey = ' '.repeat(1025);
 
 /** One `putMany` or `removeMany`: feeds the add-on, which does the pacing, and converts its result. */
 export class Bulk {
-  #iterator: Iterator<unknown> | AsyncIterator<unknown> | undefined;
+  readonly #iterator: Iterator<unknown> | AsyncIterator<unknown>;
+  readonly #waits: boolean;
+  #first: Promise<IteratorResult<unknown>> | undefined;
   #exhausted = false;
   #taken = 0;
   readonly #invalid = new Map<number, { key: unknown; error: NorikvError }>();
@@ -24,8 +26,18 @@ export class Bulk {
   #thrown: { cause: unknown } | undefined;
 
   constructor(private readonly method: 'putMany' | 'removeMany', private readonly keys: Keys,
-              private readonly source: Source<unknown>, private readonly options: PutManyOptions) {
-    if (!(Symbol.asyncIterator in Object(source))) checkIterable(method === 'putMany' ? 'entries' : 'keys', source);
+              source: Source<unknown>, private readonly options: PutManyOptions) {
+    this.#waits = Symbol.asyncIterator in Object(source);
+    if (this.#waits) {
+      // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
+      this.#iterator = (source as AsyncIterable<unknown>)[Symbol.asyncIterator]();
+      this.#first = Promise.resolve(this.#iterator.next());
+      this.#first.catch(() => {});
+    } else {
+      checkIterable(method === 'putMany' ? 'entries' : 'keys', source);
+      // The caller may refill its array for the next call.
+      this.#iterator = (Array.isArray(source) ? source.slice() : (source as Iterable<unknown>))[Symbol.iterator]();
+    }
   }
 
   async run(calls: Calls): Promise<BulkResult> {
@@ -33,9 +45,10 @@ export class Bulk {
     const ask = bound((supply: Supply) => void this.#answer(supply));
     const progress = this.options.progress && bound((numbers: BulkProgress) => this.#report(numbers));
     const ended = await calls.run(calls.unlimited, '', 0, this.options, (timeout, id) =>
-      calls.native[this.method](ask, { timeout, ttl, repeatable, maxFailures, progress }, id));
+      calls.native[this.method](ask, { timeout, ttl, repeatable, maxFailures, progress }, id),
+    ).catch((stopped): NativeBulkResult => ({ succeeded: 0, failed: [], notTried: [], taken: 0, stopped }));
     // Not awaited: an async generator returns only after its pending `next`, which may take for ever.
-    if (!this.#exhausted) (async () => this.#iterator?.return?.())().catch(() => {});
+    if (!this.#exhausted) (async () => this.#iterator.return?.())().catch(() => {});
 
     const result = this.#convert(ended);
     let stopped = ended.stopped && (toError(ended.stopped, this.options.signal) as NorikvError);
@@ -46,14 +59,13 @@ export class Bulk {
 
   async #answer(supply: Supply): Promise<void> {
     const batch: Bytes[] = [];
-    const { source } = this;
-    const waits = Symbol.asyncIterator in source;
+    const waits = this.#waits;
     try {
-      this.#iterator ??= waits ? source[Symbol.asyncIterator]() : source[Symbol.iterator]();
       // An entry of an async source must not wait for the next one.
       const end = this.#taken + (waits ? 1 : batchEntries);
       for (let bytes = 0; this.#taken < end && bytes < batchBytes && !this.#exhausted && !this.#thrown;) {
-        const next = this.#iterator.next();
+        const next = this.#first ?? this.#iterator.next();
+        this.#first = undefined;
         const { done, value } = waits ? await next : (next as IteratorResult<unknown>);
         if (done) this.#exhausted = true;
         else bytes += this.#append(batch, value);

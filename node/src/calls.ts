@@ -1,3 +1,4 @@
+import { Clock } from './clock';
 import type { Stats } from './cluster';
 import { detached } from './context';
 import { cancelled, closed, toError } from './errors';
@@ -7,7 +8,6 @@ import type { NativeClient, NativeOptions } from './native';
 import type { Bytes, CallOptions } from './options';
 import { withWeakToken } from './settings';
 import { onAbort } from './signals';
-import { clearInterval, now, setInterval } from './timers';
 
 // addon/options.cpp sets the limits of the C++ client above these.
 const bytes = 64 * 1024 * 1024;
@@ -17,8 +17,6 @@ const maxReads = 4096;
 const maxWrites = 256;
 // Only writes that have reached the add-on can be combined.
 const maxCombinedWrites = 4096;
-/** How late a queued call may expire, in milliseconds. */
-const expiryInterval = 50;
 
 /** Owns the add-on's client, and takes each call through its gate, its signal and the closing of the client. */
 export class Calls implements Host {
@@ -27,7 +25,7 @@ export class Calls implements Host {
   readonly writes: Gate;
   /** For calls that pace themselves. */
   readonly unlimited = new Gate({ calls: Number.POSITIVE_INFINITY, bytes }, this);
-  readonly now = now;
+  readonly clock = new Clock();
   readonly #options: NativeOptions;
   #lastId = 0;
   #closing = false;
@@ -52,11 +50,6 @@ export class Calls implements Host {
 
   shardOf(key: Bytes): number {
     return addon.shardOf(key, this.#options.totalShards);
-  }
-
-  repeat(task: () => void): () => void {
-    const timer = detached(() => setInterval(task, expiryInterval));
-    return () => clearInterval(timer);
   }
 
   /** Runs a call. `size` is that of its data besides the key. */

@@ -11,8 +11,8 @@ import { type BulkResult, invalid, toError } from './errors';
 import { Events } from './events';
 import { asText, withVersion } from './native';
 import type {
-  BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, Entry, GetOptions, JsonOptions, KeyList,
-  PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source, TextOptions,
+  AnyEncoding, BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, Entry, GetOptions, JsonOptions,
+  KeyList, PutManyOptions, PutOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source, TextOptions,
   UpdateOptions, Version, WatchOptions,
 } from './options';
 import { nativeOptions } from './settings';
@@ -70,9 +70,8 @@ export class Client extends EventEmitter {
   get(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Buffer | null>;
   get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>;
   get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>;
-  get(key: Bytes, options?: RawOptions<GetOptions>): Promise<Buffer | string | null>;
-  get(key: Bytes, options?: GetOptions): Promise<unknown>;
-  async get(key: Bytes, options: GetOptions = {}): Promise<unknown> {
+  get(key: Bytes, options?: GetOptions): Promise<Buffer | string | null>;
+  async get(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('get', options);
     const stored = this.#keys.stored(key);
     return await traced(this, 'get', key, () => this.#get(stored, options, 0));
@@ -82,9 +81,8 @@ export class Client extends EventEmitter {
   getEntry(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry | null>;
   getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>;
   getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>;
-  getEntry(key: Bytes, options?: RawOptions<GetOptions>): Promise<Entry<Buffer | string> | null>;
-  getEntry(key: Bytes, options?: GetOptions): Promise<Entry<unknown> | null>;
-  async getEntry(key: Bytes, options: GetOptions = {}): Promise<unknown> {
+  getEntry(key: Bytes, options?: GetOptions): Promise<Entry<Buffer | string> | null>;
+  async getEntry(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('getEntry', options);
     const stored = this.#keys.stored(key);
     return await traced(this, 'getEntry', key, () => this.#get(stored, options, withVersion));
@@ -94,9 +92,8 @@ export class Client extends EventEmitter {
   getMany(keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(Buffer | null)[]>;
   getMany(keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]>;
   getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>;
-  getMany(keys: KeyList, options?: RawOptions<GetOptions>): Promise<(Buffer | string | null)[]>;
-  getMany(keys: KeyList, options?: GetOptions): Promise<unknown[]>;
-  async getMany(keys: KeyList, options: GetOptions = {}): Promise<unknown[]> {
+  getMany(keys: KeyList, options?: GetOptions): Promise<(Buffer | string | null)[]>;
+  async getMany(keys: KeyList, options: AnyEncoding<GetOptions> = {}): Promise<unknown[]> {
     checkOptions('getMany', options);
     checkIterable('keys', keys);
     const stored = Array.from(keys, (key) => this.#keys.stored(key));
@@ -157,10 +154,10 @@ export class Client extends EventEmitter {
                       options: JsonOptions<UpdateOptions>): Promise<Entry<T> | null>;
   update(key: Bytes, change: (value: Buffer | null) => Bytes | undefined,
          options?: BufferOptions<UpdateOptions>): Promise<Entry | null>;
-  update(key: Bytes, change: (value: unknown) => Bytes | undefined,
-         options?: UpdateOptions): Promise<Entry<unknown> | null>;
+  update(key: Bytes, change: (value: Buffer | string | null) => Bytes | undefined,
+         options?: UpdateOptions): Promise<Entry<Buffer | string> | null>;
   async update(key: Bytes, change: (value: never) => unknown,
-               options: UpdateOptions = {}): Promise<Entry<unknown> | null> {
+               options: AnyEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
     const stored = this.#keys.stored(key);
     return await traced(this, 'update', key, () => update(this.#calls, stored, change, options));
@@ -238,7 +235,7 @@ export class Client extends EventEmitter {
     return this;
   }
 
-  #get(key: Bytes, options: GetOptions, form: number): Promise<unknown> {
+  #get(key: Bytes, options: AnyEncoding<GetOptions>, form: number): Promise<unknown> {
     const { consistency, encoding } = options;
     const calls = this.#calls;
     const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>

@@ -100,7 +100,7 @@ export class BulkError extends NorikvError {
       ...reason,
       message: `${method} ${stopped ? 'stopped' : 'ended'} with ${counts}: ${reason.message}`,
       maybeApplied: succeeded > 0 || failed.some(({ error }) => error.maybeApplied),
-      attempts: reason.attempts,
+      attempts: reason.attempts ?? [],
     }, 'cause' in reason ? { cause: reason.cause } : {});
     this.stopped = stopped !== null;
     Object.defineProperty(this, 'result', { enumerable: false });  // as `attempts`

@@ -2,7 +2,7 @@ import type { EventEmitter } from 'node:events';
 
 import { checkOptions } from './checks';
 import { detached } from './context';
-import { aborted } from './errors';
+import { aborted, NorikvError, unsent } from './errors';
 import type { NativeClient } from './native';
 import type { WatchOptions } from './options';
 import { onAbort } from './signals';
@@ -10,6 +10,8 @@ import { setImmediate } from './timers';
 import { processWarnings } from './warnings';
 
 const names = ['topology', 'member', 'connection', 'warning'];
+/** Far more events than a change of a whole cluster causes. */
+const maxUnread = 10_000;
 
 /**
  * Passes the add-on's events to listeners and iterators. It subscribes only while there are any, because a subscription
@@ -47,19 +49,22 @@ export class Events {
     checkOptions(call, options);
     const { signal } = options;
     const events: Event[] = [];
+    let overflowed = false;
     let resume = () => {};
     const wake = () => resume();
     const forget = signal && onAbort(signal, wake);
     const id = `${++this.#lastIterator}`;
     try {
       this.native.subscribe(id, call === 'watch' ? 'topology' : 'member', (event) => {
-        events.push(event as Event);
+        overflowed ||= events.length === maxUnread;
+        if (!overflowed) events.push(event as Event);
         wake();
       }, call === 'members');
       this.#iterators.add(wake);
       this.#hold();
       while (!signal?.aborted) {
         if (events.length > 0) yield events.shift() as Event;
+        else if (overflowed) throw new NorikvError(unsent('OVERLOADED', `the loop fell ${maxUnread} events behind`));
         else if (this.#closed) return;
         else await new Promise<void>((resolve) => { resume = resolve; });
       }

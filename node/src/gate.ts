@@ -1,3 +1,4 @@
+import type { Clock } from './clock';
 import { type NativeError, unsent } from './errors';
 import type { Bytes } from './options';
 import { Progress } from './progress';
@@ -17,9 +18,7 @@ export interface Limits {
 
 /** What a gate needs from outside. */
 export interface Host {
-  now(): number;
-  /** Calls `task` at short intervals, until the returned function is called. */
-  repeat(task: () => void): () => void;
+  clock: Clock;
   shardOf(key: Bytes): number;
 }
 
@@ -128,7 +127,7 @@ export class Gate {
 
   readonly #advance = (): void => {
     this.#scheduled = false;
-    const now = this.host.now();
+    const now = this.host.clock.now();
     while (this.#waiting.first !== undefined && this.#hasRoom()) this.#admit(this.#waiting.first, now);
     while (this.#arrived.first !== undefined) {
       if (this.#hasRoom()) this.#admit(this.#arrived.first, now);
@@ -165,13 +164,13 @@ export class Gate {
   #wait(call: Call, queue: Queue<Call>, now: number): void {
     queue.push(call);
     call.since ??= now;
-    this.#backlog ??= { progress: new Progress(), shortest: call.timeout, stop: this.host.repeat(this.#expire) };
+    this.#backlog ??= { progress: new Progress(), shortest: call.timeout, stop: this.host.clock.repeat(this.#expire) };
     this.#backlog.shortest = Math.min(this.#backlog.shortest, call.timeout);
   }
 
   readonly #expire = (): void => {
     const backlog = this.#backlog;
-    const now = this.host.now();
+    const now = this.host.clock.now();
     if (backlog === undefined || backlog.progress.silence(0, now) < backlog.shortest) return;
     backlog.shortest = Number.POSITIVE_INFINITY;
     for (const queue of this.#queues()) {
@@ -214,7 +213,7 @@ export class Gate {
     if (line !== undefined && --line.inFlight > 0) this.#followers -= 1;
     else this.#calls -= 1;
     if (this.#backlog !== undefined) {
-      const now = this.host.now();
+      const now = this.host.clock.now();
       const shard = this.host.shardOf(call.key);
       if (code === undefined || answers.includes(code)) this.#backlog.progress.answered(shard, now);
       else if (!ownFailures.includes(code)) this.#backlog.progress.failed(shard, started, now);

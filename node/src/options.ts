@@ -119,17 +119,17 @@ export interface ReadOptions extends CallOptions {
 export type Encoding = 'utf8' | 'json';
 
 export interface GetOptions extends ReadOptions {
-  encoding?: Encoding | undefined;
+  /** Returns strings instead of Buffers. For `json`, see `JsonOptions`. */
+  encoding?: 'utf8' | undefined;
 }
 
 /** Options of a call that returns Buffers. */
 export type BufferOptions<Options> = Options & { encoding?: undefined };
 /** Options of a call that returns strings. */
 export type TextOptions<Options> = Options & { encoding: 'utf8' };
-/** Options of a call that returns Buffers or strings. */
-export type RawOptions<Options> = Options & { encoding?: 'utf8' | undefined };
 /** Options of a call whose values are JSON. */
-export type JsonOptions<Options> = Options & { encoding: 'json' };
+export type JsonOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'json' };
+export type AnyEncoding<Options> = Options | JsonOptions<Options>;
 
 export interface WriteOptions extends CallOptions {
   /** Lets the client retry the write after a lost connection. `true` generates a key; never reuse your own. */
@@ -165,7 +165,8 @@ export interface UpdateOptions extends CallOptions {
   ttl?: number | undefined;
   /** Lets the client retry a write after a lost connection. */
   idempotencyKey?: boolean | undefined;
-  encoding?: Encoding | undefined;
+  /** Uses strings instead of Buffers. For `json`, see `JsonOptions`. */
+  encoding?: 'utf8' | undefined;
 }
 
 /** An array, a Set, a generator, but not a string. */
@@ -183,7 +184,7 @@ export interface BulkProgress {
 export interface RemoveManyOptions {
   /** Milliseconds for each entry; overrides the client's `timeout`. */
   timeout?: number | undefined;
-  /** Stops the call. Once that has begun, its error is a BulkError with the code `CANCELLED`. */
+  /** Stops the call with a BulkError that has the code `CANCELLED`. */
   signal?: AbortSignal | undefined;
   /** As for a single write, but true by default. */
   repeatable?: boolean | undefined;

@@ -2,11 +2,11 @@ import type { Calls } from './calls';
 import { wrongType } from './checks';
 import { decode, encode } from './codec';
 import { bound } from './context';
-import type { Bytes, Entry, UpdateOptions } from './options';
+import type { AnyEncoding, Bytes, Entry, UpdateOptions } from './options';
 
 /** `Client.update`, for a stored key. */
 export async function update(calls: Calls, key: Bytes, change: (value: never) => unknown,
-                             options: UpdateOptions): Promise<Entry<unknown> | null> {
+                             options: AnyEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
   if (typeof change !== 'function') throw wrongType('change', 'a function', change);
   const { ttl, idempotencyKey, encoding } = options;
   let latest: Bytes | null = null;

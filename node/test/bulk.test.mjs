@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { BulkError } from 'norikv';
@@ -20,6 +22,17 @@ test('putMany and removeMany take iterables and async iterables, and keep the or
   assert.deepEqual(await client.getMany(['0', '1', '2', '299'], { encoding: 'json' }), ['again', null, null, { key: '299' }]);
   assert.equal((await client.putMany(new Map())).taken, 0);
   for (const wrong of ['key', { key: 'value' }, undefined]) await assert.rejects(client.removeMany(wrong), TypeError);
+});
+
+test('a source is opened during the call', { timeout: 60_000 }, async (t) => {
+  const client = support.client(t, options);
+  assert.equal((await client.removeMany(createInterface({ input: Readable.from(['a\nb\n']) }))).succeeded, 2);
+  const cause = new Error('broken');
+  await assert.rejects(client.removeMany(new Readable().destroy(cause)), { cause });
+  const keys = ['a'];
+  const call = client.removeMany(keys);
+  keys.length = 0;
+  assert.equal((await call).succeeded, 1);
 });
 
 test('a source may reuse its buffer', async (t) => {
@@ -53,6 +66,7 @@ test('a signal and close end a bulk call whose source waits', async (t) => {
   const controller = new AbortController();
   const error = await failure(client.removeMany(waits(), { signal: controller.signal, progress: () => controller.abort('why') }));
   assert.deepEqual([error.code, error.cause, error.result.succeeded], ['CANCELLED', 'why', 1]);
+  await assert.rejects(client.removeMany(['key'], { signal: controller.signal }), { name: 'BulkError', cause: 'why' });
   await assert.rejects(client.removeMany(waits(), { progress: () => client.close({ grace: 0 }) }), { name: 'BulkError', code: 'CLOSED' });
 });
 

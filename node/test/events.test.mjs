@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 
 import { Client } from 'norikv';
 
+import { Events } from './node_modules/norikv/dist/events.js';
 import * as support from './support.mjs';
 
 const { options } = await support.cluster({ nodes: 2 });
@@ -77,6 +78,14 @@ test('listeners get each member once, and a later loop begins with the known one
   assert.deepEqual(replayed, members.map((member) => ({ ...member, state: 'alive', change: 'joined', replay: true })));
   assert.deepEqual(members[0].reportedBy.sort(), [...options.nodes].sort());
   assert.deepEqual(heard.map(({ id, change, replay }) => [id, change, replay]).sort(), members.map(({ id }) => [id, 'joined', false]));
+});
+
+test('a loop that falls far behind ends with an error after the events that were kept', async () => {
+  const subscribe = (_id, name, listener) => name === 'member' && Array.from({ length: 10_001 }, listener);
+  const events = new Events({ subscribe, unsubscribe() {}, hold() {} }, new EventEmitter());
+  let count = 0;
+  await assert.rejects(async () => { for await (const _ of events.iterate('members', {})) count += 1; }, { code: 'OVERLOADED' });
+  assert.equal(count, 10_000);
 });
 
 test('connect finds the number of shards', async () => {

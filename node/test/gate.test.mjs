@@ -11,8 +11,7 @@ function fixture(limits) {
   const timers = new Set();
   const flying = new Map();
   const gate = new Gate({ bytes: 100, ...limits }, {
-    now: () => now,
-    repeat: (task) => timers.add(task) && (() => timers.delete(task)),
+    clock: { now: () => now, repeat: (task) => timers.add(task) && (() => timers.delete(task)) },
     shardOf: String,
   });
   const it = {

@@ -58,12 +58,22 @@ test('calls, their expiry and close work with fake timers', async (t) => {
     import { Client } from 'norikv';
     for (const owner of [globalThis, timers])
       for (const name of ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask']) owner[name] = () => {};
-    process.nextTick = Date.now = performance.now = () => 0;
+    process.nextTick = Date.now = () => 0;
+    Object.defineProperty(performance, 'now', { value: () => 0 });
     await new Client(options).get('key');
     const client = new Client({ nodes: '${await support.silentNode(t)}', timeout: 600_000 });
     for (let key = 0; key < 256; key += 1) client.put(String(key), '').catch(() => {});
     await client.put('queued', '', { timeout: 1 }).catch(({ code }) => writeSync(1, code));
     await client.on('close', () => writeSync(1, ' closed')).close({ grace: 1 });`), 'DEADLINE_EXCEEDED closed');
+});
+
+test('a stall of the event loop does not expire queued calls', async (t) => {
+  const client = support.client(t, { nodes: await support.silentNode(t) });
+  for (let key = 0; key < 257; key += 1) client.put(`${key}`, '', key < 256 ? {} : { timeout: 500 }).catch(() => {});
+  await null;
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
+  await new Promise((resolve) => setTimeout(resolve));
+  assert.equal(client.stats().queued, 1);
 });
 
 test('a tracer sees each call once, with its result or error', { skip: !diagnostics.tracingChannel }, async (t) => {

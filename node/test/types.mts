@@ -23,6 +23,7 @@ await using server = await startServer({ command: undefined });
 await Client.connect({ ...server.options, tls: undefined, retry: { notLeader: { cap: undefined } } }, { signal: undefined });
 await client.put('a', 'b', { signal: undefined, ifVersion: undefined, idempotencyKey: false });
 declare const anyOptions: GetOptions;
+(await client.get('a', anyOptions))?.length;
 // @ts-expect-error: these options may have an encoding
 (await client.get('a', anyOptions))?.byteLength;
 (await client.get<{ name: string }>('a', { encoding: 'json' }))?.name.length;
