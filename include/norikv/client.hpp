@@ -100,7 +100,7 @@ class Client {
   /// must not close. The callback runs after they are released; inside this call only if `loop` is null. The log and
   /// the observer in `options` are not used.
   /// Errors: as `create` and `get`; `invalid_argument` without `ConnectionOptions::watch_topology`; `unavailable` if no
-  /// node sends a view. The result is never a guess.
+  /// node sends a view. Only a cluster that has no leaders and can't create shards can yield too low a number.
   static NORIKV_EXPORT void find_total_shards(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,
                                               ShardCountCallback callback);
   /// The same, but blocks: it runs a loop of its own, and the hooks in `options`, on the calling thread.
@@ -188,7 +188,7 @@ class Client {
   /// subscription starts with one replay per known member. If the nodes disagree:
   /// - The first node that reports a change raises the event. Those that follow, or stay behind, raise none.
   /// - A member that keeps sending views to this client is alive. Otherwise the worst of the first reports counts.
-  /// - What a node lists just after its start revives no member that has failed or left.
+  /// - What a node lists just after its start revives no member that another node reports as failed or left.
   /// - A state that no connected node reports any more gives way to the worst that one does. A member that nobody
   ///   reports on has failed if it is a node of this client and `NodeHealth::down`.
   [[nodiscard]] NORIKV_EXPORT Observable<MemberEvent> members() const;

@@ -50,7 +50,10 @@ class ShardFinder final : public Observer {
   void on_attempt_end(const AttemptEnd& end) override {
     if (result_ || end.operation != read_.id() || (end.error && *end.error != ErrorCode::not_leader)) return;
     const std::shared_ptr<const ClusterView> cluster = client_->cluster();
-    if (const NodeView* const node = cluster->node(end.node)) counter_.on_answer(*node, TimePoint::clock::now());
+    const NodeView* const node = cluster->node(end.node);
+    if (node == nullptr) return;
+    if (end.error) return counter_.on_refusal(*node, TimePoint::clock::now());
+    counter_.on_answer(*node, TimePoint::clock::now());
   }
 
  private:
@@ -95,9 +98,11 @@ class ShardFinder final : public Observer {
       return finish(
           not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
     if (passed >= timeout_) {
-      return finish(not_counted(ErrorCode::deadline_exceeded,
-                                "out of time after " + util::to_text(timeout_) + ", waiting for " +
-                                    (counter_.has_answer() ? "topology views" : "a read") + stream_error_));
+      return finish(not_counted(
+          ErrorCode::deadline_exceeded,
+          "out of time after " + util::to_text(timeout_) + ", waiting for " +
+              (counter_.has_answer() ? "topology views" : "a read; the server may lack the disk space for a shard") +
+              stream_error_));
     }
     if (const auto* next = std::get_if<Counter::Read>(&step)) read(next->key);
   }

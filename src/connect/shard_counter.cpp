@@ -24,6 +24,8 @@ std::optional<std::uint32_t> highest_shard_of(const ClusterView& cluster) {
 
 ShardCounter::Step ShardCounter::next(const ClusterView& cluster) {
   const std::optional<std::uint32_t> highest = highest_shard_of(cluster);
+  has_peers_ = cluster.members.size() > 1;
+  has_leaders_ = has_leaders_ || cluster.leader_of(0) != nullptr;
   if (!highest) return Wait{};
   if (*highest >= ShardSearch::max_shards) return TooMany{};
   if (!search_) return begin(*highest);

@@ -27,8 +27,13 @@ class ShardCounter {
   using Step = std::variant<Wait, Read, Found, TooMany>;
 
   [[nodiscard]] Step next(const ClusterView& cluster);
-  /// The node has answered the latest read, also if with NOT_LEADER: it has created the shard by then.
+  /// The node has answered the latest read, so it has the shard.
   void on_answer(const NodeView& node, TimePoint now);
+  /// It has answered NOT_LEADER, as it also does if it can't create the shard. So this counts only in a cluster that
+  /// elects no leaders, where there is no other answer.
+  void on_refusal(const NodeView& node, TimePoint now) {
+    if (has_peers_ && !has_leaders_) on_answer(node, now);
+  }
 
   /// Whether any view has listed a shard.
   [[nodiscard]] bool has_begun() const { return search_.has_value(); }
@@ -44,6 +49,8 @@ class ShardCounter {
 
   std::optional<ShardSearch> search_;
   std::optional<Answer> answer_;
+  bool has_peers_ = false;
+  bool has_leaders_ = false;
 };
 
 }  // namespace norikv::connecting

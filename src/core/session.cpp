@@ -145,7 +145,9 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
     openings_.end(call->node, call->shard);
     resume_opening_waiters(call->shard);
   }
-  if (reply.status == grpc_status::unauthenticated) readiness_.on_refused(call->node);
+  // A node that sends views has accepted a token, and may never be asked with the renewed one.
+  if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
+    readiness_.on_refused(call->node);
   if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness();
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());

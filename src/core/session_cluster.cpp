@@ -47,6 +47,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   const std::optional<std::size_t> node = streams_.node_of(end.id);
   if (!node) return;
   tokens_.redact(end.message);
+  topology_.on_stream_end(*node);
   if (!streams_.is(*node, ConnectionState::connecting)) topology_.on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
     tokens_.on_refused(streams_.token(*node), now, env_.random.unit());

@@ -13,8 +13,10 @@ namespace {
 constexpr Duration noticeable_delay = std::chrono::milliseconds{100};
 
 /// With a wrong number of shards, writes of one shard collide, and requests go to the leaders of other shards.
-bool may_come_from_shard_count(ErrorCode code) {
-  return code == ErrorCode::aborted || code == ErrorCode::not_leader || code == ErrorCode::deadline_exceeded;
+bool may_come_from_shard_count(const Operation& op, const Error& error) {
+  if (error.code != ErrorCode::deadline_exceeded)
+    return error.code == ErrorCode::aborted || error.code == ErrorCode::not_leader;
+  return op.writes() || std::ranges::count(error.attempts, ErrorCode::not_leader, &Attempt::outcome) > 0;
 }
 
 /// If a search for the leader ran out of time while nodes were refusing, names that, whichever node was asked last.
@@ -63,7 +65,7 @@ void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
 
 void Session::fail(const Operation& op, Error error, TimePoint now) {
   op.write.explain(error);
-  if (may_come_from_shard_count(error.code) && topology_.cluster().has_wrong_shard_count()) {
+  if (may_come_from_shard_count(op, error) && topology_.cluster().has_wrong_shard_count()) {
     error.message += "; the server does not have " + std::to_string(env_.options.total_shards) +
                      " shards: correct ClientOptions::total_shards, or use Client::connect";
   }

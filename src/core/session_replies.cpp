@@ -131,7 +131,10 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   if (verdict.reconnecting) return calls_.on_dropped(call);
   learn_about_shard(call, verdict, now);
   if (verdict.node_answered) {
-    if (verdict.code != ErrorCode::unauthenticated) tokens_.on_accepted(call.token);
+    if (verdict.code != ErrorCode::unauthenticated) {
+      tokens_.on_accepted(call.token);
+      if (readiness_.on_accepted(call.node)) update_readiness();
+    }
     on_node_answer(call.node, now);
   } else {
     calls_.on_no_answer(call.node, now);

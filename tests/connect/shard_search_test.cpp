@@ -86,6 +86,18 @@ TEST_CASE("The search reads again after a restart of the node that answered") {
   CHECK(state.view_gives<ShardCounter::Wait>(1s));
 }
 
+TEST_CASE("NOT_LEADER counts as an answer only among several nodes without leaders") {
+  const NodeView node = Answered{}.node;
+  const bool has_peer = GENERATE(false, true);
+  const std::int32_t leader = GENERATE(-1, 0);
+  ClusterView cluster{0, {node}, {ShardView{leader}}};
+  if (has_peer) cluster.members = {{"a", ""}, {"b", ""}};
+  ShardCounter counter;
+  REQUIRE(std::holds_alternative<ShardCounter::Read>(counter.next(cluster)));
+  counter.on_refusal(node, node.last_view);
+  CHECK(counter.has_answer() == (has_peer && leader < 0));
+}
+
 TEST_CASE("The search ends at a shard beyond the client's limit") {
   Answered state;
   state.node.highest_shard = ShardSearch::max_shards;

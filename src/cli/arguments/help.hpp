@@ -61,7 +61,7 @@ inline constexpr const char* watch_more =
 state: the nodes and the known leaders.
 --json: {"event":"replay"|"change","generation":1,"cause":"...","nodes":[{"address","id","role",
 "health"}],"leaders":[{"shard":0,"before":null,"after":"127.0.0.1:7447","source":"view"}]}; a
-replay has all known leaders, a change those that changed. A member's line is {"event":"member",
+replay has all known leaders, a change those that changed. A member's line adds {"event":"member",
 "change":"joined"|"suspected"|"failed"|"recovered"|"left","member":{"id","address","state",
 "reported_by"}}. Warnings go to stderr.)";
 

@@ -66,17 +66,19 @@ Outcome<void> print_until_stopped(Stop& stop, Lines& lines) {
 Outcome<void> run(const Watch& watch, Format format) {
   Stop stop;
   Lines lines{stop};
+  ClusterView latest;  // only the client's thread uses it
   Outcome<Client> client = connect(watch.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   const bool json = format == Format::json;
   const Subscription warnings = client->warnings().subscribe([&lines, json](const WarningEvent& event) {
     lines.push({json ? to_json(event) : to_line(event), true});
   });
-  const Subscription events = client->topology().subscribe([&lines, json](const TopologyEvent& event) {
+  const Subscription events = client->topology().subscribe([&lines, &latest, json](const TopologyEvent& event) {
+    latest = *event.after;
     lines.push({json ? to_json(event) : to_line(event), false});
   });
-  const Subscription members = client->members().subscribe([&lines, json](const MemberEvent& event) {
-    lines.push({json ? to_json(event) : to_line(event), false});
+  const Subscription members = client->members().subscribe([&lines, &latest, json](const MemberEvent& event) {
+    lines.push({json ? to_json(event, latest) : to_line(event), false});
   });
   stop.listen();
   return print_until_stopped(stop, lines);

@@ -120,11 +120,15 @@ std::string to_line(const MemberEvent& event) {
   return one_line(fmt::format("member {} {}: {} ({})", member.id, to_string(event.change), member.address, source));
 }
 
-std::string to_json(const MemberEvent& event) {
+std::string to_json(const MemberEvent& event, const ClusterView& cluster) {
   return JsonObject{}
       .text("event", "member")
       .text("change", to_string(event.change))
       .raw("member", to_json(event.member))
+      .number("generation", cluster.generation)
+      .text("cause", "gossip")
+      .raw("nodes", nodes_json(cluster.nodes))
+      .raw("leaders", "[]")
       .str();
 }
 

@@ -14,7 +14,8 @@ namespace norikv::cli {
 
 /// "member ID CHANGE: ADDRESS (reported by NODE, ...)".
 [[nodiscard]] std::string to_line(const MemberEvent& event);
-[[nodiscard]] std::string to_json(const MemberEvent& event);
+/// With the fields of a topology event too, which readers expect in every line.
+[[nodiscard]] std::string to_json(const MemberEvent& event, const ClusterView& cluster);
 [[nodiscard]] std::string to_json(const MemberView& member);
 
 [[nodiscard]] std::string to_line(const WarningEvent& event);

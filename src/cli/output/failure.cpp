@@ -121,7 +121,7 @@ std::string mismatch_message(const Error& error) {
 }
 
 std::string message_of(const Error& error, const Target& target) {
-  if (was_never_stored(error) || has_wrong_shards(error)) return error.message;
+  if (was_never_stored(error)) return error.message;
   switch (error.code) {
     case ErrorCode::precondition_failed:
       return mismatch_message(error);
@@ -193,6 +193,8 @@ std::optional<Failure> check_entry(std::size_t size, bool allow_large) {
 Failure client_failure(Error error, const Target& target) {
   Failure failure{exit_code_of(error.code), std::string{to_string(error.code)},
                   with_flag_names(message_of(error, target))};
+  if (has_wrong_shards(error) && failure.message.find("--shards auto") == std::string::npos)
+    failure.message += fmt::format("; the server does not have {} shards: use --shards auto", target.shards);
   if (error.maybe_applied) failure.message += "; the write may have been applied: read the key before you repeat it";
   failure.cause = std::move(error);
   return failure;

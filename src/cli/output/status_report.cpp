@@ -65,6 +65,9 @@ std::string to_text(const ClusterStatus& status) {
   if (!status.without_leader.empty()) add_row("no leader", "", "", fmt::to_string(status.without_leader.size()));
   if (status.unused > 0) add_row("unused", "", "", fmt::to_string(status.unused));
   text += copies_text(status) + members_text(status.members);
+  if (status.members.size() > status.nodes.size())
+    text += fmt::format("Only {} of {} members were checked: name all with --nodes.\n", status.nodes.size(),
+                        status.members.size());
   text += status.healthy() ? "\nThe cluster is healthy.\n" : "\nThe cluster is not healthy:\n";
   for (const std::string& problem : status.problems) text += fmt::format("- {}\n", one_line(problem));
   return text;

@@ -96,6 +96,7 @@ class ClusterState {
   [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause, TimePoint now);
   /// Follows `on_health` if the cause was silence.
   void on_silence(std::size_t node) { nodes_[node].only_silent = true; }
+  void on_stream_end(std::size_t node) { nodes_[node].only_silent = false; }
   /// The node may be up, but no stream to it can be opened.
   void on_no_stream(std::size_t node, TimePoint now) {
     members_.on_lost(address(node), Members::Loss::refuses_stream, now);

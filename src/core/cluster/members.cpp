@@ -40,9 +40,10 @@ void Members::on_view(const std::string& reporter, std::span<const wire::Node> e
   for (const wire::Node& entry : entries.first(std::min(entries.size(), max_per_view))) {
     if (!entry.id.empty() && (&entry == self || entry.id != source.id)) on_entry(reporter, entry, now);
   }
-  source.is_down = false;
+  source.is_down = source.is_removed = false;
   drop_unlisted(reporter, now);
   if (has_returned) {
+    std::erase_if(reporters_, [](const auto& each) { return each.second.is_removed; });
     for (Entry& member : members_) review(member, now);
   }
   forget_departed();
@@ -53,7 +54,10 @@ void Members::on_lost(const std::string& reporter, Loss loss, TimePoint now) {
   if (source == reporters_.end()) return;
   source->second.counts = false;
   source->second.is_down = loss == Loss::down;
-  if (loss == Loss::removed) reporters_.erase(source);
+  source->second.is_removed = loss == Loss::removed;
+  // The last reporter's list stays until another one has sent a view.
+  const bool is_replaced = std::ranges::any_of(reporters_, [](const auto& each) { return each.second.counts; });
+  if (loss == Loss::removed && is_replaced) reporters_.erase(source);
   for (Entry& member : members_) review(member, now);
   forget_departed();
 }
@@ -101,7 +105,8 @@ void Members::drop_unlisted(const std::string& reporter, TimePoint now) {
     }
     Entry& member = *members_.find(place->first);
     place = source.reports.erase(place);
-    if (report.of_this_stream) on_changed_report(member, reporter, report.state, MemberState::left, now);
+    if (report.of_this_stream || has_only_old_reports(member.first))
+      on_changed_report(member, reporter, report.state, MemberState::left, now);
     review(member, now);
   }
 }
@@ -162,6 +167,13 @@ void Members::forget_departed() {
 
 bool Members::is_listed(const std::string& id) const {
   return std::ranges::any_of(reporters_, [&](const auto& each) { return each.second.reports.contains(id); });
+}
+
+/// Whether only reporters that no longer count list the member, and it is none of them.
+bool Members::has_only_old_reports(const std::string& id) const {
+  return std::ranges::none_of(reporters_, [&](const auto& each) {
+    return each.second.id == id || (each.second.counts && each.second.reports.contains(id));
+  });
 }
 
 bool Members::is_reporter(const std::string& id) const {

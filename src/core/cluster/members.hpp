@@ -56,6 +56,7 @@ class Members {
     TimePoint first_view{};  // of its current stream
     bool counts = false;
     bool is_down = false;
+    bool is_removed = false;
   };
   struct Member {
     std::string address;
@@ -75,6 +76,7 @@ class Members {
   void forget_departed();
   [[nodiscard]] MemberView view_of(const Entry& member) const;
   [[nodiscard]] bool is_reporter(const std::string& id) const;
+  [[nodiscard]] bool has_only_old_reports(const std::string& id) const;
   [[nodiscard]] bool is_listed(const std::string& id) const;
 
   std::map<std::string, Reporter> reporters_;  // by address

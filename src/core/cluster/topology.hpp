@@ -50,6 +50,7 @@ class Topology {
     on_health(node, health, std::move(cause), now);
     cluster_.on_silence(node);
   }
+  void on_stream_end(std::size_t node) { cluster_.on_stream_end(node); }
   void on_no_stream(std::size_t node, TimePoint now);
 
   // Answers to requests.

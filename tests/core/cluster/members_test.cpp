@@ -130,6 +130,20 @@ TEST_CASE("Members: a node that nobody else reports on fails when it is down, an
   CHECK(gossip.loses("x", Loss::removed) == "left");
 }
 
+TEST_CASE("Members: replacing all reporters makes nobody leave") {
+  Gossip gossip;
+  for (const char* reporter : {"a", "b", "c"}) CHECK(gossip.loses(reporter, Loss::removed).empty());
+  CHECK(gossip.starts("d", "follower").empty());
+  CHECK(gossip.members.list().size() == 2);
+}
+
+TEST_CASE("Members: one that leaves between two streams is not kept by reporters that are down") {
+  Gossip gossip;
+  for (const char* reporter : {"b", "c"}) gossip.loses(reporter, Loss::down);
+  CHECK(gossip.starts("a", "").empty());
+  CHECK(gossip.says("a", "") == "left");
+}
+
 TEST_CASE("Members: memory is bounded while members come and go") {
   Gossip gossip{""};
   for (int number = 0; number < 1000; ++number) {

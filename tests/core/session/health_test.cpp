@@ -96,7 +96,7 @@ TEST_CASE("A request whose token is refused does not make a node ready") {
   script.answer(script.expect(a_get), status(16));
   CHECK(waiting.pending());
   static_cast<void>(script.get(0));
-  script.answer(script.expect(a_get), missing());
+  script.answer(script.expect(a_get), GENERATE(missing(), not_leader()));
   CHECK(waiting.ready());
 }
 
