@@ -39,6 +39,7 @@ void Histories::add(const OperationRecord& operation) {
   if (operation.is_snapshot()) return;  // it changes no key
   operations_.push_back(&operation);
   if (operation.ttl) expiring_.insert(operation.value);
+  if (operation.repeatable && operation.value != missing && operation.applied() > 1) repeated_.insert(operation.value);
 }
 
 void Histories::tell(const OperationRecord& operation) {
@@ -99,6 +100,7 @@ void Histories::tell_kills(History& history) const {
 }
 
 void Histories::tell(const OperationRecord& operation, const Access& access, bool happened) {
+  if (access.kind == Access::Kind::mismatch && repeated_.contains(access.expected)) return;
   History& history = histories_[operation.register_name()];
   history.told.push_back(access);
   if (happened) history.known.push_back(access);

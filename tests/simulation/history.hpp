@@ -51,6 +51,7 @@ class Histories {
   const Effects& effects_;
   std::vector<const OperationRecord*> operations_;
   std::set<Value> expiring_;  // values with a time to live
+  std::set<Value> repeated_;  // applied twice, so with two versions: a mismatch does not rule the value out
   std::map<std::string, History> histories_;
 };
 
