@@ -80,7 +80,10 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   if (is_of_key(call.method)) topology_.on_shard_answer(shard, call.node, call.started);
   budget_.on_success(now);
   on_node_answer(call.node, now);
-  if (op.request().proves_leader()) topology_.on_leader_answer(shard, call.node, call.started, now);
+  // A former leader still answers a write whose idempotency key it knows.
+  const bool may_be_former = op.request().has_idempotency_key && effect_of(call.method) == Effect::write &&
+                             router_.has_moved(shard, call.node);
+  if (op.request().proves_leader() && !may_be_former) topology_.on_leader_answer(shard, call.node, call.started, now);
   if (op.writes()) return on_write_answer(op, call, std::move(success), now);
   finish(op.id(), std::move(success), now);
 }

@@ -50,6 +50,17 @@ TEST_CASE("A node that was only hinted at may have appended a write that it refu
   CHECK((took == 1ms ? put.pending() : put.error().maybe_applied));
 }
 
+TEST_CASE("A former leader that recognises an idempotency key is not taken for the leader") {
+  Led script{2};
+  const auto put = script.put(1, {.idempotent = true});
+  script.answer(script.expect(a_put, 0), status(13));
+  script.claims(1, {1});
+  script.wait(500ms);
+  script.answer(script.expect(a_put, 0), written(4));
+  CHECK(put.succeeded());
+  CHECK(script.leader(1) == 1);
+}
+
 TEST_CASE("A cold shard refuses the write of a client that may not read without an error") {
   Script script{nodes(1)};
   const auto put = script.put(5);
