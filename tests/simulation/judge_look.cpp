@@ -123,7 +123,8 @@ void Judge::check_judged(const OperationRecord& operation) const {
   const std::optional<VersionMismatch>& told = operation.error->mismatch;
   if (!told || told->actual != look->version || told->expected != expected)
     fail("wrong-end", operation, "its error reports other versions than it saw");
-  if (operation.looks == Looks::update && operation.rounds.size() < operation.max_rounds)
+  if (operation.looks == Looks::update && operation.rounds.size() < operation.max_rounds &&
+      !operation.outcome_unknown())
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");
 }
 

@@ -205,7 +205,8 @@ struct OperationRecord {
   }
   /// Whether the server denied a read of its key. The acknowledgement is then trusted.
   [[nodiscard]] bool unreadable() const {
-    return std::any_of(attempts.begin(), attempts.end(), [](const auto& each) {
+    return std::any_of(attempts.begin(), attempts.end(), [this](const auto& each) {
+      if (looks != Looks::never && each.stage == Stage::look) return false;  // it can't go on without this read
       return !each.is_write() && each.ended && each.meaning.code == ErrorCode::permission_denied;
     });
   }
