@@ -76,7 +76,8 @@ std::size_t Judge::check_token(const core::Metadata& metadata) const {
 
 void Judge::check_renewed(const OperationRecord& operation, std::size_t token) const {
   for (const AttemptRecord& attempt : operation.attempts) {
-    if (token > 0 && attempt.token == token && attempt.ended && attempt.meaning.code == ErrorCode::unauthenticated)
+    if (token > 0 && attempt.token == token && attempt.ended && !attempt.given_up &&
+        attempt.meaning.code == ErrorCode::unauthenticated)
       fail("token", operation, "it is retried with the token that was rejected");
   }
 }

@@ -248,8 +248,15 @@ void Judge::check_moved(const core::ClusterState& state) {
   if (scenario_.options.tokens.source || scenario_.options.limits.in_flight_per_node < 100) return;
   for (auto& [id, entry] : on_wire_) {
     const OperationRecord* const operation = entry.operation;
-    // A new leader that may have restarted counts from its confirmation.
-    const bool was_doubted = std::exchange(entry.leader_doubted, !state.leader_is_confirmed(entry.shard));
+    // A new leader that may have restarted counts from its confirmation, and from the end of a request that may be
+    // opening the shard there.
+    const auto may_open = [&state, &entry = entry](const auto& other) {
+      return static_cast<std::int32_t>(other.second.node) == entry.leader && other.second.shard == entry.shard &&
+             !state.has_opened(*state.known_leader(entry.shard), entry.shard);
+    };
+    const bool doubted =
+        !state.leader_is_confirmed(entry.shard) || (entry.moved && std::ranges::any_of(on_wire_, may_open));
+    const bool was_doubted = std::exchange(entry.leader_doubted, doubted);
     if (entry.moved && (was_doubted || entry.leader_doubted)) entry.moved = agenda_.now();
     if (!entry.moved || entry.given_up || operation == nullptr || !operation->pending()) continue;
     if (operation->attempts[entry.attempt].given_up) continue;
