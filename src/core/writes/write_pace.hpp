@@ -22,27 +22,27 @@ class WritePace {
   enum class Loss : std::uint8_t { costly, cheap };
 
   /// A write took effect.
-  void on_kept(Loss loss = Loss::costly) {
-    const double step = loss == Loss::cheap ? std::max(increase, per_second_ * cheap_increase) : increase;
-    per_second_ = std::min(per_second_ + step, server::highest_write_rate);
-  }
+  void on_kept() { per_second_ = std::min(per_second_ + increase, server::highest_write_rate); }
   /// A write took effect, but the server answered its read-back almost too late to detect a loss.
+  /// A repeatable write does not need to detect one in time.
   void on_late(Loss loss) {
-    per_second_ = std::max(per_second_ * (loss == Loss::cheap ? cheap_decrease : decrease), least);
+    if (loss == Loss::costly) slow_down(decrease);
   }
   /// A write was acknowledged and lost.
   void on_lost(Loss loss = Loss::costly) {
     limited_ = true;
-    on_late(loss);
+    slow_down(loss == Loss::cheap ? cheap_decrease : decrease);
   }
   /// Removes the limit, for a server that loses no writes.
   void lift() { limited_ = false; }
 
  private:
+  void slow_down(double factor) { per_second_ = std::max(per_second_ * factor, least); }
+
   // Writes per second and shard. At 500 per second, `increase` and `decrease` balance when one write in 30 is lost.
   static constexpr double least = 20, increase = 0.6, decrease = 0.965;
-  // These balance when one write in 7 is lost, near the rate at which the server stores most.
-  static constexpr double cheap_increase = 0.002, cheap_decrease = 0.988;
+  // One in 9 at that rate, and more at lower ones, so that a slower client catches up with a faster one.
+  static constexpr double cheap_decrease = 0.99;
 
   bool limited_ = true;
   double per_second_ = server::safe_write_rate;

@@ -174,7 +174,7 @@ void WritePipeline::on_lost(const Place& place, TimePoint now, WritePace::Loss l
 }
 
 void WritePipeline::on_kept(const Place& place, bool late, WritePace::Loss loss) {
-  late ? pace_.on_late(loss) : pace_.on_kept(loss);
+  late ? pace_.on_late(loss) : pace_.on_kept();
   for_places(place, [this](const Place& held) { contention_.on_success(held); });
 }
 

@@ -26,11 +26,13 @@ TEST_CASE_METHOD(Part, "A node is trusted once it has answered with a real term"
   CHECK(confirmer.trusts(1));
 }
 
-TEST_CASE_METHOD(Part, "Combined writes back off for fewer commits than others") {
+TEST_CASE_METHOD(Part, "Combined writes back off for the same few commits, whether they have won or lost") {
   Request request;
   CHECK(confirmer.commits_to_spread(request, 0, 16, start) == 16);
   request.origin = Request::Origin::group;
   CHECK(confirmer.commits_to_spread(request, 0, 16, start) == 3);
+  CHECK(confirmer.commits_to_spread(request, 0, 1, start) == 3);
+  CHECK(confirmer.commits_to_spread(request, 0, 0, start) == 0);
 }
 
 TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back to that timer") {
