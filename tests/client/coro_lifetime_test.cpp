@@ -38,7 +38,8 @@ TEST_CASE("An operation that is awaited later owns its temporaries") {
   auto put = coro::put(guest.client(), stem + "1", stem + "2");
   auto listed = coro::get_many(guest.client(), {stem + "1"});
   auto collected = coro::get_many(guest.client(), std::vector{stem + "1"});
-  REQUIRE(result_of<Result<Written>>(guest, std::move(put)));
+  const auto written = result_of<Result<Written>>(guest, std::move(put));
+  REQUIRE(written);
   for (auto* read : {&listed, &collected}) {
     const auto found = result_of<std::vector<Result<std::optional<Entry>>>>(guest, std::move(*read));
     CHECK(found.at(0).value().value().value == stem + "2");
