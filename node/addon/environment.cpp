@@ -34,4 +34,12 @@ void Environment::release() {
   if (held()) require(napi_remove_async_cleanup_hook(std::exchange(hook_, nullptr)), "can't remove a cleanup hook");
 }
 
+void outlive_finalizers(napi_env env) {
+  // An asynchronous hook holds a reference. Node drops it in a task, which runs after those of the finalizers.
+  const auto hook = [](napi_async_cleanup_hook_handle self, void*) {
+    require(napi_remove_async_cleanup_hook(self), "can't remove a cleanup hook");
+  };
+  check(env, napi_add_async_cleanup_hook(env, hook, nullptr, nullptr));
+}
+
 }  // namespace norikv::node

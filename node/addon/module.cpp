@@ -67,5 +67,6 @@ napi_value module_exports(napi_env env) {
 // Defines the two exported symbols that Node looks up (addon.map).
 NAPI_MODULE_INIT() {
   static_cast<void>(exports);  // the result replaces it
+  norikv::node::outlive_finalizers(env);
   return norikv::node::module_exports(env);
 }

@@ -52,3 +52,18 @@ for (const secure of [false, true]) {
     assert.deepEqual(ended, { code: 0, signal: null, output: '' });
   });
 }
+
+// Without `outlive_finalizers` Node 20 reads freed memory here, which glibc's MALLOC_PERTURB_ turns into SIGSEGV.
+test('a program ends well if closed clients are collected during its exit', async (t) => {
+  process.env.MALLOC_PERTURB_ ??= '191';
+  const options = { nodes: await support.silentNode(t) };
+  for (const open of ['', 'globalThis.open = new Client(options);']) {
+    const ended = await support.run(`
+      import { Client } from 'norikv';
+      const options = JSON.parse(process.argv[2]);
+      for (let i = 0; i < 3; i += 1) await new Client(options).close();
+      ${open}
+      process.on('exit', () => gc({ type: 'major', execution: 'async' }));`, options, ['--expose-gc']);
+    assert.deepEqual(ended, { code: 0, signal: null, output: '' });
+  }
+});
