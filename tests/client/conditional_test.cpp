@@ -179,6 +179,8 @@ TEST_CASE("An unenforced remove sends its condition to a server that may keep it
 TEST_CASE("Clients that increment one counter count no success twice, also where writes take effect at once") {
   const Cluster cluster = start({.election = 5ms, .overlap_window = 0ms});
   Guest guest{cluster};
+  // The server has no condition for a missing key, so two clients could both create the counter.
+  REQUIRE(guest.put("number", "0"));
   std::vector<Client> others;
   int ended = 0, succeeded = 0, unsure = 0;
   for (int i = 0; i < 3; ++i) {
@@ -191,7 +193,7 @@ TEST_CASE("Clients that increment one counter count no success twice, also where
   std::function<void(Client&, int, int)> raise = [&](Client& client, int name, int left) {
     if (left == 0) return;
     const auto next = [name](const std::optional<Entry>& entry) {
-      const int number = (entry ? std::stoi(entry->value) : 0) + 1;
+      const int number = std::stoi(entry.value().value) + 1;
       return Change::store(std::to_string(number) + " by " + std::to_string(name));
     };
     client.update("number", {.max_rounds = 1000}, next, [&, name, left](const Result<Updated>& updated) {
