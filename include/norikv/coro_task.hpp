@@ -29,6 +29,13 @@ inline thread_local constinit Starting* innermost = nullptr;
 /// Base of all task promises: tracks the awaiter.
 class Promise {
  public:
+  Promise() = default;
+  Promise(const Promise&) = delete;
+  Promise& operator=(const Promise&) = delete;
+  ~Promise() {
+    if (link_ != nullptr) *link_ = nullptr;
+  }
+
   [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
   [[nodiscard]] auto final_suspend() noexcept {
     struct End {
@@ -50,8 +57,11 @@ class Promise {
   void claim() noexcept {
     if (std::exchange(awaited_, true)) std::terminate();
   }
-  /// Returns false if the task has already completed, so that the awaiter does not suspend.
-  [[nodiscard]] bool await(std::coroutine_handle<> task, std::coroutine_handle<> awaiter) {
+  /// Returns false if the task has already completed, so that the awaiter does not suspend. `link` points to this
+  /// promise until it is destroyed; an awaiter that is destroyed first must call `forget_awaiter`.
+  [[nodiscard]] bool await(std::coroutine_handle<> task, std::coroutine_handle<> awaiter, Promise*& link) {
+    link = this;
+    link_ = &link;
     if (started_) {
       void* nobody = nullptr;
       return awaiter_.compare_exchange_strong(nobody, awaiter.address(), std::memory_order_acq_rel);
@@ -62,6 +72,10 @@ class Promise {
     start(task);  // may destroy `this`
     innermost = starting.outer;
     return !starting.ended;
+  }
+  void forget_awaiter() noexcept {
+    link_ = nullptr;
+    if (!ended()) awaiter_.store(nullptr, std::memory_order_relaxed);
   }
   void rethrow() const {
     if (exception_ != nullptr) std::rethrow_exception(exception_);
@@ -80,6 +94,7 @@ class Promise {
   bool started_ = false;
   bool awaited_ = false;
   std::atomic<void*> awaiter_{nullptr};  // equals `this` once the task has completed
+  Promise** link_ = nullptr;
   std::exception_ptr exception_;
 };
 
@@ -115,8 +130,9 @@ class PromiseOf<void> : public Promise {
 /// concurrently, start them before awaiting them: `a.start(); b.start(); co_await std::move(a); ...`. Outside a
 /// coroutine, call `start` and keep the task alive, or use `spawn`.
 ///
-/// Destroying a task destroys its suspended coroutine and cancels the awaited operation. A coroutine that awaits a
-/// client must be destroyed on that client's loop thread, or while the loop is not running.
+/// Destroying a task destroys its suspended coroutine and cancels the awaited operation; an awaited task that is stored
+/// elsewhere continues. A coroutine that awaits a client must be destroyed on that client's loop thread, or while the
+/// loop is not running.
 template <class T>
 class [[nodiscard]] Task {
  public:
@@ -148,10 +164,14 @@ class [[nodiscard]] Task {
   /// Awaiting a task twice terminates the process.
   auto operator co_await() && noexcept {
     struct Awaiter {
+      ~Awaiter() {
+        if (awaited != nullptr) awaited->forget_awaiter();
+      }
       [[nodiscard]] bool await_ready() const noexcept { return task.promise().ended(); }
-      bool await_suspend(std::coroutine_handle<> awaiter) const { return task.promise().await(task, awaiter); }
+      bool await_suspend(std::coroutine_handle<> awaiter) const { return task.promise().await(task, awaiter, awaited); }
       T await_resume() const { return task.promise().result(); }
       std::coroutine_handle<promise_type> task;
+      mutable detail::Promise* awaited = nullptr;
     };
     coroutine_.promise().claim();
     return Awaiter{coroutine_};

@@ -84,4 +84,24 @@ TEST_CASE("Tasks that were started run side by side") {
   CHECK(results == std::vector<std::string>(2, "closed"));
 }
 
+// Without `forget_awaiter` the stored task resumes a freed frame.
+TEST_CASE("A task and its awaiter can be destroyed in either order") {
+  const Cluster cluster = start_without_leaders();
+  Guest guest{cluster};
+  std::vector<std::string> results;
+  coro::Task<> stored = read(guest.client(), key_of(1), results);
+  if (GENERATE(false, true)) stored.start();
+  coro::Task<> awaiter = [](coro::Task<>& task, std::vector<std::string>& to) -> coro::Task<> {
+    co_await std::move(task);
+    to.emplace_back("resumed");
+  }(stored, results);
+  awaiter.start();
+  const bool outlives = GENERATE(false, true);
+  if (!outlives) stored = {};
+  awaiter = {};
+  REQUIRE(guest.close());
+  CHECK(stored.ended() == outlives);
+  CHECK(results == std::vector<std::string>(outlives ? 1 : 0, "closed"));
+}
+
 }  // namespace norikv::coro_task_test
