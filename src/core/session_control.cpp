@@ -122,6 +122,7 @@ std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_
   if (op == nullptr) return std::nullopt;
   Error error = op->error(code, why);
   if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
+  if (code == ErrorCode::deadline_exceeded) explain_opening(op->shard(), error);
   op->write.explain(error);
   return error;
 }

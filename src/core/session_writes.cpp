@@ -42,8 +42,13 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
     Operation& op = *operations_.find(id);
     execute(op, op.write.start(write_context(now)), now);
   }
-  for (const OpId id : turns.late)
-    fail(id, ErrorCode::overloaded, "the write waited in this shard's queue until too little time was left", now);
+  for (const OpId id : turns.late) {
+    const Operation& op = *operations_.find(id);
+    Error error =
+        op.error(ErrorCode::overloaded, "the write waited in this shard's queue until too little time was left");
+    explain_opening(op.shard(), error);
+    fail(op, std::move(error), now);
+  }
 }
 
 void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {

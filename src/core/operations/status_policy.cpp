@@ -86,6 +86,11 @@ constexpr Row outcomes[] = {
   {Source::grpc, cancelled, "Timeout expired",   Applied::maybe, Failure::ambiguous,   ErrorCode::deadline_exceeded},
   {Source::grpc, cancelled, "",                  Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
   {Source::grpc, unavailable, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+  // Both transports report most resets of a stream as INTERNAL. A proxy can send one without any answer of the node.
+  {Source::grpc, internal, "The stream was reset",
+                                                 Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+  {Source::grpc, internal, "Received RST_STREAM",
+                                                 Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
 
   // Other failures. Both transports say "larger than" for a message above a size limit of either side.
   {Source::grpc, resource_exhausted, "*larger than",
@@ -181,7 +186,9 @@ Verdict classify(const Reply& reply, Effect effect, Role role) {
   const bool deposed = row.applied == Applied::if_deposed && role == Role::leader && verdict.leader.empty();
   verdict.applied_unknown = effect == Effect::write && (row.applied == Applied::maybe || deposed);
   verdict.node_answered = row.code != ErrorCode::unavailable && row.code != ErrorCode::deadline_exceeded;
-  verdict.reconnecting = row.source == Source::goaway;
+  // gRPC does not report whether the peer has taken a request that meets a GOAWAY.
+  verdict.reconnecting =
+      row.source == Source::goaway || (reply.status == unavailable && reply.message.starts_with("GOAWAY received"));
   if (row.code == ErrorCode::precondition_failed && reply.message.starts_with("Version mismatch"))
     verdict.mismatch = parse_version_mismatch(reply.message);
   verdict.pause = parse_pushback(reply.metadata);

@@ -188,4 +188,11 @@ TEST_CASE("The transport passes on the metadata that the session asks about, and
   CHECK_FALSE(wanted_metadata(""));
 }
 
+TEST_CASE("A write that meets a GOAWAY over gRPC is unknown, and says nothing about the node") {
+  const Verdict verdict = classify(reply(14, "GOAWAY received"), Effect::write);
+  CHECK(verdict.applied_unknown);
+  CHECK(verdict.reconnecting);
+  CHECK_FALSE(classify(reply(14, "Socket closed"), Effect::write).reconnecting);
+}
+
 }  // namespace norikv::core_status_policy_test

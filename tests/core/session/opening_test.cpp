@@ -36,6 +36,19 @@ TEST_CASE("The request that opens a shard outlives the operations behind it, and
   CHECK(patient.succeeded());
 }
 
+TEST_CASE("A reset stream does not show that the shard is open") {
+  Led script;
+  for (int i = 0; i < 3; ++i) script.get(5);
+  core::Reply reset;
+  reset.status = 13;
+  reset.message =
+      GENERATE(as<std::string>{}, "The stream was reset: INTERNAL_ERROR", "Received RST_STREAM with error code 2");
+  script.answer(script.expect(a_get), reset);
+  script.wait(100ms);
+  CHECK(script.expect(a_get).opens());
+  CHECK(script.quiet());
+}
+
 TEST_CASE("An opening request keeps no loop alive, and close cancels it") {
   Led script;
   script.cancel(script.get(5));
