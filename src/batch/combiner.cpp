@@ -46,6 +46,8 @@ bool Combiner::takes(const Request& request) {
   return request.method == wire::Method::put || request.method == wire::Method::remove;
 }
 
+bool Combiner::may_combine(const Request& request) { return combines(request, request); }
+
 void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint now) {
   if (request.deadline <= now) return session_.submit(std::move(request), std::move(callback), now);  // fails it
   // By its bytes: two keys with the same hash must not be combined.

@@ -24,6 +24,8 @@ class Combiner {
 
   /// Whether it must pass through here. That includes writes that are sent alone, to keep their order.
   [[nodiscard]] static bool takes(const core::Request& request);
+  /// False for a write that is always sent alone.
+  [[nodiscard]] static bool may_combine(const core::Request& request);
   void submit(core::Request&& request, core::Callback&& callback, TimePoint now);
   /// False if the id is neither a member's nor a group's.
   [[nodiscard]] bool try_cancel(core::OpId id, TimePoint now);

@@ -73,7 +73,7 @@ tl::expected<void, core::Admission::Full> ClientCore::admit(client::Draft& draft
   request.ticket = *ticket;
   // A bulk call paces itself, and must not stop the application's producers.
   if (ticket->writes && request.origin != core::Request::Origin::bulk)
-    admission_.add_to_backlog(request.ticket, request.place());
+    admission_.add_to_backlog(request.ticket, {request.place(), batch::Combiner::may_combine(request)});
   used_room();
   request.payload = std::make_shared<const std::string>(draft.encode());
   return {};

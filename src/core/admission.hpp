@@ -27,7 +27,7 @@ struct Ticket {
   bool refused = false;    ///< A write queue rejected it after admission.
   bool spare = false;      ///< A read that was admitted although writes fill the client.
   bool writes = false;
-  std::optional<Place> backlog{};  ///< Where it is counted in the `WriteBacklog`.
+  std::optional<WriteBacklog::Write> backlog{};  ///< How it is counted there.
 };
 
 /// Admission control: counts pending operations and their bytes against the client's limits.
@@ -59,9 +59,9 @@ class Admission {
   }
 
   /// [any thread] Counts an admitted write for `has_room`.
-  void add_to_backlog(Ticket& ticket, const Place& place) {
-    ticket.backlog = place;
-    backlog_.add(place);
+  void add_to_backlog(Ticket& ticket, const WriteBacklog::Write& write) {
+    ticket.backlog = write;
+    backlog_.add(write);
   }
 
   /// [any thread] Returns the capacity of an operation that will never reach the loop.

@@ -39,16 +39,17 @@ TEST_CASE("Room ends with the longest queue of a shard or key") {
   Admission admission{limits(100, 1000), nobody, 1};
   const bool one_key = GENERATE(false, true), by_key = GENERATE(false, true), combined = GENERATE(false, true);
   admission.set_write_depth({.of_shard = 4, .of_key = 2, .by_key = 6, .combined = combined});
+  const bool combinable = GENERATE(false, true);
   const auto write = [&](const Place& place) {
     Ticket ticket = admission.try_admit(1, 0, Effect::write).value();
-    admission.add_to_backlog(ticket, place);
+    admission.add_to_backlog(ticket, {place, combinable});
     return ticket;
   };
   for (std::uint32_t shard = 1; shard <= 10; ++shard) write({shard, 100 + shard});
   std::vector<Ticket> tickets;
   while (admission.has_room()) tickets.push_back(write({0, one_key ? 0 : tickets.size(), by_key}));
   if (one_key)
-    CHECK(tickets.size() == (combined ? 90 : 2));
+    CHECK(tickets.size() == (combined && combinable ? 90 : 2));
   else
     CHECK(tickets.size() == (by_key && !combined ? 6 : 4));
   CHECK_FALSE(admission.has_recovered());

@@ -23,22 +23,32 @@ class WriteBacklog {
     std::size_t of_shard = 0;
     std::size_t of_key = 0;
     std::size_t by_key = 0;  ///< As `of_shard`, for writes that are ordered by key.
-    bool combined = false;   ///< The waiting writes of a key count as one. Never changes.
+    bool combined = false;   ///< `WriteOptions::combine`. Never changes.
+  };
+  struct Write {
+    Place place;
+    bool combinable = false;  ///< If the client combines writes, such writes of one key count as one.
   };
   void set_depth(Depth depth) {
     shards_.depth = depth.of_shard;
     by_key_.depth = depth.by_key;
-    keys_.depth = depth.combined ? SIZE_MAX : depth.of_key;
+    keys_.depth = depth.of_key;
     combined_ = depth.combined;
   }
 
-  void add(const Place& place) {
+  void add(const Write& write) {
+    const std::uint64_t key = PlaceHash{}(write.place);
     const std::lock_guard lock{mutex_};
-    if (keys_.add(PlaceHash{}(place)) == 1 || !combined_) queues_of(place).add(place.lane);
+    if (combined_ && write.combinable && groups_.add(key) > 1) return;
+    keys_.add(key);
+    queues_of(write.place).add(write.place.lane);
   }
-  void remove(const Place& place) {
+  void remove(const Write& write) {
+    const std::uint64_t key = PlaceHash{}(write.place);
     const std::lock_guard lock{mutex_};
-    if (keys_.remove(PlaceHash{}(place)) == 0 || !combined_) queues_of(place).remove(place.lane);
+    if (combined_ && write.combinable && groups_.remove(key) > 0) return;
+    keys_.remove(key);
+    queues_of(write.place).remove(write.place.lane);
   }
 
   /// Whether the longest queue takes one more write, after `reserved` others.
@@ -89,6 +99,7 @@ class WriteBacklog {
   Queues shards_{&memory_};
   Queues by_key_{&memory_};
   Queues keys_{&memory_};
+  Queues groups_{&memory_};  // the combinable writes of each key
 };
 
 }  // namespace norikv::core
