@@ -73,7 +73,7 @@ ClientOptions client_options(napi_env env, napi_value given) {
   options.connection.transport = TransportKind::h2;
   options.writes.repeatable = truth(env, property(env, given, "repeatable"));
   options.writes.combine = truth(env, property(env, given, "combineWrites"));
-  // src/calls.ts limits calls and bytes and queues the excess, so the client itself must not reject any. It lets 8,448
+  // src/calls.ts limits calls and bytes and queues the excess, so the client itself must not reject any. It lets 12,288
   // calls through at most, and bulk writes take up to a quarter of the limit.
   options.limits.operations = options.limits.queued_per_node = 16'384;
   options.limits.bytes = std::size_t{1} << 40;

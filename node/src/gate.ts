@@ -156,9 +156,11 @@ export class Gate {
     if (line.inFlight > 0) this.#lines.set(name, line);
   }
 
-  /** Followers leave half of the bytes to other keys. */
+  /** Followers leave half of the bytes to other keys, and a key gets its share of them however many the others have. */
   #mayStart(line: Line): boolean {
-    return line.inFlight === 0 || (this.#followers < (this.limits.followers ?? 0) && this.#bytes < this.limits.bytes / 2);
+    const { followers = 0, calls, bytes } = this.limits;
+    const fits = this.#followers < followers || line.inFlight < followers / calls;
+    return line.inFlight === 0 || (fits && this.#bytes < bytes / 2);
   }
 
   #wait(call: Call, queue: Queue<Call>, now: number): void {

@@ -102,6 +102,12 @@ test('a busy key takes one place, and its calls start in order, as strings or by
   assert.equal(it.flying(), 'a2 c a3');
 });
 
+test('a key gets its share of followers although another has taken them all', async () => {
+  const it = fixture({ calls: 3, followers: 6 });
+  await it.add('a1 a2 a3 a4 a5 a6 a7 a8 b1 b2 b3');
+  assert.equal(it.flying(), 'a1 a2 a3 a4 a5 a6 a7 b1 b2');
+});
+
 test('a busy key leaves bytes to the others', async () => {
   const it = fixture({ calls: 10, followers: 10 });
   await it.add('a1 a2 a3 a4 b c d', { size: 30 });
