@@ -2,29 +2,26 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cmath>
 #include <utility>
+
+#include "util/earlier.hpp"
 
 namespace norikv::batch {
 namespace {
 
-// About three commits of NoriKV 0.1.0: enough to keep a shard busy, and a tenth of the default timeout.
-constexpr std::chrono::duration<double> horizon{0.5};
-// Added to a shard's window, so that it can grow. At the lowest pace of the core 24 writes take 1.2 s.
-constexpr std::size_t spare_writes = 24, spare_reads = 256;
+constexpr std::size_t spare_reads = 256;  // as `spare_writes`
 // Short against a write, and long enough that a full client is not asked in every turn.
 constexpr Duration pause_after_refusal = std::chrono::milliseconds{20};
 
 std::size_t size_of(const Schedule::Item& item) { return item.key.size() + item.value.size(); }
 
-/// Leaves room for the client's other operations. Writes also leave slots at the node, because a read-back that waits
-/// for one is inconclusive.
+}  // namespace
+
+// Writes also leave slots at the node, because a read-back that waits for one is inconclusive.
 std::size_t share_of(const LimitOptions& limits, Access access) {
   if (access == Access::read) return limits.operations / 2;
   return std::min(limits.operations / 4, limits.in_flight_per_node - limits.in_flight_per_node / 8);
 }
-
-}  // namespace
 
 Schedule::Schedule(Access access, const LimitOptions& limits, Duration timeout, std::size_t max_failures)
     : access_(access),
@@ -85,33 +82,42 @@ void Schedule::replace(Item& earlier, Item later) {
 
 // --- 2. start them ---
 
-double Schedule::recently_completed(const Lane& lane, TimePoint now) const {
-  const auto span = std::min(horizon, std::chrono::duration<double>{timeout_} / 4);
-  return lane.completed * std::exp(-((now - lane.counted_at) / span));
+void Schedule::offer(Lane& lane) {
+  if (!lane.ready.empty() && !std::exchange(lane.listed, true)) rotation_.push_back(&lane);
 }
 
-void Schedule::offer(Lane& lane) {
-  if (!lane.ready.empty() && !std::exchange(lane.listed, true)) turns_.push_back(&lane);
+void Schedule::pause(Lane& lane, TimePoint until) {
+  if (!std::exchange(lane.paused, true)) paused_.push_back(&lane);
+  resume_at_ = util::earlier(resume_at_, std::optional{until});
+}
+
+void Schedule::resume() {
+  resume_at_.reset();
+  for (Lane* const lane : std::exchange(paused_, {})) {
+    lane->paused = false;
+    offer(*lane);
+  }
+}
+
+bool Schedule::try_take_turn(Lane& lane, TimePoint now) {
+  if (turns_ == nullptr || lane.running > 0) return true;
+  const std::optional<TimePoint> again = turns_->take_or_wait(call_, lane.ready.front().shard, timeout_, now);
+  if (again) pause(lane, *again);
+  return !again;
 }
 
 const Schedule::Item* Schedule::try_start(std::size_t calls, TimePoint now) {
-  if (resume_at_ && *resume_at_ <= now) {
-    resume_at_.reset();
-    for (Lane* const lane : std::exchange(paused_, {})) {
-      lane->paused = false;
-      offer(*lane);
-    }
-  }
-  // One entry may always run, so a call never waits for another.
+  if (resume_at_ && *resume_at_ <= now) resume();
+  // A call's share is at least one entry, so that it never waits for the end of another call.
   if (!running_.empty() && (running_.size() >= most_running_ / calls || running_bytes_ >= most_running_bytes_ / calls))
     return nullptr;
   const std::size_t spare = std::max<std::size_t>((access_ == Access::read ? spare_reads : spare_writes) / calls, 1);
-  while (!turns_.empty()) {
-    Lane& lane = *turns_.front();
-    turns_.pop_front();
+  while (!rotation_.empty()) {
+    Lane& lane = *rotation_.front();
+    rotation_.pop_front();
     lane.listed = false;
-    const std::size_t window = spare + static_cast<std::size_t>(recently_completed(lane, now));
-    if (lane.ready.empty() || lane.paused || lane.running >= window) continue;
+    const std::size_t window = spare + lane.completed.count(timeout_, now);
+    if (lane.ready.empty() || lane.paused || lane.running >= window || !try_take_turn(lane, now)) continue;
 
     const std::uint64_t index = lane.ready.front().index;
     const Item& item = running_.emplace(index, Running{std::move(lane.ready.front()), now}).first->second.item;
@@ -132,7 +138,7 @@ const Schedule::Item* Schedule::try_start(std::size_t calls, TimePoint now) {
 void Schedule::on_result(std::uint64_t index, Result<void> result, TimePoint now) {
   Running ended = std::move(running_.extract(index).mapped());
   Lane& lane = lanes_[ended.item.shard];
-  --lane.running;
+  if (--lane.running == 0 && turns_ != nullptr) turns_->give_back(ended.item.shard);
   running_bytes_ -= size_of(ended.item);
   std::optional<Item> next = leave_key(ended.item);
 
@@ -160,8 +166,8 @@ std::optional<Schedule::Item> Schedule::leave_key(const Item& item) {
 void Schedule::on_success(const Item& item, Lane& lane, TimePoint now) {
   held_bytes_ -= size_of(item);
   result_.succeeded += 1 + item.replaced.size();
-  lane.completed = recently_completed(lane, now) + 1;
-  lane.counted_at = now;
+  lane.completed.add(timeout_, now);
+  if (turns_ != nullptr) turns_->on_success(item.shard, timeout_, now);
   lane.skipped_until = {};
   lane.quiet_since = quiet_since_ = now;
   if (lane.running == 0) lane.quiet_since.reset();  // among many shards its next turn may be far off
@@ -169,8 +175,7 @@ void Schedule::on_success(const Item& item, Lane& lane, TimePoint now) {
 
 void Schedule::on_refusal(Item item, Lane& lane, TimePoint now) {
   place(std::move(item), now);
-  if (!std::exchange(lane.paused, true)) paused_.push_back(&lane);
-  if (!resume_at_) resume_at_ = now + pause_after_refusal;
+  pause(lane, now + pause_after_refusal);
 }
 
 void Schedule::on_failure(const Running& failed, Lane& lane, Error error, TimePoint now) {
@@ -229,6 +234,8 @@ void Schedule::stop(Error why) {
 }
 
 BulkResult Schedule::take_result() {
+  if (turns_ != nullptr)
+    for (const auto& [shard, lane] : lanes_) turns_->stop_waiting(call_, shard);
   std::ranges::sort(result_.failed, {}, &BulkResult::Failed::index);
   std::ranges::sort(result_.not_tried, {}, &BulkResult::NotTried::index);
   return std::move(result_);

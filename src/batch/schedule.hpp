@@ -11,9 +11,15 @@
 #include <norikv/bulk.hpp>
 #include <norikv/options.hpp>
 
+#include "batch/recent.hpp"
+#include "batch/turns.hpp"
+
 namespace norikv::batch {
 
 enum class Access : std::uint8_t { read, write };
+
+/// How many entries of all bulk calls may run, which leaves room for the client's other operations.
+[[nodiscard]] std::size_t share_of(const LimitOptions& limits, Access access);
 
 /// Decides when each entry of one bulk call starts and when the call gives up, and collects the result. No clock.
 ///
@@ -34,6 +40,11 @@ class Schedule {
 
   /// `timeout`: that of one entry.
   Schedule(Access access, const LimitOptions& limits, Duration timeout, std::size_t max_failures);
+  /// Lets the call wait for other calls. Before the first entry.
+  void take_turns(Turns& turns, Turns::Call call) {
+    turns_ = &turns;
+    call_ = call;
+  }
 
   // The source.
   [[nodiscard]] bool wants_more() const;
@@ -46,8 +57,10 @@ class Schedule {
   [[nodiscard]] const Item* try_start(std::size_t calls, TimePoint now);
   /// After `overloaded` the entry waits and is started again.
   void on_result(std::uint64_t index, Result<void> result, TimePoint now);
-  /// When refused entries may start again.
+  /// When entries that were refused or wait for a turn may try again.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return resume_at_; }
+  /// Lets them try now, because `Turns` has woken the call.
+  void resume();
 
   /// Starts nothing more. The first reason counts.
   void stop(Error why);
@@ -63,11 +76,10 @@ class Schedule {
   struct Lane {
     Items ready;
     std::size_t running = 0;
-    double completed = 0;  // successes, each fading from `counted_at` on
-    TimePoint counted_at{};
+    Recent completed;
     std::optional<TimePoint> quiet_since;  // while it has entries: its last success, or the first start
     TimePoint skipped_until{};
-    bool listed = false;  // in `turns_`
+    bool listed = false;  // in `rotation_`
     bool paused = false;  // in `paused_`
   };
   struct Running {
@@ -82,9 +94,10 @@ class Schedule {
 
   [[nodiscard]] std::uint64_t held() const;
   [[nodiscard]] bool is_overdue(std::optional<TimePoint> quiet_since, TimePoint now) const;
-  [[nodiscard]] double recently_completed(const Lane& lane, TimePoint now) const;
   void place(Item item, TimePoint now);
   void offer(Lane& lane);
+  void pause(Lane& lane, TimePoint until);
+  [[nodiscard]] bool try_take_turn(Lane& lane, TimePoint now);
   void replace(Item& earlier, Item later);
   [[nodiscard]] std::optional<Item> leave_key(const Item& item);
   void on_success(const Item& item, Lane& lane, TimePoint now);
@@ -97,9 +110,11 @@ class Schedule {
   const Access access_;
   const std::size_t most_running_, most_running_bytes_, max_failures_;
   const Duration timeout_;
+  Turns* turns_ = nullptr;
+  Turns::Call call_ = 0;
 
   std::unordered_map<std::uint32_t, Lane> lanes_;
-  std::list<Lane*> turns_;  // lanes that may be able to start an entry, in rotation
+  std::list<Lane*> rotation_;  // lanes that may be able to start an entry
   std::vector<Lane*> paused_;
   std::optional<TimePoint> resume_at_;
   std::unordered_map<std::uint64_t, Running> running_;

@@ -66,6 +66,9 @@ class BulkCalls::Answer {
   std::uint64_t call_;
 };
 
+BulkCalls::BulkCalls(ClientCore& client)
+    : client_(client), turns_(batch::share_of(client.options_.limits, batch::Access::write)) {}
+
 // --- start ---
 
 std::uint64_t BulkCalls::submit(std::unique_ptr<BulkCall> call, std::uint64_t ids) {
@@ -109,7 +112,10 @@ void BulkCalls::release(const BulkCall& call) {
 void BulkCalls::start(std::unique_ptr<BulkCall> owned) {
   BulkCall& call = *owned;
   calls_.emplace(call.id, std::move(owned));
-  if (call.reads()) ++reading_;
+  if (call.reads())
+    ++reading_;
+  else
+    call.schedule.take_turns(turns_, call.id);
   call.hold = client_.session_.hold();
   if (client_.shutdown_.begun()) call.schedule.stop(closed());
   if (!client_.join(call.member, {Tied::Kind::operation, call.id})) call.schedule.stop(scope_ended());
@@ -122,7 +128,20 @@ void BulkCalls::start(std::unique_ptr<BulkCall> owned) {
 // --- steps ---
 
 void BulkCalls::request_step(BulkCall& call) {
-  if (!std::exchange(call.step_is_due, true)) client_.session_.defer([this, &call] { step(call); });
+  if (!std::exchange(call.step_is_due, true))
+    client_.session_.defer([this, &call] {
+      step(call);
+      wake_waiting();
+    });
+}
+
+/// After a step, so that a call that has given back a turn can continue before younger ones.
+void BulkCalls::wake_waiting() {
+  for (const std::uint64_t id : turns_.take_woken()) {
+    BulkCall& call = *calls_.at(id);
+    call.schedule.resume();
+    request_step(call);
+  }
 }
 
 void BulkCalls::step(BulkCall& call) {

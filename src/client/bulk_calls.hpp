@@ -57,7 +57,7 @@ struct BulkCall {
 /// delivery of the session. Owned by `ClientCore`. [loop thread]
 class BulkCalls {
  public:
-  explicit BulkCalls(ClientCore& client) : client_(client) {}
+  explicit BulkCalls(ClientCore& client);
 
   /// [any thread] Returns the id of the call. `ids`: how many consecutive ones it needs.
   std::uint64_t submit(std::unique_ptr<BulkCall> call, std::uint64_t ids);
@@ -84,6 +84,7 @@ class BulkCalls {
   [[nodiscard]] core::Callback callback_of(BulkCall& call, std::uint64_t index);
   void stop(BulkCall& call, Error why);
   void cancel_running(BulkCall& call);
+  void wake_waiting();
   void wake_at(BulkCall& call, std::optional<TimePoint> time);
   void finish(BulkCall& call);
 
@@ -92,6 +93,7 @@ class BulkCalls {
   std::atomic<std::size_t> bytes_to_read_{0}, bytes_to_write_{0};
   std::unordered_map<std::uint64_t, std::unique_ptr<BulkCall>> calls_;
   std::size_t reading_ = 0;  // of `calls_`
+  batch::Turns turns_;       // of those that write
   std::set<std::pair<TimePoint, std::uint64_t>> wakes_;
   std::optional<TimePoint> grace_ends_;
 };

@@ -72,6 +72,7 @@ unit_test_files = files(
   # src/batch
   '../batch/combiner_test.cpp',
   '../batch/schedule_test.cpp',
+  '../batch/turns_test.cpp',
 )
 
 if grpc_enabled
