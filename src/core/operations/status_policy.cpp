@@ -89,7 +89,7 @@ constexpr Row outcomes[] = {
   // Both transports report most resets of a stream as INTERNAL. A proxy can send one without any answer of the node.
   {Source::grpc, internal, "The stream was reset",
                                                  Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
-  {Source::grpc, internal, "Received RST_STREAM",
+  {Source::grpc, internal, "*Received RST_STREAM",
                                                  Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
 
   // Other failures. Both transports say "larger than" for a message above a size limit of either side.

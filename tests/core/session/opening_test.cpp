@@ -42,7 +42,8 @@ TEST_CASE("A reset stream does not show that the shard is open") {
   core::Reply reset;
   reset.status = 13;
   reset.message =
-      GENERATE(as<std::string>{}, "The stream was reset: INTERNAL_ERROR", "Received RST_STREAM with error code 2");
+      GENERATE(as<std::string>{}, "The stream was reset: INTERNAL_ERROR", "Received RST_STREAM with error code 2",
+               "Stream removed (Received RST_STREAM with error code 2)");
   script.answer(script.expect(a_get), reset);
   script.wait(100ms);
   CHECK(script.expect(a_get).opens());
