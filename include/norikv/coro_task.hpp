@@ -164,12 +164,16 @@ class [[nodiscard]] Task {
   /// Awaiting a task twice terminates the process.
   auto operator co_await() && noexcept {
     struct Awaiter {
-      ~Awaiter() {
-        if (awaited != nullptr) awaited->forget_awaiter();
+      ~Awaiter() { unlink(); }
+      void unlink() const noexcept {
+        if (awaited != nullptr) std::exchange(awaited, nullptr)->forget_awaiter();
       }
       [[nodiscard]] bool await_ready() const noexcept { return task.promise().ended(); }
       bool await_suspend(std::coroutine_handle<> awaiter) const { return task.promise().await(task, awaiter, awaited); }
-      T await_resume() const { return task.promise().result(); }
+      T await_resume() const {
+        unlink();  // whoever receives the result may destroy the task, also on another thread
+        return task.promise().result();
+      }
       std::coroutine_handle<promise_type> task;
       mutable detail::Promise* awaited = nullptr;
     };
