@@ -102,13 +102,17 @@ void Schedule::resume() {
 bool Schedule::try_take_turn(Lane& lane, TimePoint now) {
   if (turns_ == nullptr || lane.running > 0) return true;
   const std::optional<TimePoint> again = turns_->take_or_wait(call_, lane.ready.front().shard, timeout_, now);
-  if (again) pause(lane, *again);
-  return !again;
+  if (!again) return true;
+  pause(lane, *again);
+  // Waiting for other calls says nothing about the cluster.
+  lane.quiet_since.reset();
+  if (running_.empty()) quiet_since_.reset();
+  return false;
 }
 
 const Schedule::Item* Schedule::try_start(std::size_t calls, TimePoint now) {
   if (resume_at_ && *resume_at_ <= now) resume();
-  // A call's share is at least one entry, so that it never waits for the end of another call.
+  // A call's share is at least one entry; `Turns` limits the number of calls.
   if (!running_.empty() && (running_.size() >= most_running_ / calls || running_bytes_ >= most_running_bytes_ / calls))
     return nullptr;
   const std::size_t spare = std::max<std::size_t>((access_ == Access::read ? spare_reads : spare_writes) / calls, 1);

@@ -23,6 +23,7 @@ std::optional<TimePoint> Turns::take_or_wait(Call call, std::uint32_t shard, Dur
 void Turns::stop_waiting(Call call, std::uint32_t shard) {
   shards_[shard].queue.waiting.erase(call);
   all_.waiting.erase(call);
+  freed_.insert(shard);  // the call may have been woken for a turn that it leaves unused
 }
 
 void Turns::on_success(std::uint32_t shard, Duration timeout, TimePoint now) {

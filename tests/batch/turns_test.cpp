@@ -106,13 +106,31 @@ TEST_CASE("Bulk calls that wait for a dead shard end together, and those of othe
   CHECK(calls.now == TimePoint{7500ms});
 }
 
-TEST_CASE("A bulk call that has ended is not woken") {
+TEST_CASE("A bulk call that has ended is not woken, and passes on a turn that it has not used") {
   batch::Turns turns{1};
   REQUIRE_FALSE(turns.take_or_wait(1, 0, 5s, {}));
   for (const batch::Turns::Call call : {4, 3, 2}) REQUIRE(turns.take_or_wait(call, 0, 5s, {}));
   turns.stop_waiting(2, 0);
   turns.give_back(0);
   CHECK(turns.take_woken() == std::vector<batch::Turns::Call>{3});
+  turns.stop_waiting(3, 0);
+  CHECK(turns.take_woken() == std::vector<batch::Turns::Call>{4});
+}
+
+TEST_CASE("A bulk call that has waited long for a turn still repeats a refused entry") {
+  batch::Turns turns{1};
+  Schedule schedule{batch::Access::write, {}, 5s, 100};
+  schedule.take_turns(turns, 2);
+  for (const std::uint32_t shard : {0U, 1U}) schedule.add({std::to_string(shard), ""}, shard, {});
+  schedule.on_result(schedule.try_start(1000, {})->index, {}, {});
+  REQUIRE_FALSE(turns.take_or_wait(1, 1, 5s, {}));
+  REQUIRE(schedule.try_start(1000, {}) == nullptr);
+  turns.give_back(1);
+  const TimePoint later{10s};
+  Error refusal;
+  refusal.code = ErrorCode::overloaded;
+  schedule.on_result(schedule.try_start(1000, later)->index, tl::make_unexpected(refusal), later);
+  CHECK(schedule.progress().failed == 0);
 }
 
 }  // namespace norikv::turns_test
