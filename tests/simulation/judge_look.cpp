@@ -54,7 +54,8 @@ bool Judge::reads_anew(const OperationRecord& operation) const {
 // The key is read first, and again only if certainly nothing was written and the earlier read may be stale.
 void Judge::check_look(const OperationRecord& operation) const {
   if (operation.attempts.empty() || !operation.attempts.back().is_write()) return;
-  if (operation.outcome_unknown())
+  // After a lost retry `stage_of` calls every read a look, also the read-back that an earlier attempt still requires.
+  if (operation.outcome_unknown() && !operation.written()->refuted())
     fail("look", operation, "it reads its key again although a write of it may be applied");
   const Meaning& refusal = operation.attempts.back().meaning;
   const bool mismatch = operation.looks == Looks::update && refusal.code == ErrorCode::precondition_failed &&
