@@ -205,7 +205,7 @@ void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32
                                Change& change) {
   std::int32_t& last = nodes_[node].claims[shard];
   const std::int32_t before = std::exchange(last, claim);
-  if (before == claim) return;
+  if (before == claim && (claim != static_cast<std::int32_t>(node) || !has_returned_to(node, shard))) return;
   if (!std::exchange(shards_[shard].view.listed, true)) snapshots_.set_shard(shard, shards_[shard].view);
   if (shards_[shard].changed > arrived) return;  // newer information came while this slice was pending
   if (claim >= 0) {
@@ -214,6 +214,16 @@ void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32
     // The node has withdrawn its claim. A first view without a leader withdraws nothing.
     set_leader(shard, -1, LeaderSource::view, arrived, change);
   }
+}
+
+/// A leadership that moves away and back between two views changes no claim. The believed leader is then outdated if
+/// it does not claim the shard, and both nodes have sent a view since.
+bool ClusterState::has_returned_to(std::size_t node, std::uint32_t shard) const {
+  const std::optional<std::size_t> believed = known_leader(shard);
+  if (!believed || believed == node) return false;
+  const TimePoint since = nodes_[node].pending->previous_view;  // the current one may have been in transit
+  return shards_[shard].changed < since && since < nodes_[*believed].view.last_view && lists(*believed, shard) &&
+         !claims_to_lead(*believed, shard);
 }
 
 void ClusterState::forget_unconfirmed(std::size_t node, PendingView& pending, std::size_t& left, Change& change) {

@@ -64,6 +64,19 @@ TEST_CASE("In the beginning nothing is known") {
   CHECK(cluster.state.nodes_up() == 0);
 }
 
+TEST_CASE("A leadership that moves away and back between two views is corrected by the views") {
+  Cluster cluster;
+  const bool stays = GENERATE(false, true);
+  cluster.show(0, {{1, "node0"}});
+  cluster.show(1, {{1, stays ? "node1" : ""}});
+  cluster.answer(1, 1, cluster.tick());
+  cluster.show(0, {{1, "node0"}});
+  cluster.show(1, {{1, stays ? "node1" : ""}});
+  REQUIRE(cluster.leader(1) == 1);
+  cluster.show(0, {{1, "node0"}});
+  CHECK(cluster.leader(1) == (stays ? 1 : 0));
+}
+
 TEST_CASE("A view makes its node known and its claims believed") {
   Cluster cluster;
   const auto change = cluster.show(0, {{1, "node0"}, {2, ""}});
