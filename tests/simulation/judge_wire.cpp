@@ -447,7 +447,11 @@ void Judge::check_hedge(const OperationRecord& operation, std::size_t node) cons
   if (first->node == node) fail("beside", operation, "it asks " + address_of_node(node) + " twice at once");
   // Once two requests have overlapped, the successor of either may start immediately.
   for (std::size_t i = 1; i < step.size(); ++i) {
-    if (!step[i - 1].ended || *step[i - 1].ended > step[i].started) return;
+    const AttemptRecord& earlier = step[i - 1];
+    if (!earlier.ended || *earlier.ended > step[i].started) return;
+    // A blocked loop starts the second request and then gives up an opening one, at the same time.
+    const bool was_due = *earlier.ended > earlier.started + std::max(least, retry.attempt_timeout);
+    if (earlier.runs_on && was_due && *earlier.ended == step[i].started) return;
   }
   // The shard's leader has changed since the first request started.
   const bool moved = std::ranges::any_of(
