@@ -69,6 +69,12 @@ def finish(process):
     return numbers(process.communicate(timeout=600)[0])
 
 
+def create_counter(address):
+    """Returns its value. The server has no condition for a missing key, so two writers could both create it."""
+    finish(start(address, "update", 1, "first"))
+    return finish(start(address, "counter"))["succeeded"]
+
+
 class Writers(unittest.TestCase):
     def lost(self, address, *options):
         """How many puts of three writers have succeeded and are not there after all have ended."""
@@ -92,7 +98,7 @@ class Writers(unittest.TestCase):
 
     def count(self, address, *options):
         """How many updates of three writers have succeeded, how many may have, and what the counter counts."""
-        before = finish(start(address, "counter"))["succeeded"]
+        before = create_counter(address)
         writers = [start(address, *options, "update", UPDATES, name) for name in PROGRAMS]
         reports = [finish(process) for process in writers]
         self.assertEqual([each["failed"] for each in reports], [0, 0, 0])
@@ -120,7 +126,7 @@ class Writers(unittest.TestCase):
         """a crowd of clients that fight for one key counts each success, and ends in time"""
         clients, seconds = (1000, 60) if ROUNDS > 2 else (100, 10)
         with serving() as address:
-            before = finish(start(address, "counter"))["succeeded"]
+            before = create_counter(address)
             crowd = finish(start(address, "--h2", "fight", clients, seconds))
             counted = finish(start(address, "counter"))["succeeded"] - before
         print(f"{clients} clients, {seconds} s: {crowd}, counted {counted:.0f}")
