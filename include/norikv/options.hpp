@@ -53,7 +53,7 @@ struct WriteOptions {
   bool combine = false;
 };
 
-/// Preset for high write throughput: `options.writes = norikv::pipelined`. Up to about 40 times the rate of the
+/// Preset for high write throughput: `options.writes = norikv::pipelined`. About 40 times the rate of the
 /// default with NoriKV 0.1.0, which takes 150 ms for a write. Writes of one key keep their order, those of different
 /// keys do not.
 inline constexpr WriteOptions pipelined{.in_flight_per_shard = 256, .queued_per_shard = 4096};
