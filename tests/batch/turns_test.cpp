@@ -102,7 +102,7 @@ TEST_CASE("Bulk calls for many shards together use at most their share of the cl
 TEST_CASE("Bulk calls that wait for a dead shard end together, and those of other shards succeed") {
   Calls calls{.count = 800, .entries = 1, .dead_shards = GENERATE(1U, 4U)};
   calls.run();
-  CHECK(calls.succeeded == 200 * (4 - calls.dead_shards));
+  CHECK(calls.succeeded == std::size_t{200} * (4 - calls.dead_shards));
   CHECK(calls.now == TimePoint{7500ms});
 }
 
