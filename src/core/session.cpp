@@ -9,7 +9,7 @@
 // The life cycle of an operation, from top to bottom. The other files of `Session` have the details of each step.
 namespace norikv::core {
 
-// --- 1. wait for its turn ---
+// --- 1. enter, and wait for earlier writes ---
 
 void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   const OpId id = request.id;
@@ -19,13 +19,17 @@ void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
     return fail(id, ErrorCode::closed, "the client is closed; the operation ended", now);
   env_.counters.operations.submitted.add();
   if (op.request().deadline <= now) return fail(id, ErrorCode::deadline_exceeded, "out of time", now);
-  op.timers.deadline =
-      env_.timers.schedule(op.request().deadline, {TimerKind::operation_deadline, static_cast<std::uint64_t>(id)});
+  set_deadline_timer(op);
   if (op.writes())
-    await_turn(op, now);
+    enter_lane(op, now);
   else
     advance(op, now);
   run(now);
+}
+
+void Session::set_deadline_timer(Operation& op) {
+  op.timers.deadline =
+      env_.timers.schedule(op.request().deadline, {TimerKind::operation_deadline, static_cast<std::uint64_t>(op.id())});
 }
 
 /// Processes all work that an input has made ready, until none is left.
@@ -37,10 +41,10 @@ void Session::run(TimePoint now) {
       open_stream(streams_.take_due(), now);
     } else if (const std::optional<std::uint32_t> lane = writes_.take_changed()) {
       start_writes(*lane, now);
-    } else if (const std::optional<Calls::Turn> turn = calls_.next_turn(now)) {
-      Operation& op = *operations_.find(turn->operation);
+    } else if (const std::optional<Calls::Grant> grant = calls_.next_grant(now)) {
+      Operation& op = *operations_.find(grant->operation);
       op.leave_queue();
-      advance(op, now, turn->node);
+      advance(op, now, grant->node);
     } else if (const std::optional<std::uint32_t> shard = search_.take_changed()) {
       update_search(*shard, now);
     } else if (Operation* const op = operations_.next()) {
@@ -63,6 +67,7 @@ void Session::run(TimePoint now) {
 void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at) {
   env_.timers.cancel(op.timers.wake);
   leave_queue(op);  // it waits for one thing at a time
+  postpone_deadline(op.request(), now);
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
   // Checked before routing, which marks the chosen node as tried.
@@ -70,7 +75,7 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   if (op.stage_effect() == Effect::write) {
     const auto waited = admitted_at ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
     const step::Send next = op.write.on_ready_to_send(write_context(now), waited);
-    if (next.not_before) return pause(op, *next.not_before, Waits::turn);
+    if (next.not_before) return pause(op, *next.not_before, Waits::lane);
     if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
   }
   const Router::Target target = router_.next_target(op, now, admitted_at);
@@ -89,8 +94,8 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   leave_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
   if (router_.must_wait(op, node)) return await_opening(op, now);
-  const bool has_turn = admitted_at == node || !calls_.has_queue(node);
-  if (!has_turn || !calls_.has_slot(node, now)) {
+  const bool is_next = admitted_at == node || !calls_.has_queue(node);
+  if (!is_next || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
     return calls_.enqueue(node, op.id(), op.shard());
   }
@@ -108,7 +113,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   call.method = op.method();
   call.payload = op.payload();
   call.decided = now;
-  call.latest = request.deadline;
+  call.latest = request.clock_stopped ? request.deadline + server::longest_opening : request.deadline;
   call.deadline = op.attempt_deadline(env_.options.retry, now);
   call.suffix = op.suffix(dialect);
   if (request.trace) {
@@ -127,7 +132,12 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
     call.metadata.emplace_back(tokens_.metadata_key(), token.value);
     record.token = token.generation;
   }
-  call.id = calls_.add(record, op.repeatable());
+  record.bytes = call.payload->size();
+  record.deadline = call.deadline;
+  record.latest = call.latest;
+  record.clock_stopped = stalls_.stopped_for_link(node, now);
+  stalls_.link(node).on_message();
+  call.id = calls_.add(record, op.may_be_resent());
   if (record.opens) openings_.watch(node, request.shard, call.id, now);
   op.in_flight.add(call.id);
   op.wait_for(Waits::answer);
@@ -141,6 +151,8 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
 void Session::on_reply(Reply&& reply, TimePoint now) {
   const std::optional<CallRecord> call = calls_.take(reply.id);
   if (!call) return;
+  stalls_.link(call->node).on_reply(call->bytes + (reply.body ? reply.body->size() : 0), now - call->started);
+  if (reply.status == 0) stalls_.on_answer(call->shard);
   if (call->opens) {
     openings_.end(call->node, call->shard);
     resume_opening_waiters(call->shard);
@@ -153,6 +165,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
     op->in_flight.remove(reply.id);
+    postpone_deadline(op->request(), now);
     handle_reply(*op, *call, reply, now);
   } else {
     handle_abandoned_reply(*call, reply, now);
@@ -192,7 +205,8 @@ void Session::pause(Operation& op, TimePoint until, Waits waits) {
 
 // --- 6. finish ---
 
-/// The only function that completes an operation. `ClientCore::deliver` calls the user after the input has returned.
+/// The only function that completes an operation of the session. `ClientCore::deliver` calls the user after the input
+/// has returned.
 void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   const Operations::Taken taken = operations_.take(id);
   if (taken.empty()) return;

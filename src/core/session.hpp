@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <memory_resource>
 #include <optional>
@@ -20,6 +21,8 @@
 #include "core/cluster/streams.hpp"
 #include "core/cluster/topology.hpp"
 #include "core/environment.hpp"
+#include "core/flow/capacity.hpp"
+#include "core/flow/stall_clock.hpp"
 #include "core/operations/observer_feed.hpp"
 #include "core/operations/operations.hpp"
 #include "core/operations/retry_budget.hpp"
@@ -59,6 +62,9 @@ class Session {
   void release(Operations::Hold hold) { operations_.release(hold); }
   /// Delivers the error of an operation that was rejected before `submit`.
   void refuse(Callback callback, Error error, OperationKind kind, TimePoint now);
+  /// Delivers the result of an operation or a wait that has ended outside the session.
+  void deliver(Completion completion) { env_.out.deliveries.emplace_back(std::move(completion)); }
+  void deliver(ReadyResult result) { env_.out.deliveries.emplace_back(std::move(result)); }
   /// Delivers `task` after all pending deliveries.
   void defer(Task task) { env_.out.deliveries.emplace_back(Deferred{std::move(task)}); }
   /// The reply to a `Decide`: the update function's result, or why it is invalid.
@@ -73,6 +79,18 @@ class Session {
   /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the grace period.
   void close(Duration grace, TimePoint now);
 
+  // Flow control (session_stalls.cpp). Unless the driver starts the stall clock, it never stops.
+  [[nodiscard]] Capacity& capacity() { return capacity_; }
+  [[nodiscard]] const StallClock& stall_clock() const { return stalls_; }
+  void start_stall_clock(TimePoint now) { stalls_.start(now); }
+  using TrafficSource = std::function<LinkTraffic(const std::string& address)>;
+  /// Call it at `StallClock::next_check`.
+  void check_stalls(const TrafficSource& traffic_of, TimePoint now);
+  /// Moves a deadline that runs on the stall clock. True if the request has such a deadline, and time is left.
+  bool postpone_deadline(Request& request, TimePoint now) const;
+  /// The answer to `TransportSink::postpone_timeout`.
+  [[nodiscard]] std::optional<TimePoint> postpone_timeout(CallId id, TimePoint now);
+
   // Outputs.
   /// The result is valid until the next call.
   [[nodiscard]] std::span<Action> take_actions() { return env_.out.take_actions(); }
@@ -83,6 +101,9 @@ class Session {
   [[nodiscard]] Ticket* undecided(OpId id);
   /// The error that the operation would have if it ended now; none if it has ended.
   [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why);
+  /// The shard's operation that was submitted first; none if it has none.
+  [[nodiscard]] std::optional<OpId> oldest_operation(std::uint32_t shard);
+  [[nodiscard]] bool has_operations() const { return operations_.size() > 0; }
   /// Whether any callback is outstanding.
   [[nodiscard]] bool busy() const;
   /// Whether this token request is still needed.
@@ -109,6 +130,7 @@ class Session {
 
  private:
   // session.cpp: an operation from its start to its end
+  void set_deadline_timer(Operation& op);
   void run(TimePoint now);
   void advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at = {});
   void send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at = {});
@@ -160,8 +182,8 @@ class Session {
   void on_opening_timer(CallId id, TimePoint now);
   void explain_opening(std::uint32_t shard, Error& error) const;
 
-  // session_writes.cpp: the turns of writes, and the steps that their `WriteFsm` returns
-  void await_turn(Operation& op, TimePoint now);
+  // session_writes.cpp: the lanes of writes, and the steps that their `WriteFsm` returns
+  void enter_lane(Operation& op, TimePoint now);
   void start_writes(std::uint32_t lane, TimePoint now);
   void leave_place(const Place& place, bool outcome_unknown, TimePoint now);
   void on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now);
@@ -207,6 +229,8 @@ class Session {
   Calls calls_;
   Openings openings_;
   Router router_;
+  Capacity capacity_;
+  StallClock stalls_;
   WritePipeline writes_;
   Confirmer confirmer_;
   LeaderSearch search_;

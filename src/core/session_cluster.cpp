@@ -21,6 +21,8 @@ void Session::open_stream(const Streams::Due& due, TimePoint now) {
 void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   const std::optional<std::size_t> node = streams_.node_of(id);
   if (!node) return;
+  constexpr std::size_t entry_bytes = 64;  // more than a node or a shard takes in the message
+  stalls_.link(*node).on_message((view.nodes.size() + view.shards.size()) * entry_bytes);
   tokens_.on_accepted(streams_.token(*node));
   // Only the first view of a stream shows that the token is still accepted.
   const bool had_refused = !streams_.is(*node, ConnectionState::connected) && readiness_.on_accepted(*node);

@@ -15,7 +15,8 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       calls_(env_, topology_.cluster().index_count()),
       openings_(env_),
       router_(env_, topology_.cluster(), calls_, openings_),
-      writes_(options.writes, env_.timers, &env_.memory),
+      capacity_(options.limits),
+      writes_(options.writes, env_.timers, capacity_, &env_.memory),
       confirmer_(env_, topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
@@ -125,6 +126,14 @@ std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_
   if (code == ErrorCode::deadline_exceeded) explain_opening(op->shard(), error);
   op->write.explain(error);
   return error;
+}
+
+std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
+  std::optional<OpId> oldest;
+  operations_.for_each_of_shard(shard, [&](const Operation& op) {
+    if (!op.is_probe()) oldest = op.id();  // the newest is visited first
+  });
+  return oldest;
 }
 
 bool Session::busy() const {

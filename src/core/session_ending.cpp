@@ -102,8 +102,9 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
 }
 
 void Session::on_deadline(OpId id, TimePoint now) {
-  const Operation* const op = operations_.find(id);
+  Operation* const op = operations_.find(id);
   if (op == nullptr) return;
+  if (postpone_deadline(op->request(), now)) return set_deadline_timer(*op);
   std::string why = "out of time";
   if (op->waits() == Waits::token && !tokens_.failure().empty()) why += "; " + tokens_.failure();
   if (const Duration late = now - op->request().deadline; late >= noticeable_delay)

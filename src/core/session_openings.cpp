@@ -28,6 +28,7 @@ void Session::resume_opening_waiters(std::uint32_t shard) {
 void Session::on_opening_timer(CallId id, TimePoint now) {
   const CallRecord call = calls_.at(id);
   if (!call.runs_on()) return;
+  if (stalls_.is_transferring(call.node, now)) return openings_.watch(call.node, call.shard, id, now);
   const ClusterState& cluster = topology_.cluster();
   const bool is_needed = cluster.present(call.node) && !cluster.has_opened(call.node, call.shard);
   if (is_needed)

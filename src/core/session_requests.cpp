@@ -13,6 +13,7 @@ void Session::schedule_second(Operation& op, TimePoint now) {
 /// A search tries the next node, a replica read another replica, and any other read the shard's new leader. A write is
 /// never in flight twice: its request is cancelled, which leads to a retry.
 void Session::send_second(Operation& op, TimePoint now) {
+  postpone_deadline(op.request(), now);
   if (!op.in_flight.any() || op.in_flight.two() || op.request().deadline <= now) return;
   if (!may_send(op, now)) return schedule_second(op, now);
   Counters& counters = env_.counters;

@@ -3,7 +3,7 @@
 
 #include "core/session.hpp"
 
-// Gives writes their turn, passes events to their `WriteFsm`, and executes the steps that it returns.
+// Queues writes in their lane, passes events to their `WriteFsm`, and executes the steps that it redequeued.
 namespace norikv::core {
 namespace {
 
@@ -14,11 +14,11 @@ std::string advice(const WriteOptions& options) {
 
 }  // namespace
 
-// --- turns ---
+// --- lanes ---
 
-void Session::await_turn(Operation& op, TimePoint now) {
+void Session::enter_lane(Operation& op, TimePoint now) {
   const OpId id = op.id();
-  const WritePipeline::Write waiting{id, op.request().place(), op.request().deadline, op.request().share()};
+  const WritePipeline::Write waiting{id, op.request().place(), op.request().deadline, op.request().is_exclusive()};
   switch (writes_.enter(waiting, now)) {
     case WritePipeline::Entry::started:
       return execute(op, op.write.start(write_context(now)), now);
@@ -37,12 +37,12 @@ void Session::await_turn(Operation& op, TimePoint now) {
 }
 
 void Session::start_writes(std::uint32_t lane, TimePoint now) {
-  const WritePipeline::Turns turns = writes_.take_ready(lane, now);
-  for (const OpId id : turns.started) {
+  const WritePipeline::Dequeued dequeued = writes_.take_ready(lane, now);
+  for (const OpId id : dequeued.started) {
     Operation& op = *operations_.find(id);
     execute(op, op.write.start(write_context(now)), now);
   }
-  for (const OpId id : turns.late) {
+  for (const OpId id : dequeued.late) {
     const Operation& op = *operations_.find(id);
     Error error =
         op.error(ErrorCode::overloaded, "the write waited in this shard's queue until too little time was left");
@@ -91,7 +91,7 @@ void Session::execute(Operation& op, WriteStep&& next, TimePoint now) {
     if (op.stage() == Stage::request) op.retries.forget_ambiguous();
     if (op.write.confirms()) op.set_reason(AttemptReason::confirm);
     if (!to_send->not_before) return operations_.resume(op);
-    pause(op, *to_send->not_before, op.stage() == Stage::read_back ? Waits::pause : Waits::turn);
+    pause(op, *to_send->not_before, op.stage() == Stage::read_back ? Waits::pause : Waits::lane);
   } else if (auto* const decide = std::get_if<Decide>(&next)) {
     op.wait_for(Waits::decision);
     env_.out.deliveries.emplace_back(std::move(*decide));

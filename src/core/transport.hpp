@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -38,11 +39,32 @@ struct Call {
   std::string suffix;     ///< A few bytes that are appended to `payload` for this node.
   TimePoint deadline{};   ///< Assumes sending at `decided`; the driver adds any delay since then.
   TimePoint decided{};    ///< When the session created the call.
-  TimePoint latest{};     ///< The operation's deadline, an upper bound for `deadline`.
+  TimePoint latest{};     ///< An upper bound for `deadline`, however often it is postponed.
   Metadata metadata;      ///< Lower-case ASCII keys.
   /// The call times out already then if it still waits for a connection. Set by the driver.
   TimePoint connect_by = TimePoint::max();
+
+  /// The deadline that the server is told. It must not end a call whose timeout the client has postponed.
+  [[nodiscard]] TimePoint server_deadline() const { return std::max(deadline, latest); }
 };
+
+/// The kernel's counters for the open connections to one node; all zero where it provides none.
+struct LinkTraffic {
+  std::uint64_t received = 0;
+  std::uint64_t acknowledged = 0;  ///< The bytes that the peer's kernel has acknowledged.
+  bool sending = false;            ///< A send buffer has unsent bytes.
+
+  template <class Counters>
+  void add(const std::optional<Counters>& connection) {
+    if (!connection || connection->estimated) return;
+    received += connection->received;
+    acknowledged += connection->acknowledged;
+    sending = sending || connection->sending;
+  }
+};
+
+/// About what the headers and frames of one call add to its messages on the wire.
+inline constexpr std::size_t framing_bytes = 256;
 
 /// How a call ended. Every call that was started ends with exactly one reply, cancelled ones included.
 struct Reply {
@@ -149,6 +171,9 @@ class TransportSink {
   virtual void on_view(WatchId id, wire::LeaderView view) = 0;
   /// The last event of a stream. Called exactly once for every started stream, including cancelled ones.
   virtual void on_stream_end(StreamEnd end) = 0;
+  /// A call has reached its deadline. Returns a later one, or none if it times out now. This question comes from inside
+  /// `Transport::advance_to`, so the answer must not call the transport.
+  [[nodiscard]] virtual std::optional<TimePoint> postpone_timeout(CallId, TimePoint) { return std::nullopt; }
 
  protected:
   ~TransportSink() = default;
@@ -167,6 +192,7 @@ class Transport {
   virtual void cancel(WatchId id) = 0;
   /// Whether a stream that has delivered a view is on a connection that gets no new requests, as after a GOAWAY.
   [[nodiscard]] virtual bool is_draining(WatchId id) const = 0;
+  [[nodiscard]] virtual LinkTraffic traffic(const std::string& address) const = 0;
   /// Keeps connections to these nodes and drops those to all others once their calls have ended.
   virtual void retain(const std::vector<std::string>& addresses) = 0;
   /// Replaces all connections by ones with this TLS material. Calls and streams in flight finish on the old ones.

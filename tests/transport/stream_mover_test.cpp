@@ -17,6 +17,7 @@ constexpr WatchId known{70}, first{1}, second{2}, third{3};
 
 /// A mover with one stream, on a transport that only records.
 struct Moving : core::Transport {
+  [[nodiscard]] core::LinkTraffic traffic(const std::string&) const override { return {}; }
   Moving() { mover.watch(known, "a:1", {{"authorization", "old"}}); }
 
   /// Whether the view is passed on.

@@ -27,7 +27,7 @@ std::string Operation::suffix(Dialect dialect) const {
 }
 
 TimePoint Operation::attempt_deadline(const RetryOptions& retry, TimePoint now) const {
-  if (!repeatable()) return request_.deadline;
+  if (!may_be_resent()) return request_.deadline;
   Duration limit = retry.attempt_timeout;
   // On a slow server every repetition would take as long again.
   if (request_.may_apply_twice && stage_effect() == Effect::write)
@@ -47,7 +47,7 @@ Phase Operation::phase() const {
       return Phase::backing_off;
     case Waits::answer:
       return Phase::sent;
-    case Waits::turn:
+    case Waits::lane:
     case Waits::decision:
     case Waits::slot:
       break;

@@ -19,7 +19,7 @@ namespace norikv::core {
 
 /// What an operation waits for. A slow earlier request of it may be in flight meanwhile.
 enum class Waits : std::uint8_t {
-  turn,      ///< Its turn among the writes.
+  lane,      ///< Earlier writes of its shard or key, or the interval between two writes.
   decision,  ///< The result of the user's update function.
   token,
   leader,   ///< The result of a leader search.
@@ -40,6 +40,7 @@ class Operation {
   Operation(Request&& request, Callback&& callback);
 
   [[nodiscard]] const Request& request() const { return request_; }
+  [[nodiscard]] Request& request() { return request_; }
   [[nodiscard]] OpId id() const { return request_.id; }
   [[nodiscard]] std::uint32_t shard() const { return request_.shard; }
   [[nodiscard]] bool is_probe() const { return (static_cast<std::uint64_t>(id()) & probe_id_bit) != 0; }
@@ -55,7 +56,7 @@ class Operation {
   [[nodiscard]] std::string suffix(Dialect dialect) const;
   [[nodiscard]] Effect stage_effect() const { return effect_of(method()); }
   /// Whether the request is safe to send twice.
-  [[nodiscard]] bool repeatable() const { return stage_effect() == Effect::read || request_.repeatable(); }
+  [[nodiscard]] bool may_be_resent() const { return stage_effect() == Effect::read || request_.may_be_resent(); }
   /// Of a request that is sent now.
   [[nodiscard]] TimePoint attempt_deadline(const RetryOptions& retry, TimePoint now) const;
   /// Why the next request is sent, for the observer.
@@ -95,7 +96,7 @@ class Operation {
  private:
   Callback callback_;
   AttemptReason reason_ = AttemptReason::first;
-  Waits waits_ = Waits::turn;
+  Waits waits_ = Waits::lane;
   std::optional<std::size_t> queued_at_;
 
   friend class Operations;

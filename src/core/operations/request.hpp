@@ -17,7 +17,7 @@
 #include "core/operations/consistency.hpp"
 #include "core/operations/status_policy.hpp"
 #include "core/writes/conditional.hpp"
-#include "core/writes/write_pipeline.hpp"
+#include "core/writes/place.hpp"
 #include "wire/wire.hpp"
 
 namespace norikv::core {
@@ -42,6 +42,8 @@ struct Request {
   Ticket ticket;  ///< Its reserved capacity.
   TimePoint submitted{};
   TimePoint deadline{};
+  /// Set if the timeout runs on the shard's `StallClock`: how long that had been stopped when `deadline` was computed.
+  std::optional<Duration> clock_stopped;
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
   /// An entry of a bulk call, or a group of combined writes, continues what the client has accepted earlier, so it may
@@ -51,7 +53,9 @@ struct Request {
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
   /// Whether it may be sent again after an attempt with an unknown outcome.
-  [[nodiscard]] bool repeatable() const { return effect() == Effect::read || has_idempotency_key || may_apply_twice; }
+  [[nodiscard]] bool may_be_resent() const {
+    return effect() == Effect::read || has_idempotency_key || may_apply_twice;
+  }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
@@ -63,9 +67,7 @@ struct Request {
     return (method == wire::Method::put || method == wire::Method::remove) && !has_condition() && !user_idempotency_key;
   }
   /// Administration needs its lane exclusively, because it can lose writes that are in flight.
-  [[nodiscard]] WritePipeline::Share share() const {
-    return wire::is_admin(method) ? WritePipeline::Share::all : WritePipeline::Share::one;
-  }
+  [[nodiscard]] bool is_exclusive() const { return wire::is_admin(method); }
   /// Whether only a leader answers it with success, which makes success a proof of leadership.
   [[nodiscard]] bool proves_leader() const {
     return effect() == Effect::write || (!consistency_text && needs_leader(consistency));

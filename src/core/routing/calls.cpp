@@ -73,13 +73,13 @@ void Calls::end_trial(CallId id) {
 
 // --- requests ---
 
-CallId Calls::add(CallRecord call, bool repeatable) {
+CallId Calls::add(CallRecord call, bool may_be_resent) {
   Node& node = nodes_[call.node];
   ++node.in_flight;
   if (Breaker& breaker = breakers_[call.node]; breaker.state() != Breaker::State::closed) {
     // A request that can't be retried has no attempt timeout. As a trial it would block other trials for too long.
-    call.trial = repeatable;
-    if (repeatable) {
+    call.trial = may_be_resent;
+    if (may_be_resent) {
       ++node.trials;
       breaker.on_sent(call.started);
     }
@@ -163,7 +163,7 @@ std::vector<OpId> Calls::take_queued(const std::unordered_set<std::uint32_t>& sh
   return operations;
 }
 
-std::optional<Calls::Turn> Calls::next_turn(TimePoint now) {
+std::optional<Calls::Grant> Calls::next_grant(TimePoint now) {
   while (!changed_.empty()) {
     const std::size_t index = changed_.back();
     Node& node = nodes_[index];
@@ -173,7 +173,7 @@ std::optional<Calls::Turn> Calls::next_turn(TimePoint now) {
       const OpId next = node.queue.front().id;
       node.queue.pop_front();
       update_queue_gauge(index);
-      return Turn{next, index};
+      return Grant{next, index};
     }
     changed_.pop_back();
     if (!node.queue.empty() && !node.settling.empty())

@@ -35,6 +35,10 @@ struct CallRecord {
   std::optional<Place> place{};  ///< Held by an abandoned write until the request completes.
   Role role = Role::unknown;     ///< Of the node, when the request was sent.
   bool opens = false;            ///< It may be opening its shard: see `Openings`.
+  std::size_t bytes = 0;         ///< Of its payload.
+  TimePoint deadline{};          ///< As in its `Call`, and postponed since.
+  TimePoint latest{};            ///< As in its `Call`.
+  Duration clock_stopped{};      ///< How long its link's `StallClock` had been stopped when `deadline` was computed.
 
   /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.
   [[nodiscard]] bool runs_on() const { return opens && effect_of(method) == Effect::read; }
@@ -76,9 +80,15 @@ class Calls {
   [[nodiscard]] bool on_timeout(std::size_t node) { return ++nodes_[node].timeouts >= 2; }
 
   // Requests.
-  /// Registers a request, which occupies a slot. `repeatable`: it may be retried if it gets no answer.
-  CallId add(CallRecord call, bool repeatable);
+  /// Registers a request, which occupies a slot. `may_be_resent`: it may be retried if it gets no answer.
+  CallId add(CallRecord call, bool may_be_resent);
   [[nodiscard]] const CallRecord& at(CallId id) const { return calls_.at(id); }
+  [[nodiscard]] CallRecord& at(CallId id) { return calls_.at(id); }
+  [[nodiscard]] bool has_in_flight(std::size_t node) const { return nodes_[node].in_flight > 0; }
+  template <class Visit>
+  void for_each(Visit visit) const {
+    for (const auto& [id, call] : calls_) visit(call);
+  }
   /// Removes a completed request and frees its slot; none if the id is unknown.
   [[nodiscard]] std::optional<CallRecord> take(CallId id);
   /// Asks the transport to cancel the request. A reply still follows.
@@ -99,11 +109,11 @@ class Calls {
   /// Removes and returns the operations of these shards from all queues, in order.
   [[nodiscard]] std::vector<OpId> take_queued(const std::unordered_set<std::uint32_t>& shards);
   /// A queued operation for which a slot has become free.
-  struct Turn {
+  struct Grant {
     OpId operation{};
     std::size_t node = 0;
   };
-  [[nodiscard]] std::optional<Turn> next_turn(TimePoint now);
+  [[nodiscard]] std::optional<Grant> next_grant(TimePoint now);
   /// A slot may have become free.
   void mark_changed(std::size_t node) { changed_.push_back(node); }
 
@@ -137,7 +147,7 @@ class Calls {
   std::pmr::unordered_map<CallId, CallRecord> calls_;
   std::vector<Node> nodes_;           // by index, including absent nodes
   std::vector<Breaker> breakers_;     // by index
-  std::vector<std::size_t> changed_;  // nodes whose queue `next_turn` must check
+  std::vector<std::size_t> changed_;  // nodes whose queue `next_grant` must check
   std::uint64_t next_call_ = 1;
 };
 

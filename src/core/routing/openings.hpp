@@ -28,6 +28,7 @@ class Openings {
     openings_.erase({shard, node});
   }
 
+  [[nodiscard]] bool empty() const { return openings_.empty(); }
   [[nodiscard]] bool has(std::size_t node, std::uint32_t shard) const { return openings_.contains({shard, node}); }
   [[nodiscard]] std::vector<CallId> calls() const {
     std::vector<CallId> calls;

@@ -111,7 +111,7 @@ bool Router::hangs_at_old_leader(const Operation& op) const {
 }
 
 std::optional<Duration> Router::second_request_after(const Operation& op) const {
-  if (!op.repeatable() || op.in_flight.two()) return std::nullopt;
+  if (!op.may_be_resent() || op.in_flight.two()) return std::nullopt;
   const RetryOptions& retry = env_.options.retry;
   if (hangs_at_old_leader(op)) return std::max(retry.moved_patience, min_moved_patience);
   if (op.stage_effect() == Effect::write || (op.route.wants_leader() && !op.route.searching())) return std::nullopt;

@@ -79,8 +79,9 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   const bool has_waited = left < context.now - request_.submitted;
   if (has_waited && !may_be_applied() && context.pipeline.is_too_late(lane, left)) return {request_.deadline};
 
-  // The writes of a shard keep an interval. One that has used its interval to read again is next, even if another has
-  // been sent since, because the read-back detects a loss.
+  // The write requests of a shard are sent an interval apart. A write that has spent its interval on reading the key
+  // again (below) does not wait for a second one. If another write was sent meanwhile, the two may collide, which is
+  // acceptable only if read-backs detect the loss.
   const TimePoint earliest = context.pipeline.next_send(lane);
   const bool is_next =
       reserved_until_ && (context.env.options.writes.confirm != Confirm::never || earliest == reserved_until_);
@@ -91,8 +92,8 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   }
   delayed_since_.reset();
 
-  // A key that only this client compares may have changed while the write waited. It is not read again after a wait
-  // that would only follow again: for a slot at a busy node, or for a second interval.
+  // If only this client checks the condition, the key may have changed while the write waited, so it is read again.
+  // That is skipped if the write would then have to wait once more: for a slot at a busy node, or for an interval.
   const bool is_stale = request_.only_client_checks() && context.now - read_at_ > server::read_stays_fresh;
   const bool would_wait_again = waited == Waited::for_slot || (reserved_until_ && !is_next);
   if (!is_stale || would_wait_again) return {};                       // send it now
@@ -114,7 +115,8 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
   applies_until_ = {};
   if (!is_of_key(request_.method)) return answer;  // vectors and administration are not confirmed
   const Version version = std::get<Version>(answer);
-  context.pipeline.observe(request_.place().lane, context.confirmer.earliest_arrival(call, context.now) - call.started);
+  context.pipeline.on_acknowledged(request_.place().lane, call.started,
+                                   context.confirmer.earliest_arrival(call, context.now) - call.started);
   if (context.confirmer.proves_reliable(call.node, version)) context.pipeline.on_reliable_server();
   if (unreadable_ || context.confirmer.trusts(call.node)) {
     context.confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,
@@ -282,7 +284,7 @@ Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdic
 Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry) {
   history_.unknown_outcome = verdict;
   applies_until_ = context.now + context.env.options.writes.lane_settle;
-  if (!request_.repeatable() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
+  if (!request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
 
   // NoriKV 0.1.0 records an idempotency key only when it answers, so it would apply the retry too, over what others
   // have written since. Unless the server compares versions, the key is read first.

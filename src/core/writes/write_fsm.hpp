@@ -37,7 +37,7 @@ struct Fail {
 /// What the session does next for a write. `Decide`: run the user's update function. `Success`: end with this result.
 using WriteStep = std::variant<step::Send, Decide, Success, step::Fail>;
 
-/// What all writes of a client share, and the time of an event.
+/// The parts that all writes of a client use, and the time of an event.
 struct WriteContext {
   Environment& env;
   const ClusterState& cluster;
@@ -46,7 +46,7 @@ struct WriteContext {
   TimePoint now;
 };
 
-/// The state machine of one write, from its turn to its result: an event goes in, the next step comes out. It does no
+/// The state machine of one write, from its start to its result: an event goes in, the next step comes out. It does no
 /// I/O and sets no timers of the write. The session chooses nodes and sends, as it does for a read.
 ///
 ///     start ──► first read ──► (update function) ──► request ──► read-back ──► result

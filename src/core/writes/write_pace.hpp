@@ -41,7 +41,8 @@ class WritePace {
 
   // Writes per second and shard. At 500 per second, `increase` and `decrease` balance when one write in 30 is lost.
   static constexpr double least = 20, increase = 0.6, decrease = 0.965;
-  // One in 9 at that rate, and more at lower ones, so that a slower client catches up with a faster one.
+  // With this factor they balance when one write in 9 is lost. At lower rates the balance tolerates more losses, so a
+  // slow client speeds up while a fast one that collides with it slows down.
   static constexpr double cheap_decrease = 0.99;
 
   bool limited_ = true;

@@ -22,7 +22,7 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
     if (!was_free) taken->second.waiting.push_back(write);
   });
   if (starts) {
-    begin(place.lane, lane, write.share, now);
+    begin(place.lane, lane, write, now);
     return Entry::started;
   }
   if (is_free) lane.ready.push_back(write);
@@ -66,19 +66,19 @@ void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
   drop_if_idle(place.lane, now);
 }
 
-WritePipeline::Turns WritePipeline::take_ready(std::uint32_t id, TimePoint now) {
+WritePipeline::Dequeued WritePipeline::take_ready(std::uint32_t id, TimePoint now) {
   if (const auto wake = wakes_.find(id); wake != wakes_.end()) {
     timers_.cancel(wake->second);
     wakes_.erase(wake);
   }
-  Turns turns;
-  if (const auto lane = lanes_.find(id); lane != lanes_.end()) start_ready(id, lane->second, turns, now);
+  Dequeued dequeued;
+  if (const auto lane = lanes_.find(id); lane != lanes_.end()) start_ready(id, lane->second, dequeued, now);
   if (const std::optional<TimePoint> next = next_ready(id))
     wakes_.emplace(id, timers_.schedule(*next, {TimerKind::lane, id}));
-  return turns;
+  return dequeued;
 }
 
-void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Turns& turns, TimePoint now) {
+void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Dequeued& dequeued, TimePoint now) {
   settle(lane, now);
   while (!lane.ready.empty() && may_start(lane, lane.ready.front(), now)) {
     const Write next = lane.ready.front();
@@ -86,11 +86,11 @@ void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Turns& turns, Time
     dequeue(lane, next.place);
     // A write past its deadline is ended by its own timer.
     if (now < next.deadline && is_too_late(id, next.deadline - now)) {
-      turns.late.push_back(next.id);
+      dequeued.late.push_back(next.id);
       free(lane, next.place);
     } else {
-      turns.started.push_back(next.id);
-      begin(id, lane, next.share, now);
+      dequeued.started.push_back(next.id);
+      begin(id, lane, next, now);
     }
   }
   drop_if_idle(id, now);
@@ -114,35 +114,32 @@ std::optional<TimePoint> WritePipeline::next_ready(std::uint32_t id) const {
   return next ? std::min(*next, settled) : settled;
 }
 
-void WritePipeline::observe(std::uint32_t lane, Duration latency) {
-  const auto found = lanes_.find(lane);
-  if (found == lanes_.end()) return;
-  // An exponential moving average over about eight writes.
-  Duration& typical = found->second.typical_write;
-  typical = typical == Duration{0} ? latency : (typical * 7 + latency) / 8;
-  typical_write_ = (typical_write_ * 7 + latency) / 8;
+void WritePipeline::on_acknowledged(std::uint32_t lane, TimePoint sent, Duration duration) {
+  capacity_.on_write(lane, sent, duration);
+  if (!lanes_.contains(slowest_) || write_duration(lane) > write_duration(slowest_)) slowest_ = lane;
 }
 
 bool WritePipeline::is_too_late(std::uint32_t lane, Duration left) const {
-  const auto found = lanes_.find(lane);
-  return found != lanes_.end() && left < found->second.typical_write * 3 / 2;  // half as a margin
+  return left < write_duration(lane) * 3 / 2;  // the additional half is a margin
 }
 
 WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
-  // At least one write can wait behind the one in flight.
+  // How many writes of `each` duration fit into `time`. At least one write can wait behind the one in flight.
   const auto within = [](Duration time, Duration each) {
     return static_cast<std::size_t>(std::clamp<Duration::rep>(time / std::max(each, Duration{1}), 2, INT32_MAX));
   };
-  // A third of the time, which leaves the rest for repetitions.
-  const std::size_t of_key = within(timeout / 3, std::max(typical_write_, options_.spacing));
+  // A queue must drain in a third of the timeout, which leaves the rest for repetitions.
+  const Duration one_write = capacity_.write_duration(slowest_).value_or(server::commit_interval);
+  const std::size_t of_key = within(timeout / 3, std::max(one_write, options_.spacing));
   const std::size_t spaced = within(timeout / 3, options_.spacing);
   std::size_t of_shard = spaced;
   if (!unlimited()) {
-    // Writes that are spaced may all be queued, with none in flight.
+    // The limit of the queue applies to all pending writes, because `spacing` can keep all of them queued.
     of_shard = std::min(
         {of_shard, of_key * options_.in_flight_per_shard, std::max<std::size_t>(options_.queued_per_shard, 1)});
   }
-  // The pace can fall to a tenth while they wait.
+  // Pipelined writes are in flight for one commit. Their queue gets only an eighth of the third of the timeout,
+  // because lost writes can lower the rate of `WritePace` that much while they wait.
   const std::size_t paced = within(server::commit_interval + timeout / 24, pace_.distance());
   if (options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never) of_shard = std::min(of_shard, paced);
   return {of_shard, of_key, std::min({paced, spaced, of_key * pipelined.in_flight_per_shard}), options_.combine};
@@ -158,7 +155,8 @@ void WritePipeline::sent(std::uint32_t lane, TimePoint now) {
 }
 
 void WritePipeline::on_send_delayed(std::uint32_t id, Duration waited) {
-  // Repetitions take intervals too. Shorter waits come from timers and from the first read.
+  // Repeated writes use send intervals too, so started writes can pile up before the wire. A wait of less than `usual`
+  // is no sign of that: late timers and the first read cause it.
   constexpr Duration usual = std::chrono::milliseconds{20};
   const Duration apart = distance(id);
   Lane& lane = lanes_[id];
@@ -169,7 +167,8 @@ void WritePipeline::on_lost(const Place& place, TimePoint now, WritePace::Loss l
   pace_.on_lost(loss);
   // It may have collided with a write of another key, so the whole shard backs off, with a lower cap.
   if (in_shard_order(place)) contention_.on_conflict(widest_place(place), now, Contention::max_commits / 4);
-  // At a pace that accepts losses they are no sign of a busy key, and growing pauses would use up the write's time.
+  // Repeatable writes run at a rate at which losses are normal. So the loss of one is no sign of a busy key, and
+  // growing pauses would only use up its time.
   contention_.on_conflict(key_place(place), now, loss == WritePace::Loss::cheap ? 1 : Contention::max_commits);
 }
 
@@ -209,7 +208,8 @@ bool WritePipeline::is_full(const Lane& lane, const Place& place, bool key_is_fr
   return std::min(lane.ready.size(), ordinary) >= options_.queued_per_shard;
 }
 
-// The place of the shard, not this limit, keeps writes in shard order apart.
+// With `in_flight_per_shard` = 1 the lane must still admit many writes that are ordered by key. The other writes run
+// one at a time nevertheless, because each of them holds the place of the whole shard.
 std::uint32_t WritePipeline::most_in_flight(const Place& place) const {
   const std::uint32_t configured = options_.in_flight_per_shard;
   return configured == 1 || (place.by_key && !unlimited()) ? std::max(configured, pipelined.in_flight_per_shard)
@@ -250,7 +250,7 @@ void WritePipeline::pass_on(Lane& lane, const Place& held) {
 
 std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& write) const {
   if (lane.exclusive) return std::nullopt;
-  if (write.share == Share::all)
+  if (write.exclusive)
     return lane.in_flight > 0 ? std::nullopt : std::optional{std::max(lane.quiet, lane.closed_until)};
   if (!unlimited() && lane.in_flight >= most_in_flight(write.place)) return std::nullopt;
   return std::max(lane.closed_until, lane.next_start);
@@ -261,9 +261,9 @@ bool WritePipeline::may_start(const Lane& lane, const Write& write, TimePoint no
   return at && *at <= now;
 }
 
-void WritePipeline::begin(std::uint32_t id, Lane& lane, Share share, TimePoint now) {
+void WritePipeline::begin(std::uint32_t id, Lane& lane, const Write& write, TimePoint now) {
   ++lane.in_flight;
-  lane.exclusive = share == Share::all;
+  lane.exclusive = write.exclusive;
   if (const Duration apart = distance(id); apart > Duration{0}) lane.next_start = now + apart;
 }
 
@@ -277,10 +277,11 @@ bool WritePipeline::misses_deadline(const Lane& lane, const Write& write, TimePo
   const auto in_place = static_cast<std::int64_t>(place.waiting.size());
   const auto in_lane = static_cast<std::int64_t>(lane.ready.size());
   if (in_place + in_lane == 0) return false;
-  Duration wait = lane.typical_write * in_place;
+  const Duration one_write = write_duration(write.place.lane);
+  Duration wait = one_write * in_place;
   if (!unlimited())
-    wait = std::max(wait, lane.typical_write * in_lane /
-                              (lane.pipelined ? most_in_flight({.by_key = true}) : options_.in_flight_per_shard));
+    wait = std::max(
+        wait, one_write * in_lane / (lane.pipelined ? most_in_flight({.by_key = true}) : options_.in_flight_per_shard));
   // Only the configured spacing counts, because the adaptive interval may change meanwhile.
   wait = std::max(wait, options_.spacing * (in_place + in_lane));
   return std::max({now, place.settles.value_or(now), lane.closed_until, lane.next_start}) + wait >= write.deadline;

@@ -10,6 +10,7 @@
 
 #include <norikv/options.hpp>
 
+#include "core/flow/capacity.hpp"
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
 #include "core/writes/contention.hpp"
@@ -30,17 +31,15 @@ namespace norikv::core {
 /// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard.
 class WritePipeline {
  public:
-  WritePipeline(const WriteOptions& options, TimerQueue& timers,
+  WritePipeline(const WriteOptions& options, TimerQueue& timers, Capacity& capacity,
                 std::pmr::memory_resource* memory = std::pmr::get_default_resource())
-      : options_(options), timers_(timers), lanes_(memory), places_(memory) {}
+      : options_(options), timers_(timers), capacity_(capacity), lanes_(memory), places_(memory) {}
 
-  /// How much of its lane an operation needs; `all` = exclusive.
-  enum class Share : std::uint8_t { one, all };
   struct Write {
     OpId id{};
     Place place;
     TimePoint deadline = TimePoint::max();
-    Share share = Share::one;
+    bool exclusive = false;
   };
 
   enum class Entry : std::uint8_t { started, queued, full, misses_deadline };
@@ -56,19 +55,20 @@ class WritePipeline {
 
   /// Dequeued writes, in order. The `started` ones now hold their place. The `late` ones have so little time left that
   /// sending them would end in an unknown outcome.
-  struct Turns {
+  struct Dequeued {
     std::vector<OpId> started;
     std::vector<OpId> late;
   };
-  Turns take_ready(std::uint32_t lane, TimePoint now);
+  Dequeued take_ready(std::uint32_t lane, TimePoint now);
   /// Returns the next lane whose queue has changed, if any. Call `take_ready` for it, and when a lane's timer fires.
   [[nodiscard]] std::optional<std::uint32_t> take_changed();
 
   /// When a queued write can start without any further event; none = never.
   [[nodiscard]] std::optional<TimePoint> next_ready(std::uint32_t lane) const;
 
-  /// Records a write's latency, for estimates of the queueing time.
-  void observe(std::uint32_t lane, Duration latency);
+  // The predictions below all rest on `Capacity::write_duration`.
+  /// A write request that was `sent` has been acknowledged after `duration`.
+  void on_acknowledged(std::uint32_t lane, TimePoint sent, Duration duration);
   /// Whether a write that is sent now is unlikely to end within `left`.
   [[nodiscard]] bool is_too_late(std::uint32_t lane, Duration left) const;
   /// How many writes may be pending for another one to end well within `timeout`.
@@ -120,10 +120,9 @@ class WritePipeline {
     TimePoint closed_until{};       // while an exclusive operation settles
     TimePoint next_start{};
     TimePoint next_send{};
-    Duration typical_write{};  // moving average of the latency; 0 = unknown
   };
 
-  void start_ready(std::uint32_t id, Lane& lane, Turns& turns, TimePoint now);
+  void start_ready(std::uint32_t id, Lane& lane, Dequeued& dequeued, TimePoint now);
   // A key of `places_` is one of these two.
   [[nodiscard]] static Place key_place(const Place& place) { return {place.lane, place.key, true}; }
   [[nodiscard]] Place widest_place(const Place& place) const {
@@ -148,15 +147,20 @@ class WritePipeline {
   /// When the lane can start this write; none if one in flight has to end first.
   [[nodiscard]] std::optional<TimePoint> free_at(const Lane& lane, const Write& write) const;
   [[nodiscard]] bool may_start(const Lane& lane, const Write& write, TimePoint now) const;
-  void begin(std::uint32_t id, Lane& lane, Share share, TimePoint now);
+  void begin(std::uint32_t id, Lane& lane, const Write& write, TimePoint now);
   [[nodiscard]] bool misses_deadline(const Lane& lane, const Write& write, TimePoint now) const;
+  /// 0 if it is unknown, so that no write is rejected on a guess.
+  [[nodiscard]] Duration write_duration(std::uint32_t lane) const {
+    return capacity_.write_duration(lane).value_or(Duration{0});
+  }
   [[nodiscard]] Duration distance(std::uint32_t lane) const;
   void drop_if_idle(std::uint32_t id, TimePoint now);
 
   WriteOptions options_;
   TimerQueue& timers_;
+  Capacity& capacity_;
   WritePace pace_;
-  Duration typical_write_ = server::commit_interval;  // over all lanes
+  std::uint32_t slowest_ = 0;  // of the lanes that are in use, the one whose writes take longest
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;
   std::pmr::unordered_map<Place, Taken, PlaceHash> places_;
   Contention contention_;

@@ -98,7 +98,7 @@ UnaryCall::UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoo
       loop_(loop),
       owner_(owner),
       request_(request_of(call.payload, call.suffix)) {
-  send_deadline(context_, call.deadline);
+  send_deadline(context_, call.server_deadline());
   for (const auto& [key, value] : call.metadata) context_.AddMetadata(key, value);
 }
 

@@ -83,6 +83,14 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     return found != streams_.end() && (found->second->is_draining() || !is_retained(*found->second->link()));
   }
 
+  [[nodiscard]] core::LinkTraffic traffic(const std::string& address) const override {
+    core::LinkTraffic sum;
+    if (const auto node = nodes_.find(address); node != nodes_.end()) {
+      for (const auto& link : node->second.all()) sum.add(link->sockets().traffic());
+    }
+    return sum;
+  }
+
   void retain(const std::vector<std::string>& addresses) override {
     if (closing_) return;
     std::erase_if(nodes_,
@@ -149,7 +157,12 @@ class GrpcTransport final : public core::Transport, public CallOwner {
       const Link& link = *calls_.at(*id).link();
       if (link.connecting() && !link.sockets().traffic()) return id;
     }
-    return deadlines_.take_due(now, calls_);
+    while (const auto id = deadlines_.take_due(now, calls_)) {
+      const std::optional<TimePoint> later = sink_.postpone_timeout(*id, now);
+      if (!later) return id;
+      deadlines_.add(*later, *id, calls_);
+    }
+    return std::nullopt;
   }
 
   void on_done(UnaryCall& call) override {

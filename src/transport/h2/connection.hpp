@@ -106,6 +106,7 @@ class Connection final : private SocketOwner, private SessionListener {
   /// Closes the connection without notifying the owner. It must have no exchanges.
   void drop();
 
+  [[nodiscard]] std::optional<tcp::Traffic> traffic(TimePoint now) const noexcept { return socket_.traffic(now); }
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept;
   void advance_to(TimePoint now);
 

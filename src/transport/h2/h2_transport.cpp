@@ -73,11 +73,12 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     exchange.payload = std::move(call.payload);
     exchange.suffix = std::move(call.suffix);
     if (!call.metadata.empty()) exchange.metadata = on_the_wire(std::move(call.metadata));
-    exchange.deadline = call.deadline;
+    exchange.deadline = call.server_deadline();
     deadlines_.add(call.deadline, call.id, calls_);
     if (call.connect_by < call.deadline) connect_deadlines_.add(call.connect_by, call.id, calls_);
     node->next().submit(exchange, now);
-    // If all requests travel in one batch, client and server take turns. With two batches they work at the same time.
+    // If all requests travel in one batch, client and server wait for each other. With two batches they work at the
+    // same time.
     if (to_flush_.size() == 1 && to_flush_.front()->unflushed() >= batch_) flush_all();
   }
 
@@ -112,6 +113,14 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     if (found == watches_.end()) return false;
     const Exchange& exchange = found->second;
     return exchange.connection != nullptr && !exchange.line->uses(*exchange.connection);
+  }
+
+  [[nodiscard]] core::LinkTraffic traffic(const std::string& address) const override {
+    core::LinkTraffic sum;
+    if (const auto node = nodes_.find(address); node != nodes_.end()) {
+      for (const Line* line : node->second.lines) line->add_traffic(sum, std::chrono::steady_clock::now());
+    }
+    return sum;
   }
 
   void retain(const std::vector<std::string>& addresses) override {
@@ -159,7 +168,12 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
   }
 
   void advance_to(TimePoint now) override {
-    while (const auto id = deadlines_.take_due(now, calls_)) time_out(calls_.at(*id));
+    while (const auto id = deadlines_.take_due(now, calls_)) {
+      if (const std::optional<TimePoint> later = sink_.postpone_timeout(*id, now))
+        deadlines_.add(*later, *id, calls_);
+      else
+        time_out(calls_.at(*id));
+    }
     while (const auto id = connect_deadlines_.take_due(now, calls_)) {
       if (Exchange& exchange = calls_.at(*id); exchange.connection == nullptr) time_out(exchange);
     }

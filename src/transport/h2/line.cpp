@@ -248,6 +248,11 @@ void Line::drop() {
   dialling_ = false;
 }
 
+void Line::add_traffic(core::LinkTraffic& sum, TimePoint now) const {
+  if (current_ != nullptr) sum.add(current_->traffic(now));
+  for (const auto& connection : draining_) sum.add(connection->traffic(now));
+}
+
 // --- timers ---
 
 std::optional<TimePoint> Line::next_deadline() const noexcept {

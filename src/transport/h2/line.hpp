@@ -57,6 +57,9 @@ class Line final : private ConnectionOwner, private LookupOwner {
   /// The error message for a request that times out while it is queued.
   [[nodiscard]] std::string timeout_message() const;
 
+  /// Adds the counters of the connections that carry requests.
+  void add_traffic(core::LinkTraffic& sum, TimePoint now) const;
+
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept;
   void advance_to(TimePoint now);
 

@@ -19,17 +19,17 @@ TEST_CASE_METHOD(Part, "An abandoned request keeps its slot until it completes")
   send(0);
   calls.enqueue(0, OpId{7}, 0);
   calls.abandon(first, std::nullopt);
-  CHECK_FALSE(calls.next_turn(start));
+  CHECK_FALSE(calls.next_grant(start));
   CHECK(calls.has_slot(1, start));
   CHECK(calls.take(first));
-  CHECK(calls.next_turn(start).value().operation == OpId{7});
+  CHECK(calls.next_grant(start).value().operation == OpId{7});
 }
 
 TEST_CASE_METHOD(Part, "A write of unknown outcome keeps its slot until it has settled") {
   send(0);
   calls.settle(0, start + 1s);
   calls.enqueue(0, OpId{7}, 0);
-  CHECK_FALSE(calls.next_turn(start));
+  CHECK_FALSE(calls.next_grant(start));
   CHECK(env.timers.next_deadline() == start + 1s);
   CHECK(calls.has_slot(0, start + 1s));
 }

@@ -34,7 +34,8 @@ struct Part : test::CoreParts {
     return found;
   }
 
-  WritePipeline pipeline{env.options.writes, env.timers};
+  Capacity capacity{env.options.limits};
+  WritePipeline pipeline{env.options.writes, env.timers, capacity};
   Confirmer confirmer{env, 3};
 };
 

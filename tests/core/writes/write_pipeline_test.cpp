@@ -15,7 +15,6 @@ namespace {
 
 using Enter = WritePipeline::Entry;
 using Leave = WritePipeline::Leave;
-using Share = WritePipeline::Share;
 using Started = std::vector<OpId>;
 
 constexpr TimePoint start{1h};
@@ -27,11 +26,12 @@ OpId op(std::uint64_t number) { return OpId{number}; }
 class Writes {
  public:
   /// Several in flight start together.
-  explicit Writes(WriteOptions options = {}) : pipeline{(options.confirm = Confirm::never, options), timers} {}
+  explicit Writes(WriteOptions options = {})
+      : pipeline{(options.confirm = Confirm::never, options), timers, capacity} {}
   struct Paced {
     WriteOptions options;
   };
-  explicit Writes(const Paced& paced) : pipeline{paced.options, timers} {}
+  explicit Writes(const Paced& paced) : pipeline{paced.options, timers, capacity} {}
 
   Enter enter(std::uint64_t write, TimePoint now, TimePoint deadline = never) {
     return pipeline.enter({op(write), {1, write}, deadline}, now);
@@ -40,12 +40,18 @@ class Writes {
     return pipeline.enter({op(write), {1, key}}, now);
   }
   Enter enter_exclusively(std::uint64_t write, TimePoint now) {
-    return pipeline.enter({op(write), {1, write}, never, Share::all}, now);
+    return pipeline.enter({op(write), {1, write}, never, true}, now);
   }
   void leave(std::uint64_t key, TimePoint now, Leave how = Leave::at_once) { pipeline.leave({1, key}, how, now); }
   Started ready(TimePoint now) { return pipeline.take_ready(1, now).started; }
+  /// Two writes in a row take so long, which makes it the estimate.
+  void measure(Duration duration) {
+    for (int i = 0; i < 2; ++i) pipeline.on_acknowledged(1, std::exchange(sent, sent + duration), duration);
+  }
 
+  TimePoint sent = start;
   TimerQueue timers;
+  Capacity capacity{{}};
   WritePipeline pipeline;
 };
 
@@ -147,7 +153,7 @@ TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
   CHECK(writes.pipeline.depth(4500ms).of_shard == 10);
   CHECK(writes.pipeline.depth(1h).of_shard == 64);
   static_cast<void>(writes.enter(1, start));
-  for (int i = 0; i < 100; ++i) writes.pipeline.observe(1, 500ms);
+  writes.measure(500ms);
   CHECK(writes.pipeline.depth(4500ms).of_shard == 3);
   const WriteBacklog::Depth paced = Writes{Writes::Paced{pipelined}}.pipeline.depth(4500ms);
   CHECK(paced.of_key == 10);
@@ -199,13 +205,13 @@ TEST_CASE("Any number of writes may wait for their key, and keeps no others from
 TEST_CASE("A write is refused if those before it take longer than it has, as writes took lately") {
   Writes writes;
   static_cast<void>(writes.enter(1, start));
-  writes.pipeline.observe(1, 100ms);
+  writes.measure(100ms);
   CHECK(writes.enter(2, start, start + 1ms) == Enter::queued);  // the one under way may end at any moment
   CHECK(writes.enter(3, start, start + 100ms) == Enter::misses_deadline);
   CHECK(writes.enter(4, start, start + 101ms) == Enter::queued);
   CHECK(writes.enter(5, start, start + 200ms) == Enter::misses_deadline);
   SECTION("and the estimate follows what they take") {
-    for (int i = 0; i < 50; ++i) writes.pipeline.observe(1, 10ms);
+    writes.measure(10ms);
     CHECK(writes.enter(5, start, start + 20ms) == Enter::misses_deadline);
     CHECK(writes.enter(6, start, start + 24ms) == Enter::queued);
   }
@@ -219,7 +225,7 @@ TEST_CASE("A write is refused if those before it take longer than it has, as wri
 TEST_CASE("More writes in flight shorten the estimate") {
   Writes writes{{.in_flight_per_shard = 4, .confirm = Confirm::never}};
   for (std::uint64_t i = 0; i < 8; ++i) static_cast<void>(writes.enter(i, start));
-  writes.pipeline.observe(1, 100ms);
+  writes.measure(100ms);
   CHECK(writes.enter(8, start, start + 100ms) == Enter::misses_deadline);
   CHECK(writes.enter(8, start, start + 101ms) == Enter::queued);
 }
@@ -229,15 +235,15 @@ TEST_CASE("Without an idea how long writes take none is refused") {
   for (std::uint64_t i = 0; i < 10; ++i) CHECK(writes.enter(i, start, start + 1ns) != Enter::misses_deadline);
 }
 
-TEST_CASE("A write whose turn comes with too little time left is late, and takes no place") {
+TEST_CASE("A write that leaves the queue with too little time left is late, and takes no place") {
   Writes writes;
   static_cast<void>(writes.enter(1, start));
-  writes.pipeline.observe(1, 100ms);
+  writes.measure(100ms);
   for (std::uint64_t i = 2; i < 5; ++i) REQUIRE(writes.enter(i, start, start + (i < 4 ? 549ms : 1s)) == Enter::queued);
   writes.leave(1, start);
-  const WritePipeline::Turns turns = writes.pipeline.take_ready(1, start + 400ms);
-  CHECK(turns.late == Started{op(2), op(3)});
-  CHECK(turns.started == Started{op(4)});
+  const WritePipeline::Dequeued dequeued = writes.pipeline.take_ready(1, start + 400ms);
+  CHECK(dequeued.late == Started{op(2), op(3)});
+  CHECK(dequeued.started == Started{op(4)});
   CHECK(writes.pipeline.taken(1) == 1);
 }
 
@@ -377,7 +383,8 @@ TEST_CASE("The distance settles where few writes are lost") {
 TEST_CASE("A place where somebody else writes too is contended for some seconds") {
   const std::uint32_t in_flight = GENERATE(1, 8);
   TimerQueue timers;
-  WritePipeline writes{{.in_flight_per_shard = in_flight}, timers};
+  Capacity capacity{{}};
+  WritePipeline writes{{.in_flight_per_shard = in_flight}, timers, capacity};
   CHECK(writes.contention({1, 1}, start) == 0);
   const bool by_lost_write = GENERATE(false, true);
   if (by_lost_write)
@@ -393,7 +400,8 @@ TEST_CASE("A place where somebody else writes too is contended for some seconds"
 
 TEST_CASE("The backoff window grows with each conflict") {
   TimerQueue timers;
-  WritePipeline writes{{}, timers};
+  Capacity capacity{{}};
+  WritePipeline writes{{}, timers, capacity};
   for (int i = 0; i < 3; ++i) writes.on_conflict({1, 1}, start);
   CHECK(writes.contention({1, 1}, start) == 4);
   writes.on_kept({1, 1}, false);
@@ -451,8 +459,7 @@ TEST_CASE("Random inputs agree with a plain model of one lane") {
       case 0:
       case 1: {
         const Write write{step, random.below(4), random.below(6) == 0};
-        const Share share = write.exclusive ? Share::all : Share::one;
-        const Enter entry = writes.pipeline.enter({op(step), {1, write.key}, never, share}, now);
+        const Enter entry = writes.pipeline.enter({op(step), {1, write.key}, never, write.exclusive}, now);
         queue.push_back(write);
         if (const auto next = next_to_start(); next != queue.end() && next->id == step && lane_takes(write)) {
           REQUIRE(entry == Enter::started);

@@ -1,0 +1,112 @@
+#include "core/flow/capacity.hpp"
+
+#include <algorithm>
+
+#include "core/server_assumptions.hpp"
+#include "core/transport.hpp"
+
+namespace norikv::core {
+namespace {
+
+std::size_t index_of(Effect effect) { return static_cast<std::size_t>(effect); }
+
+double gradient_of(Duration acceptable, Duration latency) {
+  return static_cast<double>(acceptable.count()) / static_cast<double>(std::max(latency, Duration{1}).count());
+}
+
+}  // namespace
+
+// An eighth of a node's slots is left free, because a read-back that waits for a slot comes too late to prove a loss.
+Capacity::Capacity(const LimitOptions& limits) : slots_(limits.in_flight_per_node - limits.in_flight_per_node / 8) {}
+
+// --- the duration of a write ---
+
+void Capacity::on_write(std::uint32_t shard, TimePoint sent, Duration duration) {
+  Shard& measured = shards_[shard];
+  // Writes that overlap count as one measurement, because one pause of the server delays all of them.
+  if (sent < measured.write_measured) return;
+  measured.write_measured = sent + duration;
+  measured.writes = {std::max(duration, Duration{1}), measured.writes[0], measured.writes[1]};
+}
+
+std::optional<Duration> Capacity::write_duration(std::uint32_t shard) const {
+  const auto found = shards_.find(shard);
+  if (found == shards_.end()) return std::nullopt;
+  const auto [last, second, third] = found->second.writes;
+  if (last == Duration{0}) return std::nullopt;
+  // A slow measurement counts only when another one agrees with it.
+  if (second == Duration{0}) return std::min(last, server::commit_interval);
+  return std::clamp(third, std::min(last, second), std::max(last, second));
+}
+
+// --- windows ---
+
+Capacity::Shortage Capacity::shortage(const Demand& demand) {
+  const Link& link = link_of(demand);
+  if (link.running[index_of(demand.effect)] >= slots_) return Shortage::node_slots;
+  if (!limit_of(demand).window.fits(1)) return Shortage::shard_window;
+  return link.window.fits(link.bytes_of(demand)) ? Shortage::none : Shortage::link_window;
+}
+
+Capacity::Usage Capacity::occupy(const Demand& demand, TimePoint now) {
+  Link& link = link_of(demand);
+  if (link.window.load() == 0) link.progress = now;
+  link.acceptable = link.latency[index_of(demand.effect)].acceptable(demand.timeout);
+  ++link.running[index_of(demand.effect)];
+  const std::size_t bytes = link.bytes_of(demand);
+  return {limit_of(demand).window.add(1), link.window.add(bytes), bytes, link.epoch, now};
+}
+
+void Capacity::on_answer(const Demand& demand, const Usage& usage, std::size_t reply_bytes, TimePoint now) {
+  const Duration latency = now - usage.started;
+  const auto adapt = [&](Window& window, BaseLatency& base, std::size_t size, std::size_t load) {
+    base.observe(latency, load == size && window.load() == size);
+    window.adapt(size, load, gradient_of(base.acceptable(demand.timeout), latency));
+  };
+  Limit& limit = limit_of(demand);
+  adapt(limit.window, limit.latency, 1, usage.shard_load);
+  Link& link = link_of(demand);
+  adapt(link.window, link.latency[index_of(demand.effect)], usage.link_bytes, usage.link_load);
+  if (demand.effect == Effect::read) link.value_size = (link.value_size.value_or(reply_bytes) * 7 + reply_bytes) / 8;
+}
+
+void Capacity::on_timeout(const Demand& demand, const Usage& usage) {
+  limit_of(demand).window.adapt(1, usage.shard_load, 0);
+  link_of(demand).window.adapt(usage.link_bytes, usage.link_load, 0);
+}
+
+void Capacity::release(const Demand& demand, const Usage& usage, TimePoint now) {
+  limit_of(demand).window.remove(1);
+  Link& link = link_of(demand);
+  --link.running[index_of(demand.effect)];
+  link.progress = now;
+  if (usage.link_epoch == link.epoch) link.window.remove(usage.link_bytes);
+}
+
+Capacity::Limit& Capacity::limit_of(const Demand& demand) {
+  return shards_[demand.shard].limits[index_of(demand.effect)];
+}
+
+Capacity::Link& Capacity::link_of(const Demand& demand) {
+  const std::size_t index = demand.node < 0 ? 0 : static_cast<std::size_t>(demand.node) + 1;
+  if (index >= links_.size()) links_.resize(index + 1);
+  return links_[index];
+}
+
+/// A write crosses the link twice, because it is read back.
+std::size_t Capacity::Link::bytes_of(const Demand& demand) const {
+  const std::size_t reply = demand.effect == Effect::write ? demand.bytes : value_size.value_or(initial_bytes / 4);
+  return framing_bytes + demand.bytes + reply;
+}
+
+bool Capacity::Link::is_overdue(TimePoint now) const {
+  const double windows = std::max(static_cast<double>(window.load()) / std::max(window.limit(), 1.0), 1.0);
+  return window.load() > 0 && now - progress > 2 * windows * acceptable;
+}
+
+void Capacity::Link::clear() {
+  window.remove(window.load());
+  ++epoch;
+}
+
+}  // namespace norikv::core
