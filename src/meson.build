@@ -7,7 +7,7 @@ layer_options = meson.is_subproject() ? ['unity=on', 'unity_size=16'] : []
 subdir('util')
 subdir('wire')
 subdir('core')
-subdir('batch')
+subdir('flow')
 subdir('loop')
 subdir('transport/tls')
 subdir('transport/tcp')

@@ -44,9 +44,14 @@ class Source {
     for (const auto& entry : container) entries_.emplace_back(entry);
   }
 
-  /// `next()` returns one entry, or `std::nullopt` after the last. It must not block.
+  /// `next()` returns one entry, or `std::nullopt` after the last. It may compute, but must not block. If it returns a
+  /// `Result<std::optional<T>>`, an error ends the source as with a `Supply`.
   template <class Next>
-  requires std::is_invocable_r_v<std::optional<T>, Next&> Source(Next next) : next_(std::move(next)) {}
+  requires std::is_invocable_r_v<std::optional<T>, Next&> Source(Next next)
+      : next_([next = std::move(next)]() mutable -> Result<std::optional<T>> { return std::optional<T>(next()); }) {}
+  template <class Next>
+  requires std::same_as<std::invoke_result_t<Next&>, Result<std::optional<T>>> Source(Next next)
+      : next_(std::move(next)) {}
 
   /// `ask(supply)` requests any number of further entries. It is not called again before it has answered, and may take
   /// any time to do so.
@@ -57,7 +62,7 @@ class Source {
  private:
   friend class detail::ClientCore;
   std::vector<T> entries_;
-  UniqueFunction<std::optional<T>()> next_;
+  UniqueFunction<Result<std::optional<T>>()> next_;
   UniqueFunction<void(Supply<T>)> ask_;
 };
 
@@ -72,9 +77,11 @@ struct BulkProgress {
 
 /// Options of one `put_many` or `remove_many`. Fields are only ever appended.
 struct BulkOptions {
-  std::optional<Duration> timeout{};  ///< For each entry, from its start. Overrides ClientOptions::timeout.
-  std::optional<Duration> ttl{};      ///< As `PutOptions::ttl`, for all entries; `remove_many` ignores it.
-  bool repeatable = true;             ///< As `WriteOptions::repeatable`, which explains the risk.
+  /// For each entry. It does not run while the entry waits for a shard that answers, while the process is suspended,
+  /// while a slow link moves bytes, or while the shard is being opened. Overrides ClientOptions::timeout.
+  std::optional<Duration> timeout{};
+  std::optional<Duration> ttl{};  ///< As `PutOptions::ttl`, for all entries; `remove_many` ignores it.
+  bool repeatable = true;         ///< As `WriteOptions::repeatable`, which explains the risk.
   /// The call stops when so many entries have failed or were skipped, which bounds its result. At least 1.
   std::size_t max_failures = 10'000;
   /// Called on the loop's thread when the numbers have changed, and with the final ones before the callback.
@@ -83,7 +90,8 @@ struct BulkOptions {
 };
 
 /// Each entry has succeeded, has failed, or was not tried. An index is a position in the source, from 0; both lists are
-/// sorted by it.
+/// sorted by it. To complete the call, write the `failed` entries again and then those `not_tried`: a valid entry
+/// counts as succeeded once a later one of its key has, so that this reverts no key.
 struct BulkResult {
   struct Failed {
     std::uint64_t index = 0;

@@ -65,7 +65,10 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   const client::TransportMaker make_transport = client::transport_maker(connection.transport);
   core->transport_ = make_transport(*core->loop_, *core, connection, core->options_.nodes, tls);
   core->streams_.emplace(*core->transport_);
-  core->watch_tls(std::move(*watcher));
+  core->tls_.emplace(*core->loop_, *core->transport_, [self = core.get()](const std::string& problem) {
+    self->run_user_code([&] { self->events_.warn(problem); });
+  });
+  core->tls_->watch(std::move(*watcher));
   core->shutdown_.client = core;
   return core;
 }
@@ -75,11 +78,11 @@ ClientCore::ClientCore(ClientOptions options, LoopKind kind)
       session_(options_, util::system_seed()),
       admission_(options_.limits, session_.leader_table(), options_.nodes.size()),
       view_(session_, admission_),
+      flow_(options_, session_, admission_, now, [this](const std::string& node) { return transport_->traffic(node); }),
+      updater_{[this](core::Decide& decide) { return run_update(decide); }, util::random_token},
       events_(options_),
       observer_(options_.observer.get()),
-      hold_(kind == LoopKind::owned ? Hold::always : Hold::while_busy) {
-  admission_.set_write_depth(session_.write_depth());
-}
+      hold_(kind == LoopKind::owned ? Hold::always : Hold::while_busy) {}
 
 // --- turns ---
 
@@ -89,12 +92,10 @@ void ClientCore::on_turn() noexcept {
   in_turn_ = true;
   if (!std::exchange(started_, true) && !shutdown_.begun()) session_.start(time);
   advance_to(time);
-  reservations_.expire(time);
-  if (admission_.has_waiters()) made_room();
   execute_actions();
   view_.update();
   deliver_some();
-  if (options_.writes.combine) combiner_.run(now());
+  start_waiting_work();
   execute_actions();
   view_.update();
   in_turn_ = false;
@@ -109,23 +110,25 @@ void ClientCore::after_input() {
   set_loop_state();
 }
 
-std::optional<TimePoint> ClientCore::next_timeout() const {
-  return util::earlier(session_.next_deadline(), combiner_.next_deadline());
+void ClientCore::start_waiting_work() {
+  if (forked()) return;  // a callback of this turn has forked
+  const auto run = [this] {
+    if (flow_.run(now()) > 0 && !admission_.has_room()) filled_up();
+    if (admission_.try_mark_recovered()) report_load();
+  };
+  flow_.queue().waiting() > 0 ? run_user_code(run) : run();  // only a `Queue` starts its operations in user code
 }
 
 void ClientCore::advance_to(TimePoint time) {
   const std::optional<TimePoint> carried = transport_ != nullptr ? transport_->next_deadline() : std::nullopt;
-  if (!catch_up_.may_time_out(util::earlier(next_timeout(), carried), time, loop_->rounds())) return loop_->wake();
-  session_.advance_to(time);
-  combiner_.advance_to(time);
-  bulk_.advance_to(time);
+  if (!catch_up_.may_time_out(util::earlier(flow_.next_deadline(), carried), time, loop_->rounds()))
+    return loop_->wake();
+  flow_.advance_to(time);
   if (carried && *carried <= time) transport_->advance_to(time);
 }
 
 void ClientCore::on_reply(core::Reply reply) noexcept {
-  // A proxy may refuse an old certificate in its answers, and keep the connection open.
-  if (renewed_tls_ && (reply.http_status == 400 || reply.http_status == 403))
-    transport_->secure(*std::exchange(renewed_tls_, std::nullopt));
+  tls_->on_reply(reply);
   session_.on_reply(std::move(reply), now());
 }
 void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
@@ -134,6 +137,9 @@ void ClientCore::on_view(core::WatchId id, wire::LeaderView view) noexcept {
 }
 void ClientCore::on_stream_end(core::StreamEnd end) noexcept {
   if (auto known = streams_->on_end(std::move(end))) session_.on_stream_end(std::move(*known), now());
+}
+std::optional<TimePoint> ClientCore::postpone_timeout(core::CallId id, TimePoint time) noexcept {
+  return session_.postpone_timeout(id, time);
 }
 
 void ClientCore::execute_actions() {
@@ -162,12 +168,11 @@ void ClientCore::execute_actions() {
 
 void ClientCore::set_loop_state() {
   if (shutdown_.stage == Shutdown::Stage::closed) return;
-  std::optional<TimePoint> next = util::earlier(next_timeout(), bulk_.next_deadline());
-  if (transport_ != nullptr) next = util::earlier(next, transport_->next_deadline());
-  if (admission_.has_waiters()) next = util::earlier(next, reservations_.next_expiry());
-  loop_->set_timer(next);
-  loop_->hold(session_.busy() || admission_.has_waiters() || hold_ != Hold::while_busy || shutdown_.begun());
-  if (!session_.deliveries().empty()) loop_->wake();
+  if (flow_.needs_stall_clock()) session_.start_stall_clock(now());
+  loop_->set_timer(
+      util::earlier(flow_.next_deadline(), transport_ != nullptr ? transport_->next_deadline() : std::nullopt));
+  loop_->hold(flow_.busy() || hold_ != Hold::while_busy || shutdown_.begun());
+  if (flow_.is_due()) loop_->wake();
 }
 
 // --- deliveries ---
@@ -205,8 +210,7 @@ void ClientCore::run_user_code(const std::function<void()>& run) { run_around(op
 
 void ClientCore::deliver(core::Completion& completion) {
   if (completion.ticket) {
-    admission_.release(*completion.ticket);
-    if (completion.ticket->writes) admission_.set_write_depth(session_.write_depth());
+    flow_.submitter().release(*completion.ticket);
     made_room();
   }
   core::invoke_callback(completion.callback, std::move(completion.outcome));
@@ -229,23 +233,6 @@ Result<Change> ClientCore::run_update(core::Decide& decide) const {
   return change;
 }
 
-void ClientCore::deliver(core::Decide& decide) {
-  if (session_.undecided(decide.operation) == nullptr) return;
-  const bool is_group = combiner_.is_group(decide.operation);
-  if (std::optional<core::Decide> member = is_group ? combiner_.next_update(decide, now()) : std::nullopt) {
-    Result<Change> change = run_update(*member);
-    combiner_.on_updated(std::move(*member), std::move(change), now());
-    session_.deliveries().emplace_front(std::move(decide));  // so each function counts against the turn's limit
-    return;
-  }
-  Result<Change> change = is_group ? combiner_.take_change(decide.operation) : run_update(decide);
-  // Null if the function has cancelled the operation.
-  core::Ticket* ticket = is_group ? combiner_.ticket_of(decide.operation) : session_.undecided(decide.operation);
-  if (ticket != nullptr && change && change->value()) admission_.grow(*ticket, change->value()->size());
-  const std::string key = decide.wants_idempotency_key ? util::random_token() : std::string{};
-  session_.on_decided(std::move(decide), std::move(change), key, now());
-}
-
 void ClientCore::deliver(core::AskToken& request) {
   const core::AskId id = request.ask.id;
   if (!session_.awaits(id)) return;
@@ -259,15 +246,8 @@ void ClientCore::deliver(core::AskToken& request) {
 
 void ClientCore::begin_close(Duration grace) {
   if (!shutdown_.begun()) shutdown_.stage = Shutdown::Stage::closing;
-  while (ReadyCallback waiter = admission_.take_satisfied())
-    session_.deliveries().emplace_back(core::ReadyResult{std::move(waiter), {}});
-  while (ReadyCallback waiter = admission_.take_waiter()) {
-    session_.deliveries().emplace_back(core::ReadyResult{
-        std::move(waiter), tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was closed"))});
-  }
-  watch_tls(nullptr);
-  session_.close(grace, now());
-  bulk_.close(now() + grace);
+  tls_->watch(nullptr);
+  flow_.close(grace, now());
   // The close continues at the end of a turn, so request one even if there is nothing to deliver.
   loop_->wake();
 }
@@ -290,6 +270,7 @@ void ClientCore::finish_close() {
   });
   shutdown_.stage = Shutdown::Stage::closed;
   streams_.reset();
+  tls_.reset();
   transport_.reset();
   std::vector<Task> callbacks = shutdown_.take_tasks();
   const std::function<void(const std::function<void()>&)> around = options_.around_callbacks;

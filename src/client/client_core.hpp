@@ -12,8 +12,6 @@
 #include <norikv/client.hpp>
 #include <norikv/vectors.hpp>
 
-#include "batch/combiner.hpp"
-#include "client/bulk_calls.hpp"
 #include "client/draft.hpp"
 #include "client/events.hpp"
 #include "client/observer_link.hpp"
@@ -21,11 +19,11 @@
 #include "client/shared_view.hpp"
 #include "client/shutdown.hpp"
 #include "client/stream_mover.hpp"
-#include "client/tls_files.hpp"
+#include "client/tls_renewal.hpp"
 #include "core/admission.hpp"
-#include "core/reservations.hpp"
 #include "core/session.hpp"
 #include "core/transport.hpp"
+#include "flow/flow.hpp"
 #include "loop/catch_up.hpp"
 #include "loop/event_loop.hpp"
 #include "util/fork.hpp"
@@ -34,10 +32,10 @@ namespace norikv::detail {
 
 [[nodiscard]] inline TimePoint now() noexcept { return std::chrono::steady_clock::now(); }
 
-/// Connects the session to the loop, the transport and the user: gives it the loop's time and the transport's replies,
-/// carries out its actions, and delivers callbacks and events, a bounded number per turn. Owned by `Client` and, until
-/// the close callback, by itself; `Operation` and `Subscription` hold it weakly. Methods with [any thread] may be
-/// called from any thread; all others run on the loop's thread.
+/// Connects session and flow control to the loop, the transport and the user: gives them the loop's time and the
+/// transport's replies, carries out their actions, and delivers callbacks and events, a bounded number per turn. Owned
+/// by `Client` and, until the close callback, by itself; `Operation` and `Subscription` hold it weakly. Methods with
+/// [any thread] may be called from any thread; all others run on the loop's thread.
 class ClientCore final : public std::enable_shared_from_this<ClientCore>,
                          private loop::TurnHandler,
                          private core::TransportSink {
@@ -59,6 +57,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   std::uint64_t get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
   std::uint64_t put_many(EntrySource source, BulkOptions options, BulkCallback callback);
   std::uint64_t remove_many(KeySource source, BulkOptions options, BulkCallback callback);
+  /// The answer of the asynchronous source of a bulk call.
+  void supply(std::uint64_t id, Result<std::vector<KeyValue>> entries);
   void cancel(std::uint64_t id);
   /// Cancels in the given order, which must be newest first, so that none is sent when an older one leaves its queue.
   void cancel(std::vector<Tied> tied);
@@ -83,8 +83,17 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   /// Whether this is a child of the process that made the client.
   [[nodiscard]] bool forked() const noexcept { return process_.forked(); }
 
+  // [loop thread] For `Queue`.
+  [[nodiscard]] bool is_closing() const { return shutdown_.begun(); }
+  [[nodiscard]] std::size_t queued() { return flow_.queue().waiting(); }
+  template <class Use>
+  auto with_flow(Use use) {
+    const auto result = use(flow_);
+    after_input();
+    return result;
+  }
+
  private:
-  friend class BulkCalls;
   ClientCore(ClientOptions options, LoopKind kind);
 
   // loop::TurnHandler and core::TransportSink
@@ -92,9 +101,11 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void on_reply(core::Reply reply) noexcept override;
   void on_view(core::WatchId id, wire::LeaderView view) noexcept override;
   void on_stream_end(core::StreamEnd end) noexcept override;
+  std::optional<TimePoint> postpone_timeout(core::CallId id, TimePoint time) noexcept override;
 
   // client_core_operations.cpp: from the user's call to the session
-  /// Where an input runs: on the loop's thread, or, after the client has closed, inside the user's call.
+  /// Where an input runs: on the loop's thread, or inside the user's call if the client has closed or is in a forked
+  /// child.
   enum class Context : std::uint8_t { on_loop, after_close };
   /// Runs `input(Context)` immediately if this is the loop's thread and no posted task is waiting; otherwise posts it.
   template <class Input>
@@ -103,8 +114,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   template <class Input>
   void enter_later(Input input);
   std::uint64_t start(client::Draft& draft, ScopeMember* member, core::Callback&& callback);
-  /// Reserves capacity and encodes the request; after an error nothing is reserved.
-  tl::expected<void, core::Admission::Full> admit(client::Draft& draft);
+  /// The error in `Context::after_close`.
+  [[nodiscard]] Error closed_error() const;
   /// Rejects a request. The error is built lazily on the loop's thread, because a producer may be rejected a million
   /// times before the next turn.
   template <class MakeError>
@@ -116,19 +127,18 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   [[nodiscard]] bool join(ScopeMember* member, Tied tied);
   /// Ends an operation whose scope ended before the operation reached the session. [loop thread]
   void reject_for_ended_scope(const core::Request& request, core::Callback callback);
-  /// Gives an admitted operation to the combiner or the session. [loop thread]
-  void pass_on(core::Request&& request, core::Callback&& callback);
-  void cancel_single(core::OpId id);
-  [[nodiscard]] static Error full(core::Admission::Full what);
   [[nodiscard]] std::shared_ptr<const TraceContext> trace() const noexcept;
 
   // client_core_bulk.cpp
-  std::uint64_t write_many(std::unique_ptr<BulkCall> call, BulkOptions options, BulkCallback callback);
+  template <class Options>
+  [[nodiscard]] flow::BulkOrder order_of(Options each, std::uint64_t ids);
+  std::uint64_t write_many(flow::BulkOrder order, EntrySource source, BulkOptions options, BulkCallback callback);
+  std::uint64_t start_bulk(flow::BulkOrder order, ScopeMember* member);
 
   // client_core.cpp: turns, deliveries and closing
   void after_input();
   void advance_to(TimePoint time);
-  [[nodiscard]] std::optional<TimePoint> next_timeout() const;
+  void start_waiting_work();
   void execute_actions();
   void deliver_some();
   void start_observer();
@@ -136,7 +146,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void deliver(core::Completion& completion);
   void deliver(core::ReadyResult& ready);
   void deliver(core::Deferred& deferred);
-  void deliver(core::Decide& decide);
+  void deliver(core::Decide& decide) { flow_.submitter().decide(decide, updater_); }
   [[nodiscard]] Result<Change> run_update(core::Decide& decide) const;
   void deliver(TopologyEvent& event) { events_.publish(std::move(event)); }
   void deliver(ConnectionEvent& event) { events_.publish(event); }
@@ -145,10 +155,10 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void deliver(core::Observation& observation) { observer_.notify(observation); }
   void deliver(core::AskToken& request);
   void on_token(core::AskId id, tl::expected<Token, std::string> answer);
-  /// Replaces the watcher of the TLS files; null = none.
-  void watch_tls(std::unique_ptr<client::TlsWatcher> watcher);
   void run_user_code(const std::function<void()>& run);
   void set_loop_state();
+  /// Runs the callback after those of the close, or at once if they have run.
+  void run_after_close(Task& callback);
   void begin_close(Duration grace);
   void continue_close();
   void finish_close();
@@ -160,8 +170,6 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void made_room();
   /// [any thread] An operation was admitted.
   void used_room();
-  [[nodiscard]] ReadyCallback with_reservation(core::Reservations::Caller caller, std::size_t operations,
-                                               ReadyCallback callback);
 
   /// For how long the client keeps its loop alive.
   enum class Hold : std::uint8_t { while_busy, until_unref, always };
@@ -179,17 +187,13 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   std::unique_ptr<loop::EventLoop> loop_;  // kept until the last owner is gone
   std::unique_ptr<core::Transport> transport_;
   std::optional<client::StreamMover> streams_;  // as long as `transport_`
-  std::shared_ptr<client::TlsWatcher> tls_watcher_;
-  std::optional<core::TlsMaterial> renewed_tls_;  // while connections with older files may be open
-  batch::Combiner combiner_{session_};
-  BulkCalls bulk_{*this};
+  std::optional<client::TlsRenewal> tls_;       // the same
+  flow::Flow flow_;
+  const flow::Submitter::Updater updater_;
   Events events_;
   ObserverLink observer_;
   Shutdown shutdown_;
   loop::CatchUp catch_up_;
-  core::Reservations reservations_;
-  std::optional<core::Reservations::Caller> woken_;  // whose callback of `when_room` is running
-  bool waking_ = false;                              // a delivery will wake the first waiter
   Hold hold_;
   bool started_ = false;
   bool in_turn_ = false;
@@ -205,13 +209,15 @@ ScopeMember* ClientCore::tie_to(ScopeRef& scope, Callback& callback) {
 
 template <class Input>
 void ClientCore::enter(Input input) {
-  if (!loop_->may_start_directly() || shutdown_.stage == Shutdown::Stage::closed) return enter_later(std::move(input));
+  if (forked() || !loop_->may_start_directly() || shutdown_.stage == Shutdown::Stage::closed)
+    return enter_later(std::move(input));
   input(Context::on_loop);
   after_input();
 }
 
 template <class Input>
 void ClientCore::enter_later(Input input) {
+  if (forked()) return input(Context::after_close);
   auto owned = std::make_unique<Input>(std::move(input));
   Input& kept = *owned;
   Task task = [owned = std::move(owned)] { (*owned)(Context::on_loop); };

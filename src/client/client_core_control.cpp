@@ -10,29 +10,27 @@ namespace norikv::detail {
 
 void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
   ScopeMember* const member = tie_to(options.scope, callback);
-  if (forked()) return fail(callback, closed_by_fork());
   Result<TimePoint> deadline = client::deadline_of(options.timeout, std::nullopt, options_.timeout, now());
   enter([this, member, need = options.need, deadline = std::move(deadline),
          callback = std::move(callback)](Context context) mutable {
-    if (context == Context::after_close) return fail(callback, closed());
+    if (context == Context::after_close) return fail(callback, closed_error());
     if (deadline) {
       const std::uint64_t id = session_.wait_ready(need, *deadline, std::move(callback));
       if (!join(member, {Tied::Kind::readiness, id})) session_.cancel_wait(id);
       return;
     }
-    session_.deliveries().emplace_back(
-        core::ReadyResult{std::move(callback), tl::make_unexpected(std::move(deadline.error()))});
+    session_.deliver(core::ReadyResult{std::move(callback), tl::make_unexpected(std::move(deadline.error()))});
   });
 }
 
+void ClientCore::run_after_close(Task& callback) {
+  if ((forked() || !shutdown_.run_last(callback)) && callback) callback();
+}
+
 void ClientCore::drain(Task callback) {
-  if (forked()) {
-    if (callback) callback();
-    return;
-  }
   enter([this, callback = std::move(callback)](Context context) mutable {
     if (context == Context::on_loop) return session_.drain(std::move(callback));
-    if (!shutdown_.run_last(callback) && callback) callback();
+    run_after_close(callback);
   });
 }
 
@@ -56,29 +54,20 @@ Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
 
 void ClientCore::close(Duration grace, Task callback) {
   grace = std::clamp(grace, Duration{0}, max_duration);
-  if (forked()) {
-    if (callback) callback();
-    return;
-  }
   enter([this, grace, callback = std::move(callback)](Context context) mutable {
-    if (context == Context::after_close) {
-      if (!shutdown_.run_last(callback) && callback) callback();
-      return;
-    }
+    if (context == Context::after_close) return run_after_close(callback);
     shutdown_.add_callback(std::move(callback));
     begin_close(grace);
   });
 }
 
 void ClientCore::set_ref(bool keep_alive) {
-  if (forked()) return;
   enter([this, keep_alive](Context context) {
     if (context == Context::on_loop && hold_ != Hold::always) hold_ = keep_alive ? Hold::until_unref : Hold::while_busy;
   });
 }
 
 void ClientCore::on_token(core::AskId id, tl::expected<Token, std::string> answer) {
-  if (forked()) return;
   enter([this, id, answer = std::move(answer)](Context context) mutable {
     if (context == Context::on_loop) session_.on_token(id, std::move(answer), now());
   });
@@ -95,31 +84,12 @@ Result<void> ClientCore::set_tls(const TlsOptions& options) {
     if (context == Context::after_close) {
       result = tl::make_unexpected(closed());  // safe: only this branch is sure to run before set_tls returns
     } else if (!shutdown_.begun()) {
-      watch_tls(std::move(watcher));
+      tls_->watch(std::move(watcher));
       transport_->secure(material);
       session_.reopen_streams(now());
     }
   });
   return result;
-}
-
-void ClientCore::watch_tls(std::unique_ptr<client::TlsWatcher> watcher) {
-  renewed_tls_.reset();
-  tls_watcher_ = std::move(watcher);
-  if (tls_watcher_ == nullptr) return;
-  tls_watcher_->report_to([this, source = std::weak_ptr{tls_watcher_}](transport::Checked<core::TlsMaterial> material) {
-    (void)loop_->post([this, source, material = std::move(material)]() mutable {
-      if (source.expired()) return;  // `set_tls` or `close` came between
-      if (!material) {
-        return run_user_code([&] {
-          events_.warn("the TLS files have become invalid, and the last valid ones stay in use: " + material.error());
-        });
-      }
-      // Open connections stay, because the server may not accept the new files yet.
-      transport_->secure_new(*material);
-      renewed_tls_ = std::move(*material);
-    });
-  });
 }
 
 // --- subscriptions ---
@@ -128,10 +98,6 @@ template <class Event>
 std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const Event&)> on_event,
                                             UniqueFunction<void()> on_end) {
   auto slot = std::make_shared<EventSlot<Event>>(weak_from_this(), std::move(on_event), std::move(on_end));
-  if (forked()) {
-    slot->end();
-    return slot;
-  }
   enter([this, slot](Context context) {
     if (context == Context::after_close) return slot->end();
     // Undelivered events are older than the replayed state, so add the subscriber only after they are delivered.
@@ -146,7 +112,6 @@ std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const Event&)> o
 }
 
 void ClientCore::unsubscribe(std::shared_ptr<Slot> slot) {
-  if (forked()) return;
   // Always later: the subscriber may be running at this moment.
   enter_later([this, slot = std::move(slot)](Context context) {
     if (context == Context::after_close) return;  // closing has already released the slot

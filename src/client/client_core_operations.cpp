@@ -3,25 +3,13 @@
 
 #include "client/client_core.hpp"
 #include "client/refusals.hpp"
+#include "flow/errors.hpp"
 #include "util/trace_context.hpp"
 
 // How operations enter the session: admitted and encoded on the user's thread, then handed to the loop's.
 namespace norikv::detail {
-namespace {
 
-constexpr std::string_view client_full = "the client is full (LimitOptions); see has_room and when_room";
-constexpr std::string_view node_full =
-    "too many operations wait for the node that leads this shard (LimitOptions::queued_per_node)";
-constexpr std::string_view node_bytes_full =
-    "the operations for the node that leads this shard hold half of LimitOptions::bytes, which is the limit per node";
-
-}  // namespace
-
-Error ClientCore::full(core::Admission::Full what) {
-  using Full = core::Admission::Full;
-  const std::string_view part = what == Full::node ? node_full : node_bytes_full;
-  return client::make_error(ErrorCode::overloaded, what == Full::client ? client_full : part);
-}
+Error ClientCore::closed_error() const { return forked() ? closed_by_fork() : closed(); }
 
 // noexcept because the operation is already admitted: an exception would leak its capacity.
 std::shared_ptr<const TraceContext> ClientCore::trace() const noexcept {
@@ -35,10 +23,14 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
     return refuse(
                draft.request, [error = std::move(*draft.invalid)] { return error; }, std::move(callback)),
            0;
-  if (const auto admitted = admit(draft); !admitted)
-    return refuse(
-               draft.request, [what = admitted.error()] { return full(what); }, std::move(callback)),
-           0;
+  if (const auto admitted = flow_.submitter().admit(draft.request); !admitted) {
+    if (admitted.error() == core::Admission::Full::client) filled_up();
+    refuse(
+        draft.request, [what = admitted.error()] { return flow::error_of(what); }, std::move(callback));
+    return 0;
+  }
+  used_room();
+  draft.request.payload = std::make_shared<const std::string>(draft.encode());
 
   const std::uint64_t id = next_operation_.fetch_add(1, std::memory_order_relaxed);
   draft.request.id = core::OpId{id};
@@ -50,33 +42,9 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
           return core::invoke_callback(callback, tl::make_unexpected(closed()));
         }
         if (!join(member, {Tied::Kind::operation, id})) return reject_for_ended_scope(request, std::move(callback));
-        pass_on(std::move(request), std::move(callback));
+        flow_.submitter().submit(std::move(request), std::move(callback), now());
       });
   return id;
-}
-
-void ClientCore::pass_on(core::Request&& request, core::Callback&& callback) {
-  const bool is_too_late = shutdown_.begun() && request.origin == core::Request::Origin::user;
-  if (options_.writes.combine && batch::Combiner::takes(request) && !is_too_late)
-    combiner_.submit(std::move(request), std::move(callback), now());
-  else
-    session_.submit(std::move(request), std::move(callback), now());
-}
-
-tl::expected<void, core::Admission::Full> ClientCore::admit(client::Draft& draft) {
-  core::Request& request = draft.request;
-  const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, request.effect());
-  if (!ticket) {
-    if (ticket.error() == core::Admission::Full::client) filled_up();
-    return tl::make_unexpected(ticket.error());
-  }
-  request.ticket = *ticket;
-  // A bulk call paces itself, and must not stop the application's producers.
-  if (ticket->writes && request.origin != core::Request::Origin::bulk)
-    admission_.add_to_backlog(request.ticket, {request.place(), batch::Combiner::may_combine(request)});
-  used_room();
-  request.payload = std::make_shared<const std::string>(draft.encode());
-  return {};
 }
 
 template <class MakeError>
@@ -119,26 +87,21 @@ void ClientCore::reject_for_ended_scope(const core::Request& request, core::Call
   session_.refuse(std::move(callback), scope_ended(), request.kind(), now());
 }
 
-void ClientCore::cancel_single(core::OpId id) {
-  if (!combiner_.try_cancel(id, now())) session_.cancel(id, now());
-}
-
 void ClientCore::cancel(std::uint64_t id) {
-  if (forked() || id == 0) return;
+  if (id == 0) return;
   enter([this, id](Context context) {
-    if (context == Context::on_loop && !bulk_.try_cancel(id)) cancel_single(core::OpId{id});
+    if (context == Context::on_loop) flow_.cancel(id, now());
   });
 }
 
 void ClientCore::cancel(std::vector<Tied> tied) {
-  if (forked()) return;
   enter([this, tied = std::move(tied)](Context context) {
     if (context != Context::on_loop) return;
     for (const Tied& it : tied) {
       if (it.kind == Tied::Kind::readiness) {
         session_.cancel_wait(it.id);
-      } else if (!bulk_.try_cancel(it.id)) {
-        cancel_single(core::OpId{it.id});
+      } else {
+        flow_.cancel(it.id, now());
       }
     }
   });

@@ -5,13 +5,12 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 
 #include <tl/expected.hpp>
 
-#include <norikv/client.hpp>
 #include <norikv/options.hpp>
+#include <norikv/types.hpp>
 
 #include "core/cluster/leader_table.hpp"
 #include "core/operations/status_policy.hpp"
@@ -23,7 +22,7 @@ namespace norikv::core {
 struct Ticket {
   std::size_t bytes = 0;
   std::int32_t node = -1;  ///< The node that it is counted for; -1 = none.
-  bool beyond = false;     ///< It exceeds its node's limit, so it does not count against the client's.
+  bool beyond = false;     ///< It is above `in_flight_per_node`, and counts against `queued_per_node` instead.
   bool refused = false;    ///< A write queue rejected it after admission.
   bool spare = false;      ///< A read that was admitted although writes fill the client.
   bool writes = false;
@@ -40,7 +39,11 @@ class Admission {
   Admission(const LimitOptions& limits, const LeaderTable& leaders, std::size_t nodes)
       : limits_(limits), leaders_(leaders), several_nodes_(nodes > 1) {}
 
-  /// The limit that was reached: the client's, or one node's share of operations or of bytes.
+  struct Amount {
+    std::size_t operations = 0;
+    std::size_t bytes = 0;
+  };
+  /// The limit that was reached: the client's, or one node's quota of operations or of bytes.
   enum class Full : std::uint8_t { client, node, node_bytes };
 
   /// [any thread] Reserves capacity for one operation. Reserves nothing on error.
@@ -68,7 +71,7 @@ class Admission {
   void withdraw(const Ticket& ticket) {
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
     bytes_.fetch_sub(ticket.bytes, std::memory_order_relaxed);
-    if (ticket.node >= 0) release_share(ticket);
+    if (ticket.node >= 0) release_quota(ticket);
     if (ticket.writes) writes_.fetch_sub(1, std::memory_order_relaxed);
     if (ticket.backlog) backlog_.remove(*ticket.backlog);
   }
@@ -88,7 +91,7 @@ class Admission {
     if (bytes <= ticket.bytes) return;
     const std::size_t more = bytes - ticket.bytes;
     bytes_.fetch_add(more, std::memory_order_relaxed);
-    if (ticket.node >= 0) share(ticket).bytes.fetch_add(more, std::memory_order_relaxed);
+    if (ticket.node >= 0) quota(ticket).bytes.fetch_add(more, std::memory_order_relaxed);
     ticket.bytes = bytes;
   }
 
@@ -101,20 +104,31 @@ class Admission {
     return counted() + beyond_.load(std::memory_order_relaxed) + spare_.load(std::memory_order_relaxed);
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  /// Whether so many operations fit after `reserved` others, and at least one write of any key. To require more of the
-  /// write queues would let a few steady writers block a waiter for good.
+  /// [any thread] Whether so many operations fit after `reserved` others and after those of `reserve`, and at least one
+  /// write of any key. To require more of the write queues would let a few steady writers block a waiter for good.
   [[nodiscard]] bool has_room(std::size_t operations = 1, std::size_t reserved = 0) const {
+    return has_room_without({}, operations + for_jobs(), reserved);
+  }
+  /// The same if `ended` were released, and without what `reserve` keeps.
+  [[nodiscard]] bool has_room_without(Amount ended, std::size_t operations, std::size_t reserved) const {
     if (!backlog_.has_room(reserved)) return false;
     operations += reserved;
-    const std::size_t held = bytes();
+    const std::size_t held = std::max(bytes(), ended.bytes) - ended.bytes;
     // Assumes that the next operations are as large as the largest recent one. An empty client skips this estimate.
-    return counted() + operations <= limits_.operations &&
+    return counted() + operations <= limits_.operations + ended.operations &&
            (held == 0 || held + operations * largest_.load(std::memory_order_relaxed) <= limits_.bytes);
   }
+  /// [any thread] Whether the client's own limits would admit this operation.
+  [[nodiscard]] bool fits(std::size_t size, Effect effect) const {
+    return (counted() < limits_.operations && bytes() + size <= limits_.bytes) ||
+           (effect == Effect::read && has_spare(size));
+  }
+  /// [loop thread] Keeps so many operations out of `has_room`, for jobs that wait for capacity.
+  void reserve(std::size_t operations) { for_jobs_.store(operations, std::memory_order_relaxed); }
   /// [any thread] Whether usage has fallen to three quarters of both limits, and write queues to half. The hysteresis
   /// keeps a producer at the limit from flapping.
   [[nodiscard]] bool has_recovered() const {
-    return counted() <= limits_.operations - (limits_.operations + 3) / 4 &&
+    return counted() + for_jobs() <= limits_.operations - (limits_.operations + 3) / 4 &&
            bytes() <= limits_.bytes - limits_.bytes / 4 && backlog_.is_half_empty();
   }
 
@@ -127,29 +141,24 @@ class Admission {
     return is_full() && has_recovered() && full_.exchange(false, std::memory_order_relaxed);
   }
 
-  /// [loop thread] Waits for room, first come, first served.
-  void wait(std::size_t operations, ReadyCallback callback) {
-    waiters_.push_back({std::min(operations, limits_.operations), std::move(callback)});
+  /// [loop thread] Whether an operation has ended since the last rejection. A producer that is woken before that would
+  /// spin if the client has room, but its operation is too large or its node is full.
+  [[nodiscard]] bool has_released_since_rejection() const {
+    return released_.load(std::memory_order_relaxed) >= awaited_release_.load(std::memory_order_relaxed) ||
+           bytes() == 0;
   }
-  /// [loop thread] Whether there is room for the first waiter, and an operation has ended since the
-  /// last rejection. Without the second condition a producer would spin when the client has room but
-  /// its operation is too large or its node is full.
-  [[nodiscard]] bool has_satisfied(std::size_t reserved) const {
-    if (waiters_.empty() || !has_room(waiters_.front().operations, reserved)) return false;
-    const bool released = released_.load(std::memory_order_relaxed) >= awaited_release_.load(std::memory_order_relaxed);
-    return released || bytes() == 0;
+
+  /// [any thread] Counts a bulk call, apart from its entries. `release_bulk` must follow even if it is not admitted.
+  /// `bytes` is the size of its container, and is lowered to what is counted: at most half of the limit, so that a
+  /// container of any size fits and leaves room for others.
+  [[nodiscard]] bool try_admit_bulk(Effect effect, std::size_t& bytes) {
+    bytes = std::min(bytes, limits_.bytes / 2);
+    const bool has_bytes = bulk_bytes_[static_cast<std::size_t>(effect)].fetch_add(bytes) < limits_.bytes;
+    return bulks_++ < limits_.operations && has_bytes;
   }
-  /// [loop thread] Removes and returns that waiter; otherwise empty.
-  [[nodiscard]] ReadyCallback take_satisfied(std::size_t reserved = 0) {
-    return has_satisfied(reserved) ? take_waiter() : ReadyCallback{};
-  }
-  [[nodiscard]] bool has_waiters() const { return !waiters_.empty(); }
-  /// [loop thread] Removes and returns the first waiter unconditionally; empty if there is none.
-  [[nodiscard]] ReadyCallback take_waiter() {
-    if (waiters_.empty()) return {};
-    ReadyCallback callback = std::move(waiters_.front().callback);
-    waiters_.pop_front();
-    return callback;
+  void release_bulk(Effect effect, std::size_t bytes) {
+    --bulks_;
+    bulk_bytes_[static_cast<std::size_t>(effect)] -= bytes;
   }
 
  private:
@@ -157,12 +166,13 @@ class Admission {
     return ticket.spare ? spare_ : ticket.beyond ? beyond_ : counted_;
   }
   [[nodiscard]] std::size_t counted() const { return counted_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::size_t for_jobs() const { return for_jobs_.load(std::memory_order_relaxed); }
   [[nodiscard]] tl::expected<Ticket, Full> try_take(std::size_t bytes, std::uint32_t shard) {
     // A single node may use the client's whole capacity.
     const std::int32_t node = several_nodes_.load(std::memory_order_relaxed) ? leaders_.leader(shard) : -1;
     Ticket ticket{bytes, node, false};
     if (ticket.node >= 0) {
-      if (const std::optional<Full> full = try_take_share(ticket)) return tl::make_unexpected(*full);
+      if (const std::optional<Full> full = try_take_quota(ticket)) return tl::make_unexpected(*full);
     }
     const bool fits = counter_of(ticket).fetch_add(1, std::memory_order_relaxed) < limits_.operations || ticket.beyond;
     if (fits && bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes <= limits_.bytes) {
@@ -173,15 +183,18 @@ class Admission {
     }
     if (fits) bytes_.fetch_sub(bytes, std::memory_order_relaxed);
     counter_of(ticket).fetch_sub(1, std::memory_order_relaxed);
-    if (ticket.node >= 0) release_share(ticket);
+    if (ticket.node >= 0) release_quota(ticket);
     return tl::make_unexpected(Full::client);
   }
 
-  [[nodiscard]] bool try_take_spare(std::size_t bytes) {
-    const std::size_t most = limits_.operations / 8;
+  [[nodiscard]] std::size_t most_spare() const { return limits_.operations / 8; }
+  [[nodiscard]] bool has_spare(std::size_t bytes) const {
     const std::size_t writes = writes_.load(std::memory_order_relaxed);
-    if (writes == 0 || operations() >= writes + most || bytes > max_key_size) return false;
-    if (spare_.fetch_add(1, std::memory_order_relaxed) >= most) {
+    return writes > 0 && operations() < writes + most_spare() && bytes <= max_key_size;
+  }
+  [[nodiscard]] bool try_take_spare(std::size_t bytes) {
+    if (!has_spare(bytes)) return false;
+    if (spare_.fetch_add(1, std::memory_order_relaxed) >= most_spare()) {
       spare_.fetch_sub(1, std::memory_order_relaxed);
       return false;
     }
@@ -189,42 +202,37 @@ class Admission {
     return true;
   }
 
-  // Shares are indexed by node index modulo this, so further nodes share their counters.
-  static constexpr std::size_t max_shares = 256;
-  struct Share {
+  // Quotas are indexed by node index modulo this, so further nodes use the same counters.
+  static constexpr std::size_t max_quotas = 256;
+  struct Quota {
     std::atomic<std::size_t> operations{0};
     std::atomic<std::size_t> bytes{0};
   };
-  [[nodiscard]] Share& share(const Ticket& ticket) {
-    return shares_[static_cast<std::size_t>(ticket.node) % max_shares];
+  [[nodiscard]] Quota& quota(const Ticket& ticket) {
+    return quotas_[static_cast<std::size_t>(ticket.node) % max_quotas];
   }
   // One node of several gets at most half of the bytes, so that large values for a hung node leave room for others.
-  [[nodiscard]] std::optional<Full> try_take_share(Ticket& ticket) {
-    Share& taken = share(ticket);
+  [[nodiscard]] std::optional<Full> try_take_quota(Ticket& ticket) {
+    Quota& taken = quota(ticket);
     const std::size_t before = taken.operations.fetch_add(1, std::memory_order_relaxed);
     const std::size_t bytes = taken.bytes.fetch_add(ticket.bytes, std::memory_order_relaxed) + ticket.bytes;
     ticket.beyond = before >= limits_.in_flight_per_node;
     const bool too_many = ticket.beyond && before - limits_.in_flight_per_node >= limits_.queued_per_node;
     const bool too_large = before > 0 && bytes > limits_.bytes - limits_.bytes / 2;
     if (!too_many && !too_large) return std::nullopt;
-    release_share(ticket);
+    release_quota(ticket);
     return too_many ? Full::node : Full::node_bytes;
   }
-  void release_share(const Ticket& ticket) {
-    share(ticket).operations.fetch_sub(1, std::memory_order_relaxed);
-    share(ticket).bytes.fetch_sub(ticket.bytes, std::memory_order_relaxed);
+  void release_quota(const Ticket& ticket) {
+    quota(ticket).operations.fetch_sub(1, std::memory_order_relaxed);
+    quota(ticket).bytes.fetch_sub(ticket.bytes, std::memory_order_relaxed);
   }
-
-  struct Waiter {
-    std::size_t operations = 0;
-    ReadyCallback callback;
-  };
 
   LimitOptions limits_;
   const LeaderTable& leaders_;
   std::atomic<bool> several_nodes_;
   std::atomic<bool> full_{false};
-  std::array<Share, max_shares> shares_;
+  std::array<Quota, max_quotas> quotas_;
   std::atomic<std::size_t> counted_{0};  // operations that count against the client's limit
   std::atomic<std::size_t> beyond_{0};   // operations above their node's limit
   std::atomic<std::size_t> spare_{0};    // reads above the client's limit
@@ -233,7 +241,9 @@ class Admission {
   std::atomic<std::size_t> largest_{0};            // recent maximum size; races are harmless
   std::atomic<std::uint64_t> released_{0};         // number of releases; only the loop writes it
   std::atomic<std::uint64_t> awaited_release_{0};  // the first release after the latest rejection
-  std::deque<Waiter> waiters_;
+  std::atomic<std::size_t> for_jobs_{0};           // see `reserve`
+  std::atomic<std::size_t> bulks_{0};
+  std::array<std::atomic<std::size_t>, 2> bulk_bytes_{};  // by `Effect`
   WriteBacklog backlog_;
 };
 

@@ -108,6 +108,7 @@ class Session {
   [[nodiscard]] bool busy() const;
   /// Whether this token request is still needed.
   [[nodiscard]] bool awaits(AskId id) const { return tokens_.asking(id) && !(closing_.begun && operations_.idle()); }
+  [[nodiscard]] bool is_closing() const { return closing_.begun; }
   /// Whether `close` was called and no operation or waiter is left, so that the transport can be closed.
   [[nodiscard]] bool closed() const { return closing_.begun && operations_.idle() && readiness_.empty(); }
 

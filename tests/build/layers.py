@@ -17,14 +17,14 @@ LAYERS = {
     "src/util": ([], ["xxhash.h", "fmt/", "crt_externs.h"]),
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
-    "src/batch": (["src/util", "src/wire", "src/core"], []),
+    "src/flow": (["src/util", "src/wire", "src/core"], []),
     "src/loop": (["src/util"], ["uv.h"]),
     "src/transport/tls": (["src/util"], ["openssl/"]),
     "src/transport/tcp": (["src/util"], ["linux/tcp.h"]),
     "src/transport/grpc": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"], ["grpc/", "grpcpp/"]),
     "src/transport/h2": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"],
                          ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
-    "src/client": (["src/util", "src/wire", "src/core", "src/batch",
+    "src/client": (["src/util", "src/wire", "src/core", "src/flow",
                     "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
     "src/connect": (["src/util", "src/client"], ["uv.h"]),
     "src/testing": (["src/util", "src/wire", "src/transport/tls"],
@@ -39,7 +39,7 @@ USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.
 POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "spawn.h", "sys/",
          "termios.h", "unistd.h"}
-PURE = {"src/wire", "src/core", "src/batch"}
+PURE = {"src/wire", "src/core", "src/flow"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 

@@ -95,8 +95,8 @@ Capacity::Link& Capacity::link_of(const Demand& demand) {
 
 /// A write crosses the link twice, because it is read back.
 std::size_t Capacity::Link::bytes_of(const Demand& demand) const {
-  const std::size_t reply = demand.effect == Effect::write ? demand.bytes : value_size.value_or(initial_bytes / 4);
-  return framing_bytes + demand.bytes + reply;
+  if (demand.effect == Effect::write) return framing_bytes + 2 * demand.bytes;
+  return value_size ? framing_bytes + demand.bytes + *value_size : initial_bytes / 4;
 }
 
 bool Capacity::Link::is_overdue(TimePoint now) const {

@@ -71,8 +71,9 @@ class Capacity {
  private:
   /// TCP's initial window (RFC 6928), in operations.
   static constexpr std::size_t initial_operations = 10;
-  /// HTTP/2's initial window. Until the first reply shows the size of values, a read counts as a quarter of it.
-  static constexpr std::size_t initial_bytes = std::size_t{64} * 1024;
+  /// The largest entry of NoriKV 0.1.0. Until the first reply shows the size of values, a read counts as a quarter of
+  /// it.
+  static constexpr std::size_t initial_bytes = std::size_t{128} * 1024;
 
   struct Limit {
     Window window{initial_operations};

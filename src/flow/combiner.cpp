@@ -1,9 +1,9 @@
-#include "batch/combiner.hpp"
+#include "flow/combiner.hpp"
 
 #include <algorithm>
 #include <iterator>
 
-namespace norikv::batch {
+namespace norikv::flow {
 namespace {
 
 using core::Request;
@@ -67,10 +67,13 @@ void Combiner::start_group(Key& key, TimePoint now) {
   const Request& first = key.members.front().request;
   const Request* last = &first;
   TimePoint deadline = first.deadline;
+  std::optional<Duration> clock_stopped;
   std::uint32_t rounds = 0;
   for (Member& member : key.members) {
     if (&member.request != &first && !combines(first, member.request)) break;
     member.grouped = true;
+    postpone(member, now);
+    if (member.request.clock_stopped) clock_stopped = member.request.clock_stopped;
     last = &member.request;
     deadline = std::max(deadline, last->deadline);
     rounds = std::max(rounds, rounds_left(*last));
@@ -80,6 +83,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.ordered_by_key = first.ordered_by_key || last->ordered_by_key;
   request.submitted = first.submitted;
   request.deadline = deadline;
+  request.clock_stopped = clock_stopped;
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
@@ -102,8 +106,9 @@ void Combiner::start_round(Key& key, const std::optional<Entry>& found) {
   for (Member& member : key.members) member.stores = false;
 }
 
-/// Whether an update that has arrived since the group began joins it. The read may be older than that update, so only
-/// a round that writes, and thereby checks the read, takes it; and not if that would cost it half of its time.
+/// Whether an update that has arrived after the group's read joins the group. The update must not see an entry that is
+/// older than its own call. So it joins only a round that stores a value, because the server then checks that the entry
+/// is still current. It also stays out if the group's deadline would leave it less than half of its time.
 bool Combiner::joins(const Member& member, const Key& key, TimePoint now) {
   const Member& first = key.members.front();
   return key.group.round->state > 0 && first.grouped && combines(first.request, member.request) &&
@@ -213,8 +218,7 @@ bool Combiner::starts_over(const Member& member, const Group& group, const Error
 
 void Combiner::finish(Position position, core::Outcome outcome) {
   const auto [key, member] = position;
-  session_.deliveries().emplace_back(
-      core::Completion{std::move(member->callback), std::move(outcome), member->request.ticket});
+  session_.deliver(core::Completion{std::move(member->callback), std::move(outcome), member->request.ticket});
   session_.release(member->hold);
   deadlines_.erase({member->request.deadline, member->request.id});
   members_.erase(member->request.id);
@@ -232,8 +236,22 @@ bool Combiner::try_cancel(core::OpId id, TimePoint now) {
 }
 
 void Combiner::advance_to(TimePoint now) {
-  while (!deadlines_.empty() && deadlines_.begin()->first <= now)
-    leave(members_.at(deadlines_.extract(deadlines_.begin()).value().second), ErrorCode::deadline_exceeded, now);
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+    const Position position = members_.at(deadlines_.begin()->second);
+    if (postpone(*position.member, now)) continue;
+    deadlines_.erase({position.member->request.deadline, position.member->request.id});
+    leave(position, ErrorCode::deadline_exceeded, now);
+  }
+}
+
+/// As `Session::postpone_deadline`, for a member.
+bool Combiner::postpone(Member& member, TimePoint now) {
+  Request& request = member.request;
+  if (!request.clock_stopped) return false;
+  deadlines_.erase({request.deadline, request.id});
+  const bool has_time = session_.postpone_deadline(request, now);
+  deadlines_.emplace(request.deadline, request.id);
+  return has_time;
 }
 
 std::optional<TimePoint> Combiner::next_deadline() const {
@@ -274,4 +292,4 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
   finish(position, tl::make_unexpected(std::move(error)));
 }
 
-}  // namespace norikv::batch
+}  // namespace norikv::flow

@@ -11,7 +11,7 @@
 
 #include "core/session.hpp"
 
-namespace norikv::batch {
+namespace norikv::flow {
 
 /// Implements `WriteOptions::combine` in front of the session. No clock, and it calls no user code. [one thread]
 ///
@@ -92,6 +92,7 @@ class Combiner {
   void finish_group(Key& key, const core::Outcome& outcome, TimePoint now);
   [[nodiscard]] static core::Success success_of(const Member& member, const Group& group, const core::Success& success);
   [[nodiscard]] static bool starts_over(const Member& member, const Group& group, const Error& error);
+  bool postpone(Member& member, TimePoint now);
   void leave(Position position, ErrorCode code, TimePoint now);
   void fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);
   void finish(Position position, core::Outcome outcome);
@@ -104,4 +105,4 @@ class Combiner {
   std::vector<std::pair<Key*, core::Outcome>> ended_;
 };
 
-}  // namespace norikv::batch
+}  // namespace norikv::flow

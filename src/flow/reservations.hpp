@@ -9,7 +9,7 @@
 
 #include <norikv/types.hpp>
 
-namespace norikv::core {
+namespace norikv::flow {
 
 /// The room that `when_room` has reported to other threads, and that they have not used yet. Such a thread submits only
 /// after its callback has returned, so without this the same room would be reported to every waiter. [loop thread]
@@ -61,4 +61,4 @@ class Reservations {
   std::atomic<std::size_t> total_{0};
 };
 
-}  // namespace norikv::core
+}  // namespace norikv::flow

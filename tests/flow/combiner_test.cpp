@@ -1,4 +1,4 @@
-#include "batch/combiner.hpp"
+#include "flow/combiner.hpp"
 
 #include <deque>
 #include <map>
@@ -179,7 +179,7 @@ class World {
   util::Random random_;
   const bool faults_;
   core::Session session_;
-  batch::Combiner combiner_{session_};
+  flow::Combiner combiner_{session_};
   TimePoint now_{1s};
   std::deque<core::Call> calls_;
   bool updating_ = false;

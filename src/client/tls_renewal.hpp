@@ -1,0 +1,56 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/tls_files.hpp"
+#include "core/transport.hpp"
+#include "loop/event_loop.hpp"
+
+namespace norikv::client {
+
+/// Gives the transport the certificates that a `TlsWatcher` has found renewed. [loop thread]
+class TlsRenewal {
+ public:
+  /// `warn` gets the reason why the files have become unusable.
+  TlsRenewal(loop::EventLoop& loop, core::Transport& transport, std::function<void(const std::string&)> warn)
+      : loop_(loop), transport_(transport), warn_(std::move(warn)) {}
+
+  /// Replaces the watcher; null = none.
+  void watch(std::unique_ptr<TlsWatcher> watcher) {
+    renewed_.reset();
+    watcher_ = std::move(watcher);
+    if (watcher_ == nullptr) return;
+    watcher_->report_to([this, source = std::weak_ptr{watcher_}](transport::Checked<core::TlsMaterial> material) {
+      (void)loop_.post([this, source, material = std::move(material)]() mutable {
+        if (!source.expired()) on_files(std::move(material));  // otherwise `set_tls` or `close` has come between
+      });
+    });
+  }
+
+  /// A proxy may refuse an old certificate in its answers, and keep the connection open.
+  void on_reply(const core::Reply& reply) {
+    if (renewed_ && (reply.http_status == 400 || reply.http_status == 403))
+      transport_.secure(*std::exchange(renewed_, std::nullopt));
+  }
+
+ private:
+  void on_files(transport::Checked<core::TlsMaterial> material) {
+    if (!material)
+      return warn_("the TLS files have become invalid, and the last valid ones stay in use: " + material.error());
+    // Open connections stay, because the server may not accept the new files yet.
+    transport_.secure_new(*material);
+    renewed_ = std::move(*material);
+  }
+
+  loop::EventLoop& loop_;
+  core::Transport& transport_;
+  const std::function<void(const std::string&)> warn_;
+  std::shared_ptr<TlsWatcher> watcher_;
+  std::optional<core::TlsMaterial> renewed_;  // while connections with older files may be open
+};
+
+}  // namespace norikv::client

@@ -1,0 +1,59 @@
+#include "flow/flow.hpp"
+
+#include <utility>
+
+#include "flow/errors.hpp"
+#include "util/earlier.hpp"
+
+namespace norikv::flow {
+
+Flow::Flow(const ClientOptions& options, core::Session& session, core::Admission& admission, Clock clock,
+           core::Session::TrafficSource traffic_of)
+    : session_(session),
+      clock_(std::move(clock)),
+      traffic_of_(std::move(traffic_of)),
+      submitter_(options.writes, session, admission, clock_),
+      waiters_(options.limits, session, admission, clock_),
+      scheduler_(options.limits, session, admission, waiters_),
+      bulks_(session, admission, scheduler_, submitter_, clock_),
+      queue_(options, session, admission, scheduler_) {}
+
+void Flow::cancel(std::uint64_t id, TimePoint now) {
+  if (!bulks_.try_cancel(id, now)) submitter_.cancel(core::OpId{id}, now);
+}
+
+void Flow::close(Duration grace, TimePoint now) {
+  waiters_.close(was_closed());
+  queue_.fail_all(was_closed(), now);
+  session_.close(grace, now);
+  bulks_.close(now + grace, now);
+}
+
+std::size_t Flow::run(TimePoint now) {
+  submitter_.run(now);
+  const std::size_t started = scheduler_.start_jobs(now);
+  waiters_.wake();
+  bulks_.run();
+  return started;
+}
+
+void Flow::advance_to(TimePoint now) {
+  // The stall clock comes first, because the timeouts below depend on it.
+  const bool checks = session_.stall_clock().next_check().value_or(TimePoint::max()) <= now;
+  if (checks) session_.check_stalls(traffic_of_, now);
+  if (needs_stall_clock()) session_.start_stall_clock(now);
+  session_.advance_to(now);
+  submitter_.advance_to(now);
+  bulks_.advance_to(now);
+  waiters_.advance_to(now);
+  if (checks) scheduler_.check(now);
+}
+
+std::optional<TimePoint> Flow::next_deadline() const {
+  std::optional<TimePoint> next = util::earlier(session_.next_deadline(), session_.stall_clock().next_check());
+  for (const auto& other : {submitter_.next_deadline(), bulks_.next_deadline(), waiters_.next_deadline()})
+    next = util::earlier(next, other);
+  return next;
+}
+
+}  // namespace norikv::flow

@@ -1,0 +1,307 @@
+#include "flow/scheduler.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace norikv::flow {
+namespace {
+
+using core::Effect;
+
+/// The part of a timeout that an operation may leave unused, because it ends early if its next attempt would come too
+/// late. A shorter silence does not endanger an operation either.
+Duration margin_of(Duration timeout) { return timeout / 5; }
+
+}  // namespace
+
+// Jobs use at most three quarters of the client, which leaves room for its other operations.
+Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, core::Admission& admission,
+                     RoomWaiters& waiters)
+    : capacity_(session.capacity()),
+      clock_(session.stall_clock()),
+      leaders_(session.leader_table()),
+      admission_(admission),
+      waiters_(waiters),
+      most_running_bytes_(std::max<std::size_t>(limits.bytes / 4, 1)) {
+  total_of(Effect::read).most_running = std::max<std::size_t>(limits.operations / 2, 1);
+  total_of(Effect::write).most_running = std::max<std::size_t>(limits.operations / 4, 1);
+}
+
+// --- 1. wait ---
+
+void Scheduler::add(Job& job, TimePoint now) {
+  job.since_ = client_time(now);
+  Queue& queue = queue_of(job);
+  link(queue, job, false);
+  update(queue, now);
+}
+
+void Scheduler::withdraw(Job& job, TimePoint now) {
+  if (job.list_ == &expired_) {
+    std::exchange(job.list_, nullptr)->erase(job.position_);
+    return;
+  }
+  Queue& queue = queue_of(job);
+  unlink(queue, job);
+  update(queue, now);
+}
+
+// --- 2. start ---
+
+std::size_t Scheduler::start_jobs(TimePoint now) {
+  if (waiting() > 0 && yields_to_waiter()) {
+    admission_.reserve(0);
+    silence_.reset(cluster_time(now));  // jobs that are not started on purpose must not expire
+    is_due_ = false;
+    return 0;
+  }
+  std::size_t started = 0;
+  client_is_full_ = false;
+  while (!rotation_.empty() && started < jobs_per_turn && !client_is_full_) {
+    Queue& queue = *rotation_.front();
+    rotation_.pop_front();
+    const Verdict verdict =
+        queue.sources.empty() || queue.paused ? Verdict::wait_for_shard : verdict_on(queue.next_job());
+    if (verdict == Verdict::start) {
+      rotation_.push_back(&queue);
+      start(queue, queue.next_job(), now);
+      ++started;
+    } else if (verdict == Verdict::wait_for_shard) {
+      queue.listed = false;  // the end of one of its jobs lists it again
+      if (queue.sources.empty() && queue.running == 0) queues_.erase(key_of(queue.shard, queue.effect));
+    } else {
+      passed_over_.push_back(&queue);
+      client_is_full_ = verdict == Verdict::wait_for_client;
+    }
+  }
+  rotation_.insert(rotation_.begin(), passed_over_.begin(), passed_over_.end());
+  passed_over_.clear();
+  full_links_.clear();
+
+  // Without a reservation, a producer that follows `has_room` would take all capacity as soon as it is free.
+  admission_.reserve(client_is_full_ ? wanted_capacity() : 0);
+  if (!client_is_full_) waiters_woken_ = waiters_.woken();
+  update_silence(now);
+  is_due_ = started == jobs_per_turn;
+  return started;
+}
+
+Scheduler::Verdict Scheduler::verdict_on(Job& job) {
+  core::Capacity::Demand& demand = job.demand;
+  const Total& total = total_of(demand.effect);
+  if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_ || !job.source->may_start(job))
+    return Verdict::wait_for_others;
+  demand.node = leaders_.leader(demand.shard);
+  if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Verdict::wait_for_others;
+  switch (capacity_.shortage(demand)) {
+    case core::Capacity::Shortage::shard_window:
+      return Verdict::wait_for_shard;
+    case core::Capacity::Shortage::link_window:
+      full_links_.push_back(demand.node);  // smaller jobs must not overtake this one for ever
+      return Verdict::wait_for_others;
+    case core::Capacity::Shortage::node_slots:
+      return Verdict::wait_for_others;
+    case core::Capacity::Shortage::none:
+      break;
+  }
+  return admission_.fits(demand.bytes, demand.effect) ? Verdict::start : Verdict::wait_for_client;
+}
+
+/// Whether the first waiter of `when_room` is next, and gets its room if no further job starts.
+bool Scheduler::yields_to_waiter() const {
+  return waiters_woken_ == waiters_.woken() &&
+         waiters_.is_kept_out_only_by({running(), totals_[0].running_bytes + totals_[1].running_bytes});
+}
+
+std::size_t Scheduler::wanted_capacity() const {
+  std::size_t wanted = 0;
+  for (const Total& total : totals_) wanted += std::min(total.waiting, total.most_running - total.running);
+  return wanted;
+}
+
+void Scheduler::start(Queue& queue, Job& job, TimePoint now) {
+  queue.last_source = job.source_id;
+  unlink(queue, job);
+  const Duration left = time_left(job, now);
+  if (left <= Duration{0}) {
+    const Stall stall = stall_of_expired(job, now);
+    update(queue, now);
+    return job.source->expire(job, stall, now);
+  }
+  job.usage_ = capacity_.occupy(job.demand, client_time(now));
+  job.answers_before_ = answers_;
+  Total& total = total_of(queue.effect);
+  ++total.running;
+  total.running_bytes += job.demand.bytes;
+  if (queue.running++ == 0 && queue.silence.at(shard_time(queue, now)) == Duration{0}) queue.answers_before = answers_;
+  update(queue, now);
+  job.source->start(job, left, now);
+}
+
+// --- 3. end ---
+
+void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
+  Queue& queue = queue_of(job);
+  capacity_.on_answer(job.demand, job.usage_, reply_bytes, client_time(now));
+  if (queue.silence.at(shard_time(queue, now)) >= margin_of(job.demand.timeout)) queue.recovered = client_time(now);
+  queue.answers_before = ++answers_;
+  queue.silence.reset(shard_time(queue, now));
+  silence_.reset(cluster_time(now));
+  vacate(queue, job, now);
+  update(queue, now);
+}
+
+Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
+  Queue& queue = queue_of(job);
+  if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
+  const bool has_stalled =
+      queue.silence.at(shard_time(queue, now)) >= job.demand.timeout - margin_of(job.demand.timeout);
+  vacate(queue, job, now);
+  update(queue, now);
+  if (!has_stalled) return Stall::none;
+  return job.answers_before_ == answers_ ? Stall::cluster : Stall::shard;
+}
+
+void Scheduler::release(Job& job, TimePoint now) {
+  Queue& queue = queue_of(job);
+  vacate(queue, job, now);
+  update(queue, now);
+}
+
+bool Scheduler::deserves_new_timeout(const Job& job) {
+  return !job.requeued_ && queue_of(job).recovered > job.usage_.started;
+}
+
+void Scheduler::requeue(Job& job, TimePoint now) {
+  Queue& queue = queue_of(job);
+  job.requeued_ = true;
+  vacate(queue, job, now);
+  link(queue, job, true);
+  queue.paused = true;
+  update(queue, now);
+}
+
+void Scheduler::vacate(Queue& queue, Job& job, TimePoint now) {
+  capacity_.release(job.demand, job.usage_, client_time(now));
+  Total& total = total_of(queue.effect);
+  --total.running;
+  total.running_bytes -= job.demand.bytes;
+  --queue.running;
+  queue.paused = false;
+}
+
+// --- 4. expire ---
+
+Duration Scheduler::time_left(const Job& job, TimePoint now) const {
+  Duration silence = silence_.at(cluster_time(now));
+  if (const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect)); found != queues_.end())
+    silence = std::max(silence, found->second.silence.at(shard_time(found->second, now)));
+  return job.demand.timeout - std::min(silence, client_time(now) - job.since_);
+}
+
+void Scheduler::check(TimePoint now) {
+  capacity_.release_idle_links(client_time(now), [&](std::size_t node) { return clock_.is_transferring(node, now); });
+  for (auto& [key, queue] : queues_) collect_expired(queue, now);
+  // A source that is told of one job may withdraw others, so they wait in a list of the scheduler.
+  while (!expired_.empty()) {
+    Job& job = *expired_.front();
+    withdraw(job, now);
+    job.source->expire(job, stall_of_expired(job, now), now);
+  }
+  for (auto next = queues_.begin(); next != queues_.end();) {
+    Queue& queue = (next++)->second;  // `update` may erase it
+    queue.paused = false;
+    update(queue, now);
+  }
+}
+
+void Scheduler::collect_expired(Queue& queue, TimePoint now) {
+  if (std::max(silence_.at(cluster_time(now)), queue.silence.at(shard_time(queue, now))) < queue.shortest) return;
+  queue.shortest = Duration::max();
+  std::vector<Job*> found;
+  for (const auto& [source, jobs] : queue.sources) {
+    for (Job* const job : jobs) {
+      if (time_left(*job, now) <= Duration{0})
+        found.push_back(job);
+      else
+        queue.shortest = std::min(queue.shortest, job->demand.timeout);
+    }
+  }
+  for (Job* const job : found) {
+    unlink(queue, *job);
+    job->list_ = &expired_;
+    job->position_ = expired_.insert(expired_.end(), job);
+  }
+}
+
+Stall Scheduler::stall_of_expired(const Job& job, TimePoint now) const {
+  const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect));
+  if (found != queues_.end() && found->second.silence.at(shard_time(found->second, now)) >= job.demand.timeout)
+    return found->second.answers_before == answers_ ? Stall::cluster : Stall::shard;
+  return running() == 0 && !admission_.fits(job.demand.bytes, job.demand.effect) ? Stall::client : Stall::cluster;
+}
+
+// --- the queues ---
+
+Job& Scheduler::Queue::next_job() {
+  const auto first_after = [this](std::uint64_t source) -> Job& {
+    const auto next = sources.upper_bound(source);
+    return *(next == sources.end() ? sources.begin() : next)->second.front();
+  };
+  Job& job = first_after(last_source);
+  return job.source->may_start(job) ? job : first_after(job.source_id);
+}
+
+void Scheduler::link(Queue& queue, Job& job, bool at_front) {
+  Job::List& jobs = queue.sources[job.source_id];
+  job.list_ = &jobs;
+  job.position_ = jobs.insert(at_front ? jobs.begin() : jobs.end(), &job);
+  queue.shortest = std::min(queue.shortest, job.demand.timeout);
+  ++total_of(queue.effect).waiting;
+}
+
+void Scheduler::unlink(Queue& queue, Job& job) {
+  Job::List& jobs = *std::exchange(job.list_, nullptr);
+  jobs.erase(job.position_);
+  if (jobs.empty()) queue.sources.erase(job.source_id);
+  --total_of(queue.effect).waiting;
+}
+
+/// Brings the stopwatches and the rotation up to date after a change of the queue, and erases it if it is empty.
+void Scheduler::update(Queue& queue, TimePoint now) {
+  update_silence(now);
+  const bool has_waiting = !queue.sources.empty();
+  // The time for which a shard gets no job says nothing about the shard.
+  if (queue.running > 0 || (has_waiting && queue.paused))
+    queue.silence.run(shard_time(queue, now));
+  else if (has_waiting)
+    queue.silence.suspend(shard_time(queue, now));
+  else
+    queue.silence = {};
+
+  if (has_waiting && !std::exchange(queue.listed, true)) rotation_.push_back(&queue);
+  if (!queue.listed && queue.running == 0) queues_.erase(key_of(queue.shard, queue.effect));
+  is_due_ = true;
+}
+
+void Scheduler::update_silence(TimePoint now) {
+  if (running() > 0 || (waiting() > 0 && client_is_full_))
+    silence_.run(cluster_time(now));
+  else if (waiting() > 0)
+    silence_.suspend(cluster_time(now));
+  else
+    silence_ = {};
+}
+
+std::uint64_t Scheduler::key_of(std::uint32_t shard, Effect effect) {
+  return std::uint64_t{shard} * 2 + static_cast<std::uint64_t>(effect);
+}
+
+Scheduler::Queue& Scheduler::queue_of(const Job& job) {
+  Queue& queue = queues_.try_emplace(key_of(job.demand.shard, job.demand.effect), &memory_).first->second;
+  queue.shard = job.demand.shard;
+  queue.effect = job.demand.effect;
+  return queue;
+}
+
+}  // namespace norikv::flow

@@ -1,0 +1,140 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <unordered_map>
+#include <vector>
+
+#include <norikv/error.hpp>
+
+#include "core/admission.hpp"
+#include "core/session.hpp"
+#include "flow/job.hpp"
+#include "flow/room_waiters.hpp"
+#include "flow/silence.hpp"
+#include "util/recycler.hpp"
+
+namespace norikv::flow {
+
+/// Decides when waiting work starts, and when it has waited in vain. No clock, and it calls no user code itself.
+///
+/// **A job starts** when its shard and its link have room (`core::Capacity`), and the client has (`core::Admission`).
+/// Shards are served round-robin, and so are the sources that have jobs for a shard. Where the client's capacity is
+/// short, jobs and the waiters of `when_room` get it alternately.
+///
+/// **A job's timeout** runs during its wait only while its shard, or the whole cluster, gives no answers, and is
+/// measured on the `core::StallClock`. If it runs out, the job expires.
+class Scheduler {
+ public:
+  /// The jobs that one `start_jobs` starts at most: as many as the default `callbacks_per_turn` completes.
+  static constexpr std::size_t jobs_per_turn = 256;
+
+  Scheduler(const LimitOptions& limits, core::Session& session, core::Admission& admission, RoomWaiters& waiters);
+
+  // --- for sources ---
+
+  void add(Job& job, TimePoint now);
+  /// Removes a waiting job.
+  void withdraw(Job& job, TimePoint now);
+  /// A started job has got an answer, with a value of `reply_bytes`.
+  void on_answer(Job& job, std::size_t reply_bytes, TimePoint now);
+  /// A started job has failed. Returns whether that shows a stall.
+  Stall on_failure(Job& job, const Error& error, TimePoint now);
+  /// A started job ends in a way that says nothing about its shard.
+  void release(Job& job, TimePoint now);
+  /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
+  /// for a job, so that one which hangs ends nevertheless.
+  [[nodiscard]] bool deserves_new_timeout(const Job& job);
+  /// Queues a started job again. Its shard gets no job until another one has ended, or until the next `check`, so that
+  /// a job which is refused does not spin.
+  void requeue(Job& job, TimePoint now);
+  /// What is left of the timeout of a job that has been added before. It may be negative.
+  [[nodiscard]] Duration time_left(const Job& job, TimePoint now) const;
+
+  // --- for the driver ---
+
+  /// Starts the jobs that have room, and returns their number. Call it after capacity may have become free.
+  std::size_t start_jobs(TimePoint now);
+  /// Whether `start_jobs` must be called, although no operation may end before that.
+  [[nodiscard]] bool is_due() const { return is_due_; }
+  /// Lets jobs expire. Call it after each check of the stall clock.
+  void check(TimePoint now);
+  [[nodiscard]] bool has_jobs() const { return waiting() + running() > 0; }
+
+ private:
+  /// The reads or the writes of one shard.
+  struct Queue {
+    explicit Queue(std::pmr::memory_resource* memory) : sources(memory) {}
+
+    std::uint32_t shard = 0;
+    core::Effect effect{};
+    std::pmr::map<std::uint64_t, Job::List> sources;  // the waiting jobs, by `Job::source_id`
+    std::uint64_t last_source = 0;                    // the one whose job has started last
+    std::size_t running = 0;
+    Duration shortest = Duration::max();  // no waiting job has a shorter timeout
+    Silence silence;                      // runs while jobs are running or being refused
+    std::uint64_t answers_before = 0;     // the number of all answers when the silence began
+    TimePoint recovered{};                // when an answer last ended a long silence, on the client's stall clock
+    bool listed = false;                  // in `rotation_`
+    bool paused = false;                  // see `requeue`
+
+    [[nodiscard]] Job& next_job();
+  };
+  /// The reads or the writes of all shards.
+  struct Total {
+    std::size_t most_running = 0;
+    std::size_t waiting = 0;
+    std::size_t running = 0;
+    std::size_t running_bytes = 0;
+  };
+  enum class Verdict : std::uint8_t { start, wait_for_shard, wait_for_others, wait_for_client };
+
+  [[nodiscard]] Verdict verdict_on(Job& job);
+  [[nodiscard]] bool yields_to_waiter() const;
+  [[nodiscard]] std::size_t wanted_capacity() const;
+  void start(Queue& queue, Job& job, TimePoint now);
+  void link(Queue& queue, Job& job, bool at_front);
+  void unlink(Queue& queue, Job& job);
+  void vacate(Queue& queue, Job& job, TimePoint now);
+  void update(Queue& queue, TimePoint now);
+  void update_silence(TimePoint now);
+  void collect_expired(Queue& queue, TimePoint now);
+  [[nodiscard]] Stall stall_of_expired(const Job& job, TimePoint now) const;
+
+  [[nodiscard]] static std::uint64_t key_of(std::uint32_t shard, core::Effect effect);
+  [[nodiscard]] Queue& queue_of(const Job& job);
+  [[nodiscard]] Total& total_of(core::Effect effect) { return totals_[static_cast<std::size_t>(effect)]; }
+  [[nodiscard]] std::size_t waiting() const { return totals_[0].waiting + totals_[1].waiting; }
+  [[nodiscard]] std::size_t running() const { return totals_[0].running + totals_[1].running; }
+  // Readings of the stall clock.
+  [[nodiscard]] TimePoint client_time(TimePoint now) const { return now - clock_.stopped_for_client(now); }
+  [[nodiscard]] TimePoint cluster_time(TimePoint now) const { return now - clock_.stopped_for_cluster(now); }
+  [[nodiscard]] TimePoint shard_time(const Queue& queue, TimePoint now) const {
+    return now - clock_.stopped_for_shard(queue.shard, now);
+  }
+
+  core::Capacity& capacity_;
+  const core::StallClock& clock_;
+  const core::LeaderTable& leaders_;
+  core::Admission& admission_;
+  RoomWaiters& waiters_;
+  const std::size_t most_running_bytes_;
+
+  util::Recycler memory_;
+  std::pmr::unordered_map<std::uint64_t, Queue> queues_{&memory_};  // those that have jobs, or are listed
+  std::pmr::deque<Queue*> rotation_{&memory_};                      // those that may be able to start a job
+  Job::List expired_{&memory_};                                     // until their sources are told
+  std::array<Total, 2> totals_;                                     // by `Effect`
+  Silence silence_;                                                 // of the cluster; as that of a `Queue`
+  std::uint64_t answers_ = 0;
+  std::uint64_t waiters_woken_ = 0;  // `RoomWaiters::woken` when the jobs last had all the capacity that they wanted
+  std::vector<std::int32_t> full_links_;  // during `start_jobs`
+  std::vector<Queue*> passed_over_;       // during `start_jobs`
+  bool client_is_full_ = false;           // a job waits for `core::Admission`
+  bool is_due_ = false;
+};
+
+}  // namespace norikv::flow
