@@ -5,6 +5,7 @@ layer_args = ['-fvisibility=hidden', '-fvisibility-inlines-hidden', '-Wshadow'] 
 layer_options = meson.is_subproject() ? ['unity=on', 'unity_size=16'] : []
 
 subdir('util')
+subdir('public')
 subdir('wire')
 subdir('core')
 subdir('batch')

@@ -14,7 +14,8 @@ import report  # noqa: E402
 LAYERS = {
     "include/norikv": ([], []),
     "include/norikv/testing": ([], []),
-    "src/util": ([], ["xxhash.h", "fmt/", "crt_externs.h"]),
+    "src/util": ([], ["fmt/", "crt_externs.h"]),
+    "src/public": (["src/util"], ["xxhash.h", "fmt/"]),
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
     "src/batch": (["src/util", "src/wire", "src/core"], []),
@@ -39,7 +40,7 @@ USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.
 POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "spawn.h", "sys/",
          "termios.h", "unistd.h"}
-PURE = {"src/wire", "src/core", "src/batch"}
+PURE = {"src/public", "src/wire", "src/core", "src/batch"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 

@@ -2,12 +2,12 @@
 # random mutations of it. A target, its source and its corpus share a name.
 fuzz_targets = {
   'address': norikv_util_dep,
-  'command_line': [norikv_util_dep, fmt_dep],
+  'command_line': [norikv_public_dep, fmt_dep],
   'proxy': norikv_tcp_dep,
   'reply': [norikv_wire_dep, proto_dep],
   'request': [norikv_wire_dep, proto_dep],
   'status': norikv_core_dep,
-  'token_file': [norikv_util_dep, fmt_dep],
+  'token_file': [norikv_public_dep, fmt_dep],
   'trace_context': norikv_util_dep,
   'view': [norikv_wire_dep, proto_dep],
 }

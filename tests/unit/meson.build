@@ -1,21 +1,22 @@
-# No socket, no sleep, no real time: src/util, src/wire and src/core alone, and what of src/transport/h2 is pure.
+# No socket, no sleep, no real time: src/util, src/public, src/wire and src/core alone, and what of src/transport/h2 is pure.
 unit_test_files = files(
   # include/norikv and src/util
   '../util/address_test.cpp',
-  '../util/cluster_test.cpp',
   '../util/counter_test.cpp',
   '../util/deadlines_test.cpp',
-  '../util/error_test.cpp',
   '../util/given_text_test.cpp',
   '../util/histogram_test.cpp',
   '../util/persistent_vector_test.cpp',
   '../util/random_test.cpp',
   '../util/recycler_test.cpp',
-  '../util/routing_test.cpp',
   '../util/text_test.cpp',
   '../util/trace_context_test.cpp',
   '../util/unique_function_test.cpp',
-  '../util/version_test.cpp',
+  # src/public
+  '../public/cluster_test.cpp',
+  '../public/error_test.cpp',
+  '../public/routing_test.cpp',
+  '../public/version_test.cpp',
   # proto and src/wire
   '../wire/decode_test.cpp',
   '../wire/encode_test.cpp',
