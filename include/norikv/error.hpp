@@ -70,12 +70,34 @@ enum class Advice : std::uint8_t {
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(Advice advice) noexcept;
 
+/// The likely cause of an error, where the client knows more than `ErrorCode` says. The numbers and names are stable;
+/// new causes are appended.
+enum class ErrorCause : std::uint8_t {
+  none,                ///< The code and the message are all that is known.
+  connection_refused,  ///< Nothing listens at the addresses that were tried.
+  no_connection,       ///< No connection could be made for another reason, such as the name, the network or TLS.
+  proxy_answer,        ///< A proxy answered in the node's place.
+  no_leader,           ///< Nodes answer, but none of them leads the shard.
+  leader_lost,         ///< The shard lost its leader during the write.
+  shard_opening,       ///< The server is probably still opening the shard, as after a restart.
+  wrong_shard_count,   ///< The server's number of shards is not `ClientOptions::total_shards`.
+  writes_dropped,      ///< The shard acknowledges writes and does not store them.
+  write_unconfirmed,   ///< The write was acknowledged, but no read has confirmed it.
+  busy_key,            ///< Too many writes of this client wait for the key. See `WriteOptions::combine`.
+  busy_shard,          ///< Too many writes of this client wait for the shard. See `Client::put_many`.
+  loop_blocked,        ///< The application blocked the event loop beyond the deadline.
+};
+
+/// The enumerator's name, such as "no_leader". [any thread]
+[[nodiscard]] NORIKV_EXPORT std::string_view to_string(ErrorCause cause) noexcept;
+
 /// One attempt to send a request to a node.
 struct Attempt {
   std::string node;     ///< The node's address as it was configured.
   ErrorCode outcome{};  ///< How the attempt ended.
   std::string detail;   ///< The server's or the transport's message, truncated.
   Duration duration{};  ///< From handing it to the transport to the answer.
+  ErrorCause cause{};   ///< `connection_refused`, `no_connection`, `proxy_answer` or `none`.
 };
 
 /// The versions of a failed precondition.
@@ -97,10 +119,12 @@ struct Error {
   std::vector<Attempt> attempts;            ///< The first and the most recent attempts, oldest first, at most 16.
   std::uint32_t attempts_made = 0;          ///< Total number of attempts.
   bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
+  ErrorCause cause = ErrorCause::none;      ///< The likely cause. Branch on this, not on the text of `message`.
 
   /// Whether and when to retry.
   [[nodiscard]] NORIKV_EXPORT Advice advice() const noexcept;
-  /// A one-line summary: code, message, node, shard, whether a write may have been applied, and attempts.
+  /// A one-line summary: code, message, node, shard, whether a write may have been applied, and attempts. With the
+  /// cause `connection_refused` the message comes before the code.
   [[nodiscard]] NORIKV_EXPORT std::string describe() const;
 };
 

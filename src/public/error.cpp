@@ -90,8 +90,11 @@ class Category final : public std::error_category {
 
 std::string to_text(Version version) { return fmt::format("{}:{}", version.term, version.index); }
 
-/// Whether the operation was interrupted, so that its phase is worth reporting.
-bool ended_from_outside(ErrorCode code) noexcept {
+/// Whether the error is that of an interrupted operation, so that its phase is worth reporting.
+bool has_phase(const Error& error) noexcept {
+  // The error of a whole bulk call or of a wait has no shard, and its phase is only the member's default.
+  if (!error.shard && error.phase == Phase::queued) return false;
+  const ErrorCode code = error.code;
   return code == ErrorCode::deadline_exceeded || code == ErrorCode::cancelled || code == ErrorCode::closed;
 }
 
@@ -170,6 +173,38 @@ std::string_view to_string(Advice advice) noexcept {
   return "unknown";
 }
 
+std::string_view to_string(ErrorCause cause) noexcept {
+  switch (cause) {
+    case ErrorCause::none:
+      return "none";
+    case ErrorCause::connection_refused:
+      return "connection_refused";
+    case ErrorCause::no_connection:
+      return "no_connection";
+    case ErrorCause::proxy_answer:
+      return "proxy_answer";
+    case ErrorCause::no_leader:
+      return "no_leader";
+    case ErrorCause::leader_lost:
+      return "leader_lost";
+    case ErrorCause::shard_opening:
+      return "shard_opening";
+    case ErrorCause::wrong_shard_count:
+      return "wrong_shard_count";
+    case ErrorCause::writes_dropped:
+      return "writes_dropped";
+    case ErrorCause::write_unconfirmed:
+      return "write_unconfirmed";
+    case ErrorCause::busy_key:
+      return "busy_key";
+    case ErrorCause::busy_shard:
+      return "busy_shard";
+    case ErrorCause::loop_blocked:
+      return "loop_blocked";
+  }
+  return "unknown";
+}
+
 Advice Error::advice() const noexcept {
   if (permanent) return Advice::do_not_retry;
   const Advice advice = facts(code).advice;
@@ -178,13 +213,15 @@ Advice Error::advice() const noexcept {
 }
 
 std::string Error::describe() const {
-  std::string line =
-      fmt::format("{}: {}", to_string(code), message.empty() ? facts(code).meaning : util::one_line(message, 1024));
+  const std::string text = message.empty() ? facts(code).meaning : util::one_line(message, 1024);
+  // A missing server is the first error that most users see, and the code tells them less than the message does.
+  std::string line = cause == ErrorCause::connection_refused ? fmt::format("{} ({})", text, to_string(code))
+                                                             : fmt::format("{}: {}", to_string(code), text);
   if (mismatch) {
     line += mismatch->expected ? fmt::format("; expected version {}, ", to_text(*mismatch->expected)) : "; ";
     line += mismatch->actual ? "found " + to_text(*mismatch->actual) : "the key does not exist";
   }
-  if (ended_from_outside(code)) line += fmt::format("; {}", while_it(phase));
+  if (has_phase(*this)) line += fmt::format("; {}", while_it(phase));
   if (!node.empty()) line += fmt::format("; node {}", util::one_line(node));
   if (shard) line += fmt::format("; shard {}", *shard);
   if (maybe_applied) line += "; the write may have been applied";

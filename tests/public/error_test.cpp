@@ -134,11 +134,32 @@ TEST_CASE("A version mismatch is described with both versions") {
 TEST_CASE("Where an operation stood when its time ran out is described") {
   Error error = make(ErrorCode::deadline_exceeded, "out of time");
   error.phase = Phase::queued;
-  CHECK(error.describe() == "deadline_exceeded: out of time; while it was queued");
+  error.shard = 3;
+  CHECK(error.describe() == "deadline_exceeded: out of time; while it was queued; shard 3");
+  error.shard.reset();
   error.phase = Phase::awaiting_leader;
   CHECK(error.describe() == "deadline_exceeded: out of time; while its shard had no known leader");
   error.phase = Phase::backing_off;
   CHECK(error.describe() == "deadline_exceeded: out of time; between two attempts");
+}
+
+TEST_CASE("An error that belongs to no single operation is described without a phase") {
+  CHECK(make(ErrorCode::closed, "the client was closed").describe() == "closed: the client was closed");
+}
+
+TEST_CASE("The description of a refused connection begins with the message") {
+  Error error = make(ErrorCode::unavailable, "nothing listens at a:1");
+  error.cause = ErrorCause::connection_refused;
+  error.shard = 3;
+  CHECK(error.describe() == "nothing listens at a:1 (unavailable); shard 3");
+}
+
+TEST_CASE("Causes keep their numbers and names") {
+  int number = 0;
+  for (const char* name : {"none", "connection_refused", "no_connection", "proxy_answer", "no_leader", "leader_lost",
+                           "shard_opening", "wrong_shard_count", "writes_dropped", "write_unconfirmed", "busy_key",
+                           "busy_shard", "loop_blocked", "unknown"})
+    CHECK(to_string(static_cast<ErrorCause>(number++)) == name);
 }
 
 TEST_CASE("A description is one line whatever the server said") {
