@@ -28,6 +28,15 @@ enum class Sent : std::uint8_t {
   unknown,              ///< It may have been executed. Also used for every status from the server itself.
 };
 
+/// What the transport has seen of a failed call or stream, beyond its status.
+enum class Incident : std::uint8_t {
+  none,
+  connection_refused,  ///< Nothing listens at the node's address.
+  stream_reset,        ///< The peer reset the HTTP/2 stream. The status is gRPC's for the reset's error code.
+  goaway,              ///< The peer is replacing the connection. `Sent` says whether it may have taken the call.
+  too_large,           ///< A message exceeds a size limit.
+};
+
 using Metadata = std::vector<std::pair<std::string, std::string>>;
 
 /// One unary call to start.
@@ -79,6 +88,7 @@ struct Reply {
   /// The HTTP status of an answer without `grpc-status`, which is a proxy's and not the node's; otherwise 0. `status`
   /// is then not 0, and `message` names the HTTP status and its likely cause.
   int http_status = 0;
+  Incident incident = Incident::none;  ///< Only with status != 0.
 };
 
 /// The status of a call or stream that a proxy has answered without `grpc-status`. Unless the proxy refuses this
@@ -136,6 +146,7 @@ struct StreamEnd {
   WatchId id{};
   int status = 0;  ///< gRPC status code; may be OK.
   std::string message;
+  Incident incident = Incident::none;
 };
 
 /// What a transport delivers for a call or stream that it rejects.

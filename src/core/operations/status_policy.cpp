@@ -17,6 +17,8 @@ enum class Source : std::uint8_t {
   unsent,  ///< The transport, before anything left this process.
   goaway,  ///< A GOAWAY that names the request as not taken.
   proxy,   ///< An answer without `grpc-status`; `Row::status` is its HTTP status.
+  reset,   ///< A reset of the stream whose error code has no status of its own. A proxy can send it without the node.
+  limit,   ///< A message above a size limit.
   /// A status of the node, or of the transport after sending. Includes REFUSED_STREAM, which HAProxy also sends for
   /// requests that it has forwarded.
   grpc,
@@ -34,7 +36,7 @@ enum class Applied : std::uint8_t {
 struct Row {
   Source source;
   int status;
-  std::string_view text;  // the start of the message; with a leading *, any part of it
+  std::string_view text;  // the start of the server's message; with a leading *, any part of it
   Applied applied;
   Failure failure;
   ErrorCode code;
@@ -57,6 +59,9 @@ constexpr Row outcomes[] = {
   {Source::proxy, 429, "",                       Applied::no,    Failure::throttled,   ErrorCode::throttled},
   {Source::proxy, 403, "",                       Applied::maybe, Failure::permanent,   ErrorCode::permission_denied},
   {Source::proxy, any_status, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+
+  {Source::reset, any_status, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
+  {Source::limit, any_status, "",                Applied::maybe, Failure::permanent,   ErrorCode::out_of_range},
 
   // A put compares versions before it appends to the log. "Not leader" is the text of the Vector service.
   {Source::grpc, unavailable, "NOT_LEADER: CAS", Applied::no,    Failure::not_leader,  ErrorCode::not_leader},
@@ -86,13 +91,8 @@ constexpr Row outcomes[] = {
   {Source::grpc, cancelled, "Timeout expired",   Applied::maybe, Failure::ambiguous,   ErrorCode::deadline_exceeded},
   {Source::grpc, cancelled, "",                  Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
   {Source::grpc, unavailable, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
-  // Both transports report most resets of a stream as INTERNAL. A proxy can send one without any answer of the node.
-  {Source::grpc, internal, "The stream was reset",
-                                                 Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
-  {Source::grpc, internal, "*Received RST_STREAM",
-                                                 Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
 
-  // Other failures. Both transports say "larger than" for a message above a size limit of either side.
+  // Other failures. gRPC servers say "larger than" for a request above their size limit.
   {Source::grpc, resource_exhausted, "*larger than",
                                                  Applied::maybe, Failure::permanent,   ErrorCode::out_of_range},
   {Source::grpc, resource_exhausted, "",         Applied::maybe, Failure::throttled,   ErrorCode::throttled},
@@ -108,7 +108,15 @@ constexpr Row outcomes[] = {
 Source source_of(const Reply& reply) {
   if (reply.sent == Sent::not_sent) return Source::unsent;
   if (reply.sent == Sent::refused_unprocessed) return Source::goaway;
-  return reply.http_status != 0 ? Source::proxy : Source::grpc;
+  if (reply.http_status != 0) return Source::proxy;
+  if (reply.incident == Incident::stream_reset && reply.status == internal) return Source::reset;
+  return reply.incident == Incident::too_large ? Source::limit : Source::grpc;
+}
+
+ErrorCause cause_of(const Reply& reply) {
+  if (reply.incident == Incident::connection_refused) return ErrorCause::connection_refused;
+  if (reply.sent == Sent::not_sent && reply.status == unavailable) return ErrorCause::no_connection;
+  return reply.http_status != 0 ? ErrorCause::proxy_answer : ErrorCause::none;
 }
 
 const Row& row_of(const Reply& reply) {
@@ -182,17 +190,23 @@ Verdict classify(const Reply& reply, Effect effect, Role role) {
   Verdict verdict;
   verdict.failure = row.code == ErrorCode::not_found && effect == Effect::read ? Failure::missing : row.failure;
   verdict.code = row.code;
+  verdict.cause = cause_of(reply);
   verdict.leader = leader_hint(reply.metadata);
   const bool deposed = row.applied == Applied::if_deposed && role == Role::leader && verdict.leader.empty();
   verdict.applied_unknown = effect == Effect::write && (row.applied == Applied::maybe || deposed);
   verdict.node_answered = row.code != ErrorCode::unavailable && row.code != ErrorCode::deadline_exceeded;
-  // gRPC does not report whether the peer has taken a request that meets a GOAWAY.
-  verdict.reconnecting =
-      row.source == Source::goaway || (reply.status == unavailable && reply.message.starts_with("GOAWAY received"));
+  verdict.reconnecting = row.source == Source::goaway || reply.incident == Incident::goaway;
   if (row.code == ErrorCode::precondition_failed && reply.message.starts_with("Version mismatch"))
     verdict.mismatch = parse_version_mismatch(reply.message);
   verdict.pause = parse_pushback(reply.metadata);
   verdict.detail = util::one_line(reply.message);
+  return verdict;
+}
+
+Verdict verdict_of(ErrorCode code, std::string_view detail) {
+  Verdict verdict;
+  verdict.code = code;
+  verdict.detail = detail;
   return verdict;
 }
 

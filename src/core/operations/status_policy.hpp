@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include <norikv/error.hpp>
 
@@ -43,6 +44,7 @@ enum class Failure : std::uint8_t {
 struct Verdict {
   Failure failure{};
   ErrorCode code{};
+  ErrorCause cause{};            ///< See `Attempt::cause`.
   bool applied_unknown = false;  ///< For writes: it may have been, or may yet be, applied.
   bool node_answered = false;    ///< The status came from the server, not the transport.
   bool reconnecting = false;     ///< The peer only replaces its connection, which says nothing about the node.
@@ -57,6 +59,9 @@ struct Verdict {
 [[nodiscard]] Verdict classify(const Reply& reply, Effect effect, Role role = Role::unknown);
 /// Also handles the statuses and texts specific to the Vector and Admin services.
 [[nodiscard]] Verdict classify(const Reply& reply, wire::Method method, Role role = Role::unknown);
+
+/// The verdict of the client itself, where no reply gives one.
+[[nodiscard]] Verdict verdict_of(ErrorCode code, std::string_view detail = {});
 
 /// The verdict on an OK reply that is missing or does not decode.
 [[nodiscard]] Verdict malformed(std::string detail, Effect effect);

@@ -76,10 +76,21 @@ void send_deadline(grpc::ClientContext& context, TimePoint deadline) {
 
 std::string cut(std::string_view text) { return std::string(text.substr(0, longest_text)); }
 
-// Nearly always the GOAWAY has named the call as not taken. But gRPC has the same status for a call that was taken, if
-// the connection then breaks with a protocol error. That is certain enough only for reads.
-bool met_goaway(const grpc::Status& status) {
-  return status.error_code() == grpc::StatusCode::UNAVAILABLE && status.error_message().starts_with("GOAWAY received");
+// Replaces gRPC's text for a call or stream that found no connection, and returns the incident.
+core::Incident explain_no_connection(std::string& text, const Link& link) {
+  // A refusal by an HTTP proxy says nothing about the node.
+  if (incident_in(grpc::StatusCode::UNAVAILABLE, text) == core::Incident::connection_refused && !link.has_proxy()) {
+    text = "No connection to " + link.address() + ": Connection refused";
+    return core::Incident::connection_refused;
+  }
+  text = cut(explain_connect_failure(text, link.security()->facts()));
+  return core::Incident::none;
+}
+
+// The incident of a call or stream that had a connection. A server may pass on gRPC's text of a refused one.
+core::Incident incident_on_connection(const grpc::Status& status) {
+  const core::Incident incident = incident_in(status.error_code(), status.error_message());
+  return incident == core::Incident::connection_refused ? core::Incident::none : incident;
 }
 
 void collect(const std::multimap<grpc::string_ref, grpc::string_ref>& from, core::Metadata& to) {
@@ -140,7 +151,8 @@ core::Reply UnaryCall::take_reply() {
     reply.body = bytes_of(response_);
   } else {
     reply.sent = sent();
-    if (met_goaway(status_) && reply.sent == core::Sent::unknown)
+    reply.incident = incident_on_connection(status_);
+    if (reply.incident == core::Incident::goaway && reply.sent == core::Sent::unknown)
       reply.message =
           cut(reply.message + ": gRPC does not report whether the request was taken; the transport h2 does");
     reply.http_status = http_status_in(reply.status, reply.message);
@@ -148,8 +160,7 @@ core::Reply UnaryCall::take_reply() {
       reply.status = core::status_of_proxy_answer(reply.http_status);
       reply.message = proxy_answer(reply.http_status);
     }
-    if (reply.sent == core::Sent::not_sent)
-      reply.message = cut(explain_connect_failure(reply.message, link_->security()->facts()));
+    if (reply.sent == core::Sent::not_sent) reply.incident = explain_no_connection(reply.message, *link_);
     collect(context_.GetServerInitialMetadata(), reply.metadata);
     collect(context_.GetServerTrailingMetadata(), reply.metadata);
   }
@@ -162,7 +173,10 @@ core::Reply UnaryCall::take_reply() {
 // gRPC changes its texts, more calls become `unknown`, but a sent call never becomes `not_sent`.
 // tests/transport/sent_test.cpp records the combinations.
 core::Sent UnaryCall::sent() const {
-  if (met_goaway(status_) && path_ == wire::path(wire::Method::get)) return core::Sent::refused_unprocessed;
+  // Nearly always the GOAWAY has named the call as not taken. But gRPC has the same status for a call that was taken,
+  // if the connection then breaks with a protocol error. That is certain enough only for reads.
+  if (incident_on_connection(status_) == core::Incident::goaway && path_ == wire::path(wire::Method::get))
+    return core::Sent::refused_unprocessed;
   const bool no_connection = status_.error_code() == grpc::StatusCode::UNAVAILABLE &&
                              found_no_connection(status_.error_message()) &&
                              context_.peer() == grpc_target(link_->address());
@@ -226,9 +240,9 @@ core::StreamEnd ViewStream::take_end() {
   std::string text = status_.error_message();
   if (const int http_status = http_status_in(status_.error_code(), text); http_status != 0)
     return {id_, core::status_of_proxy_answer(http_status), proxy_answer(http_status)};
-  if (status_.error_code() == grpc::StatusCode::UNAVAILABLE && found_no_connection(text))
-    text = explain_connect_failure(text, link_->security()->facts());
-  return {id_, status_.error_code(), cut(text)};
+  const bool no_connection = status_.error_code() == grpc::StatusCode::UNAVAILABLE && found_no_connection(text);
+  const core::Incident incident = no_connection ? explain_no_connection(text, *link_) : incident_on_connection(status_);
+  return {id_, status_.error_code(), cut(text), incident};
 }
 
 void ViewStream::OnReadDone(bool ok) {

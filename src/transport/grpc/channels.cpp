@@ -63,9 +63,13 @@ int milliseconds(Duration duration) noexcept {
 }
 
 // Reads the proxy from the environment, because gRPC versions differ in how they interpret the variables.
-void set_proxy(grpc::ChannelArguments& arguments, std::string_view address) {
+tcp::ProxyChoice proxy_for(std::string_view address) {
   const auto node = util::parse_address(address);
-  const tcp::ProxyChoice choice = node ? tcp::proxy_of_environment(*node) : tcp::ProxyChoice{};
+  return node ? tcp::proxy_of_environment(*node) : tcp::ProxyChoice{};
+}
+
+void set_proxy(grpc::ChannelArguments& arguments, std::string_view address) {
+  const tcp::ProxyChoice choice = proxy_for(address);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, choice && !*choice ? 0 : 1);
   if (!choice || !*choice) return;  // an invalid proxy setting is left for gRPC to report
   const tcp::Proxy& proxy = **choice;
@@ -168,6 +172,7 @@ Link::Link(std::string_view address, const ConnectionOptions& options, std::shar
       security_(std::move(security)),
       // An attempt may last as long as the backoff that would follow it, which has 20 % jitter.
       longest_attempt_(std::max(options.connect_timeout, options.reconnect.cap + options.reconnect.cap / 5)) {
+  has_proxy_ = options.use_http_proxy && proxy_for(address).value_or(std::nullopt).has_value();
   if (security_->tls()) sockets_->use_tls();
   grpc::ChannelArguments arguments = channel_arguments(address, options, *security_, lookup_time);
   ChannelSockets::watch(sockets_, arguments);

@@ -68,6 +68,8 @@ class Link {
   [[nodiscard]] const std::shared_ptr<grpc::Channel>& channel() const noexcept { return channel_; }
   [[nodiscard]] const std::shared_ptr<const Security>& security() const noexcept { return security_; }
   [[nodiscard]] const std::string& address() const noexcept { return address_; }
+  /// Whether it connects to an HTTP proxy instead of the node.
+  [[nodiscard]] bool has_proxy() const noexcept { return has_proxy_; }
   [[nodiscard]] ChannelSockets& sockets() const noexcept { return *sockets_; }
   [[nodiscard]] bool connected() const;
   /// The statistics of its TCP connection, if it has one.
@@ -106,6 +108,7 @@ class Link {
   const Duration longest_attempt_;
   std::optional<TimePoint> stalled_since_;
   std::uint64_t stalled_sockets_ = 0;  // how many had been opened then
+  bool has_proxy_ = false;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<grpc::Alarm> connect_;
   std::vector<loop::Task> postponed_;

@@ -73,6 +73,18 @@ bool found_no_address(std::string_view text) noexcept {
   return text.starts_with("DNS resolution failed") || text.starts_with("errors resolving ");
 }
 
+// tests/transport/incident_test.cpp provokes these texts.
+core::Incident incident_in(int status, std::string_view text) noexcept {
+  using core::Incident;
+  if (status == core::grpc_status::unavailable) {
+    if (text.starts_with("GOAWAY received")) return Incident::goaway;
+    if (found_no_connection(text) && !found_no_address(text) && says(text, {"Connection refused"}))
+      return Incident::connection_refused;
+  }
+  if (status == core::grpc_status::resource_exhausted && says(text, {"larger than"})) return Incident::too_large;
+  return says(text, {"Received RST_STREAM"}) ? Incident::stream_reset : Incident::none;
+}
+
 // tests/transport/proxy_answer_test.cpp provokes these texts.
 int http_status_in(int status, std::string_view text) noexcept {
   if (status == core::grpc_status::ok) return 0;

@@ -3,8 +3,10 @@
 #include <string>
 #include <string_view>
 
+#include "core/transport.hpp"
 #include "transport/tls/causes.hpp"
 
+// gRPC reports most causes of a failure only in its texts. This is the one place that reads them.
 namespace norikv::transport {
 
 /// Whether gRPC's text says that a call found no connection. Not enough to know that nothing was sent: a server may
@@ -12,6 +14,9 @@ namespace norikv::transport {
 [[nodiscard]] bool found_no_connection(std::string_view text) noexcept;
 /// Whether there was no address to connect to.
 [[nodiscard]] bool found_no_address(std::string_view text) noexcept;
+
+/// The incident that gRPC's status and text report, if any.
+[[nodiscard]] core::Incident incident_in(int status, std::string_view text) noexcept;
 
 /// The HTTP status of an answer without `grpc-status`, from the status and text that gRPC makes of it; otherwise 0.
 [[nodiscard]] int http_status_in(int status, std::string_view text) noexcept;

@@ -51,6 +51,7 @@ std::string Connection::start(const Endpoint& endpoint, TimePoint now) {
   const bool alive_is_checked = keepalive_ > Duration::zero();
   const int error = socket_.connect(endpoint, alive_is_checked ? shared_.options.keepalive_timeout : Duration::zero());
   if (error == 0) return {};
+  if (error == ECONNREFUSED) dialled_ = Dialled::refused;
   state_ = State::dead;
   return error_text(error);
 }
@@ -58,6 +59,7 @@ std::string Connection::start(const Endpoint& endpoint, TimePoint now) {
 // --- establishing a connection ---
 
 void Connection::on_connected() {
+  dialled_ = Dialled::accepted;
   if (proxy_ == nullptr) return begin_handshake();
   state_ = State::tunnelling;
   out_.append(Tunnel::request(*proxy_, address_));
@@ -74,7 +76,10 @@ void Connection::begin_handshake() {
   owner_.on_output(*this);
 }
 
-void Connection::on_socket_error(int error) { lose(error_text(error)); }
+void Connection::on_socket_error(int error) {
+  if (connecting() && error == ECONNREFUSED) dialled_ = Dialled::refused;
+  lose(error_text(error));
+}
 
 void Connection::on_broken() {
   broken_ = true;

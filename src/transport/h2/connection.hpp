@@ -59,6 +59,9 @@ class ConnectionOwner {
   ~ConnectionOwner() = default;
 };
 
+/// How the peer has answered the TCP handshake. A later enumerator says more about the node.
+enum class Dialled : std::uint8_t { no_answer, refused, accepted };
+
 /// One connection, from dialling to close: socket, proxy tunnel, TLS and HTTP/2 session. Owned by a `Line`. Must not be
 /// destroyed inside its own callbacks. [loop thread]
 class Connection final : private SocketOwner, private SessionListener {
@@ -76,6 +79,7 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] bool dead() const noexcept { return state_ == State::dead; }
   /// Whether the TCP handshake is still in progress.
   [[nodiscard]] bool connecting() const noexcept { return state_ == State::connecting; }
+  [[nodiscard]] Dialled dialled() const noexcept { return dialled_; }
   /// Whether no request or stream is in flight.
   [[nodiscard]] bool unused() const noexcept { return exchanges_.empty(); }
   /// Whether at least one request was started on it.
@@ -153,6 +157,7 @@ class Connection final : private SocketOwner, private SessionListener {
   const Duration& keepalive_;  // the interval of PINGs to the node; 0 = none
   std::string authority_;
   State state_ = State::connecting;
+  Dialled dialled_ = Dialled::no_answer;
   Socket socket_;
   Tunnel tunnel_;
   std::unique_ptr<TlsStream> tls_;

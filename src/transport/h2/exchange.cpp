@@ -11,7 +11,11 @@ constexpr std::size_t longest_text = 1024;
 // Metadata entries beyond this number are ignored.
 constexpr std::size_t most_metadata = 16;
 
-constexpr const char* too_large_text = "The server's answer is larger than ConnectionOptions::max_reply_size";
+Outcome too_large() {
+  return {.status = Status::resource_exhausted,
+          .message = "The server's answer is larger than ConnectionOptions::max_reply_size",
+          .incident = core::Incident::too_large};
+}
 
 std::string cut(std::string_view text) { return std::string(text.substr(0, longest_text)); }
 
@@ -56,7 +60,7 @@ std::optional<std::string> Exchange::next_message(std::string_view& bytes) {
     case MessageReader::Result::message:
       break;
     case MessageReader::Result::too_large:
-      failure = Outcome{Status::resource_exhausted, too_large_text};
+      failure = too_large();
       return std::nullopt;
     case MessageReader::Result::malformed:
       failure = Outcome{Status::internal, "The server's answer is not framed as gRPC requires"};
@@ -68,7 +72,7 @@ std::optional<std::string> Exchange::next_message(std::string_view& bytes) {
   auto whole = inflated(taken_out, encoding, reader.limit());
   if (whole) return std::move(*whole);
   if (whole.error() == InflateError::too_large)
-    failure = Outcome{Status::resource_exhausted, too_large_text};
+    failure = too_large();
   else
     failure = Outcome{Status::internal, "The server's answer can't be decompressed"};
   return std::nullopt;

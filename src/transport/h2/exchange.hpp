@@ -26,6 +26,7 @@ struct Outcome {
   std::string message{};
   core::Sent sent = core::Sent::unknown;
   int http_status = 0;  ///< As in `core::Reply`.
+  core::Incident incident = core::Incident::none;
 };
 
 /// A request and the response so far: a unary call or a topology stream. Owned by the transport. It belongs to one

@@ -200,13 +200,15 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     if (outcome.message.size() > longest_text) outcome.message.resize(longest_text);
     if (exchange.kind == Exchange::Kind::watch) {
       exchange.ended = true;
-      return deliver_later(core::StreamEnd{core::WatchId{exchange.id}, outcome.status, std::move(outcome.message)});
+      return deliver_later(
+          core::StreamEnd{core::WatchId{exchange.id}, outcome.status, std::move(outcome.message), outcome.incident});
     }
     auto& reply = std::get<core::Reply>(events_.emplace_back(std::in_place_type<core::Reply>));
     reply.id = core::CallId{exchange.id};
     reply.status = outcome.status;
     reply.message = std::move(outcome.message);
     reply.sent = outcome.sent;
+    reply.incident = outcome.incident;
     reply.http_status = outcome.http_status;
     if (outcome.status == Status::ok) {
       reply.body = std::move(exchange.body);
@@ -305,7 +307,8 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
       // The end is delivered after the stream's views, unless the stream was cancelled.
       if (exchange.has_unread && !exchange.muted) return deliver_later(std::move(end));
       if (exchange.failure) {
-        end = {end.id, exchange.failure->status, exchange.failure->message.substr(0, longest_text)};
+        end = {end.id, exchange.failure->status, exchange.failure->message.substr(0, longest_text),
+               exchange.failure->incident};
       } else if (end.status == Status::ok && exchange.reader.amid_message()) {
         end = {end.id, Status::internal, cut_short_text};
       }

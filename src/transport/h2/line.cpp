@@ -57,7 +57,7 @@ void Line::take_back(Exchange& exchange) {
 
 void Line::fail(Exchange& exchange) {
   exchange.line = nullptr;
-  owner_.on_end(exchange, {Status::unavailable, last_error_, core::Sent::not_sent});
+  owner_.on_end(exchange, last_failure_);
 }
 
 void Line::on_end(Exchange& exchange, Outcome outcome) {
@@ -80,6 +80,7 @@ void Line::begin() {
   dialling_ = true;
   plan_.restart(at);
   failures_.clear();
+  dialled_ = Dialled::no_answer;
   if (!proxy_) return give_up(proxy_.error());
   if (first_hop().kind != util::Address::Kind::name) {
     plan_.assign(endpoints_of(first_hop()));
@@ -117,11 +118,13 @@ void Line::dial_next() {
     trying_.push_back(std::move(attempt));
     return owner_.on_output(*trying_.back());  // no output yet, but this schedules its deadlines
   }
+  const Dialled dialled = attempt->dialled();
   discard(std::move(attempt));
-  attempt_failed(error);
+  attempt_failed(dialled, error);
 }
 
-void Line::attempt_failed(const std::string& why) {
+void Line::attempt_failed(Dialled dialled, const std::string& why) {
+  dialled_ = std::max(dialled_, dialled);
   // Collects all errors, because an earlier address may have the relevant one, such as a wrong certificate.
   if (failures_.find(why) == std::string::npos) failures_ += (failures_.empty() ? "" : "; ") + why;
   if (plan_.has_next() && wanted()) return dial_next();
@@ -157,9 +160,13 @@ void Line::give_up(const std::string& why) {
   pause_ = std::min(std::max(longer, options.base), options.cap);
   const double factor = 1 + jitter * (2 * random_.unit() - 1);
   next_attempt_ = now() + std::chrono::duration_cast<Duration>(pause_ * factor);
-  last_error_ = "No connection to " + name_;
-  if (proxy_ && *proxy_) last_error_ += " through the proxy " + host_and_port((*proxy_)->address);
-  last_error_ += ": " + why;
+  last_failure_ = {Status::unavailable, "No connection to " + name_, core::Sent::not_sent};
+  if (proxy_ && *proxy_) {
+    last_failure_.message += " through the proxy " + host_and_port((*proxy_)->address);
+  } else if (dialled_ == Dialled::refused) {
+    last_failure_.incident = core::Incident::connection_refused;
+  }
+  last_failure_.message += ": " + why;
   while (!waiting_.empty()) fail(waiting_.pop_front());
 }
 
@@ -188,7 +195,8 @@ void Line::on_draining(Connection& connection) {
   if (&connection != current_.get()) return;
   draining_.push_back(std::move(current_));
   // A GOAWAY before any request counts as a failed attempt, so the backoff applies.
-  if (trying_.empty() && !waiting_.empty() && !connection.carried()) return attempt_failed("the server is going away");
+  if (trying_.empty() && !waiting_.empty() && !connection.carried())
+    return attempt_failed(connection.dialled(), "the server is going away");
   replace_current();
 }
 
@@ -213,7 +221,7 @@ void Line::on_responsive(Connection& connection) {
 void Line::on_down(Connection& connection, const std::string& why) {
   if (&connection == current_.get()) {
     shared_.discarded.push_back(std::move(current_));
-    if (trying_.empty() && !connection.carried()) return attempt_failed(why);
+    if (trying_.empty() && !connection.carried()) return attempt_failed(connection.dialled(), why);
     return replace_current();
   }
   for (Connections* const list : {&trying_, &draining_}) {
@@ -221,7 +229,7 @@ void Line::on_down(Connection& connection, const std::string& why) {
     if (found == list->end()) continue;
     shared_.discarded.push_back(std::move(*found));
     list->erase(found);
-    if (list == &trying_) attempt_failed(why);
+    if (list == &trying_) attempt_failed(connection.dialled(), why);
     return;
   }
 }

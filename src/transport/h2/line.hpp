@@ -82,7 +82,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   [[nodiscard]] const util::Address& first_hop() const noexcept;
   void begin();
   void dial_next();
-  void attempt_failed(const std::string& why);
+  void attempt_failed(Dialled dialled, const std::string& why);
   /// There is no connection, and none is being made.
   [[nodiscard]] bool idle() const noexcept { return !dialling_ && current_ == nullptr; }
   /// Whether another connection is needed.
@@ -107,8 +107,9 @@ class Line final : private ConnectionOwner, private LookupOwner {
   bool dialling_ = false;   // from `begin` until a connection is chosen or all attempts have failed
   DialPlan plan_;           // has the addresses of the last look-up
   std::unique_ptr<Lookup> lookup_;
-  Connections trying_;    // attempts; with a `current_` only while that is silent
-  std::string failures_;  // the errors of failed attempts
+  Connections trying_;                    // attempts; with a `current_` only while that is silent
+  std::string failures_;                  // the errors of failed attempts
+  Dialled dialled_ = Dialled::no_answer;  // the furthest that a failed attempt has come
   std::unique_ptr<Connection> current_;
   Connections draining_;
   Queue waiting_;
@@ -116,7 +117,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   Duration keepalive_;  // doubled whenever the node reports too many pings
   Duration pause_{0};   // the last backoff
   TimePoint next_attempt_{};
-  std::string last_error_;
+  Outcome last_failure_;  // for the requests that come during the backoff
   util::Random random_;
 };
 

@@ -69,9 +69,7 @@ const Row rows[] = {
     {"compression", 12, "Content is compressed with `gzip` which isn't supported", Failure::permanent,
      ErrorCode::not_supported, false, true},
     {"other servers", 8, "too many requests", Failure::throttled, ErrorCode::throttled, true, true},
-    {"our limit, gRPC", 8, "Received message larger than max (200008 vs. 100000)", Failure::permanent,
-     ErrorCode::out_of_range, true, true},
-    {"our limit, h2", 8, "The server's answer is larger than ConnectionOptions::max_reply_size", Failure::permanent,
+    {"other servers", 8, "Received message larger than max (200008 vs. 100000)", Failure::permanent,
      ErrorCode::out_of_range, true, true},
     {"other servers", 7, "no", Failure::permanent, ErrorCode::permission_denied, false, true},
     {"other servers", 16, "who", Failure::permanent, ErrorCode::unauthenticated, false, true},
@@ -189,10 +187,42 @@ TEST_CASE("The transport passes on the metadata that the session asks about, and
 }
 
 TEST_CASE("A write that meets a GOAWAY over gRPC is unknown, and says nothing about the node") {
-  const Verdict verdict = classify(reply(14, "GOAWAY received"), Effect::write);
+  Reply goaway = reply(14, "");
+  goaway.incident = Incident::goaway;
+  const Verdict verdict = classify(goaway, Effect::write);
   CHECK(verdict.applied_unknown);
   CHECK(verdict.reconnecting);
   CHECK_FALSE(classify(reply(14, "Socket closed"), Effect::write).reconnecting);
+}
+
+TEST_CASE("A reset is no answer of the node, unless its error code has a status of its own") {
+  Reply reset = reply(13, "");
+  reset.incident = Incident::stream_reset;
+  CHECK(classify(reset, Effect::write).code == ErrorCode::unavailable);
+  CHECK(classify(reset, Effect::write).applied_unknown);
+  reset.status = 8;
+  CHECK(classify(reset, Effect::write).code == ErrorCode::throttled);
+}
+
+TEST_CASE("A reply above the size limit is out of range, and the write may have been applied") {
+  Reply large = reply(8, "");
+  large.incident = Incident::too_large;
+  const Verdict verdict = classify(large, Effect::write);
+  CHECK(verdict.failure == Failure::permanent);
+  CHECK(verdict.code == ErrorCode::out_of_range);
+  CHECK(verdict.applied_unknown);
+}
+
+TEST_CASE("The cause of an attempt comes from the fields of its reply, not from the text") {
+  Reply failed = reply(14, "Connection refused");
+  CHECK(classify(failed, Effect::read).cause == ErrorCause::none);
+  failed.sent = Sent::not_sent;
+  CHECK(classify(failed, Effect::read).cause == ErrorCause::no_connection);
+  failed.incident = Incident::connection_refused;
+  CHECK(classify(failed, Effect::read).cause == ErrorCause::connection_refused);
+  Reply of_proxy = reply(14, "");
+  of_proxy.http_status = 502;
+  CHECK(classify(of_proxy, Effect::read).cause == ErrorCause::proxy_answer);
 }
 
 }  // namespace norikv::core_status_policy_test
