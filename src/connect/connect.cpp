@@ -19,10 +19,13 @@ namespace {
 // A view that changes nothing raises no event, so the cluster is polled. The server sends one view a second.
 constexpr std::uint64_t poll_milliseconds = 20;
 
-tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why) {
+tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why, ErrorCause cause = ErrorCause::none) {
   Error error;
   error.code = code;
-  error.message = "can't find the number of shards: " + why;
+  error.cause = cause;
+  // A missing server is named first, as in the error of an operation.
+  const std::string failure = "can't find the number of shards";
+  error.message = cause == ErrorCause::connection_refused ? why + "; " + failure : failure + ": " + why;
   return tl::make_unexpected(std::move(error));
 }
 
@@ -79,7 +82,8 @@ class ShardFinder final : public Observer {
       is_ready_ = ready.has_value();
       if (ready) return;
       const bool refused = ready.error().code == ErrorCode::unauthenticated;
-      finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable, ready.error().message));
+      finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable, ready.error().message,
+                         ready.error().cause));
     });
     const auto on_timer = [](uv_timer_t* timer) { static_cast<ShardFinder*>(timer->data)->poll(); };
     uv_timer_start(&timer_, on_timer, poll_milliseconds, poll_milliseconds);
@@ -111,7 +115,8 @@ class ShardFinder final : public Observer {
     reading_ = Scope{};
     read_ = client_->get(key, {.timeout = max_duration, .scope = reading_}, [this](Result<std::optional<Entry>> found) {
       if (found || counter_.has_answer()) return;
-      finish(not_counted(found.error().code, "a read at " + found.error().node + " failed: " + found.error().message));
+      finish(not_counted(found.error().code, "a read at " + found.error().node + " failed: " + found.error().message,
+                         found.error().cause));
     });
   }
 

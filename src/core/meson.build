@@ -8,6 +8,7 @@ norikv_core_sources = files(
     'cluster/watch_op.cpp',
     'flow/capacity.cpp',
     'flow/stall_clock.cpp',
+    'operations/error_report.cpp',
     'operations/observer_feed.cpp',
     'operations/operation.cpp',
     'operations/operations.cpp',

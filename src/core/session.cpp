@@ -193,7 +193,7 @@ void Session::apply_decision(Operation& op, const CallRecord& call, const Decisi
     case Decision::Kind::finish:
       if (op.writes())
         return execute(op, op.write.on_no_retry(write_context(now), op.retries.last_verdict(), call.node), now);
-      return fail(op, op.last_error(), now);
+      return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);
   }
 }
 

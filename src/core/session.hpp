@@ -141,7 +141,9 @@ class Session {
 
   // session_ending.cpp: ending an operation wherever it waits
   void fail(OpId id, ErrorCode code, std::string_view why, TimePoint now);
-  void fail(const Operation& op, Error error, TimePoint now);
+  void fail(const Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
+  void interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
+  [[nodiscard]] Error error_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late) const;
   void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);
@@ -168,7 +170,7 @@ class Session {
   void handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now);
   void on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now);
   void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
-  void record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail, TimePoint now);
+  void record_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_final, TimePoint now);
   void learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now);
@@ -180,7 +182,7 @@ class Session {
   void await_opening(Operation& op, TimePoint now);
   void resume_opening_waiters(std::uint32_t shard);
   void on_opening_timer(CallId id, TimePoint now);
-  void explain_opening(std::uint32_t shard, Error& error) const;
+  [[nodiscard]] std::optional<std::size_t> opening_node(std::uint32_t shard) const;
 
   // session_writes.cpp: the lanes of writes, and the steps that their `WriteFsm` returns
   void enter_lane(Operation& op, TimePoint now);

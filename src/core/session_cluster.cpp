@@ -109,7 +109,7 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
     op.leave_queue();
     operations_.resume(op);
   }
-  for (const auto& [op, failure] : failed) fail(op->id(), failure.why.code, failure.why.detail, now);
+  for (const auto& [op, failure] : failed) interrupt(*op, failure.ending, failure.why, now);
   if (changes.nodes_changed) {  // a leader's node may not be down any more
     search_.mark_all_changed();
     operations_.for_each(watch);
@@ -141,17 +141,26 @@ void Session::on_ready_deadline(std::uint64_t id) {
   const ClusterState& cluster = topology_.cluster();
   std::string why = tokens_.failure().empty() ? "" : "; " + tokens_.failure();
   bool refused = false;
+  std::size_t missing = 0;
+  std::vector<std::string_view> not_listening;
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {
     const bool is_up = cluster.health(node) == NodeHealth::up;
     if (is_up && !readiness_.refusing().contains(node)) continue;
     refused = refused || is_up;
+    if (cluster.present(node)) ++missing;
+    if (streams_.last_incident(node) == Incident::connection_refused) not_listening.push_back(cluster.address(node));
     const std::string error = streams_.last_error(node);
     if (!error.empty() && why.size() <= max_length) why += "; " + cluster.address(node) + ": " + error;
   }
   if (why.size() > max_length) why += " ...";
-  if (!refused) return readiness_.fail(id, ErrorCode::deadline_exceeded, "not enough nodes answered in time" + why);
-  readiness_.fail(id, ErrorCode::unauthenticated,
-                  (tokens_.enabled() ? "the token was refused" : "a token is required") + why);
+  if (refused) {
+    return readiness_.fail(id, ErrorCode::unauthenticated,
+                           (tokens_.enabled() ? "the token was refused" : "a token is required") + why);
+  }
+  why = "not enough nodes answered in time" + why;
+  if (missing == 0 || not_listening.size() < missing) return readiness_.fail(id, ErrorCode::deadline_exceeded, why);
+  readiness_.fail(id, ErrorCode::deadline_exceeded, nothing_listens_at(not_listening) + "; " + why,
+                  ErrorCause::connection_refused);
 }
 
 }  // namespace norikv::core

@@ -118,16 +118,6 @@ Ticket* Session::undecided(OpId id) {
   return op == nullptr ? nullptr : &op->ticket();
 }
 
-std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_view why) {
-  const Operation* const op = operations_.find(id);
-  if (op == nullptr) return std::nullopt;
-  Error error = op->error(code, why);
-  if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
-  if (code == ErrorCode::deadline_exceeded) explain_opening(op->shard(), error);
-  op->write.explain(error);
-  return error;
-}
-
 std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
   std::optional<OpId> oldest;
   operations_.for_each_of_shard(shard, [&](const Operation& op) {

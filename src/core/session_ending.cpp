@@ -1,33 +1,13 @@
-#include <algorithm>
-#include <chrono>
-#include <utility>
+#include <vector>
 
 #include "core/session.hpp"
-#include "util/text.hpp"
 
-// Ending an operation wherever it waits: releasing what it holds, and building its error.
+// Ending an operation wherever it waits: releasing what it holds, and collecting the facts for its error.
 namespace norikv::core {
 namespace {
 
-// A timer that fires this late means that the application has blocked the loop.
-constexpr Duration noticeable_delay = std::chrono::milliseconds{100};
-
-/// With a wrong number of shards, writes of one shard collide, and requests go to the leaders of other shards.
-bool may_come_from_shard_count(const Operation& op, const Error& error) {
-  if (error.code != ErrorCode::deadline_exceeded)
-    return error.code == ErrorCode::aborted || error.code == ErrorCode::not_leader;
-  return op.writes() || std::ranges::count(error.attempts, ErrorCode::not_leader, &Attempt::outcome) > 0;
-}
-
-/// If a search for the leader ran out of time while nodes were refusing, names that, whichever node was asked last.
-void explain_no_leader(Error& error) {
-  const auto is_latest_refusal = [&](const Attempt& attempt) {
-    return attempt.outcome == ErrorCode::not_leader && std::ranges::none_of(error.attempts, [&](const Attempt& later) {
-             return &later > &attempt && later.node == attempt.node && later.outcome == ErrorCode::unavailable;
-           });
-  };
-  if (error.code != ErrorCode::not_leader && std::ranges::any_of(error.attempts, is_latest_refusal))
-    error.message += "; no node that answers leads the shard";
+Ending ending_of(ErrorCode code) {
+  return code == ErrorCode::deadline_exceeded ? Ending::out_of_time : Ending::interrupted;
 }
 
 }  // namespace
@@ -63,37 +43,51 @@ void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
   }
 }
 
-void Session::fail(const Operation& op, Error error, TimePoint now) {
-  op.write.explain(error);
-  if (may_come_from_shard_count(op, error) && topology_.cluster().has_wrong_shard_count()) {
-    error.message += "; the server does not have " + std::to_string(env_.options.total_shards) +
-                     " shards: correct ClientOptions::total_shards, or use Client::connect";
-  }
-  finish(op.id(), tl::make_unexpected(std::move(error)), now);
+/// Collects the facts from all parts. `noticed_late`: the time since the deadline, if that ends the operation.
+Error Session::error_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late) const {
+  // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
+  // more than a timeout would.
+  const bool tried_all = ending == Ending::out_of_time && op.route.searching() && !op.in_flight.any() &&
+                         op.failures.count() > 0 && op.waits() != Waits::opening && env_.timers.pending(op.timers.wake);
+  ErrorFacts facts = op.facts(ending, tried_all ? op.retries.last_verdict() : verdict);
+  if (facts.awaits_search) search_.add_attempts_to(facts);
+  const ClusterState& cluster = topology_.cluster();
+  if (const std::optional<std::size_t> node = opening_node(op.shard())) facts.opening_node = cluster.address(*node);
+  if (cluster.has_wrong_shard_count()) facts.wrong_shards = env_.options.total_shards;
+  if (ending == Ending::out_of_time && op.waits() == Waits::token) facts.token_failure = tokens_.failure();
+  facts.noticed_late = noticed_late;
+  facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
+  facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;
+  return report_error(facts);
+}
+
+std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_view why) {
+  const Operation* const op = operations_.find(id);
+  if (op == nullptr) return std::nullopt;
+  return error_of(*op, ending_of(code), verdict_of(code, why), Duration{0});
+}
+
+void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now) {
+  if (Operation* const op = operations_.find(id)) interrupt(*op, ending_of(code), verdict_of(code, why), now);
+}
+
+/// Ends an operation after a reply, or because the queue of its shard refuses it.
+void Session::fail(const Operation& op, Ending ending, const Verdict& verdict, TimePoint now) {
+  finish(op.id(), tl::make_unexpected(error_of(op, ending, verdict, Duration{0})), now);
 }
 
 /// Ends an operation for a reason other than a reply, wherever it waits.
-void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now) {
-  Operation* const op = operations_.find(id);
-  if (op == nullptr) return;
+void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now) {
   std::vector<CallRecord> unanswered;
-  for (const CallId call : {op->in_flight.first(), op->in_flight.second()}) {
+  for (const CallId call : {op.in_flight.first(), op.in_flight.second()}) {
     if (call == CallId{}) continue;
     unanswered.push_back(calls_.at(call));
-    record_attempt(*op, unanswered.back(), code, "no answer yet", now);
+    record_attempt(op, unanswered.back(), verdict_of(verdict.code, "no answer yet"), now);
   }
-  const bool out_of_time = code == ErrorCode::deadline_exceeded;
-  // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
-  // more than a timeout would.
-  const bool tried_all = out_of_time && op->route.searching() && !op->in_flight.any() && op->failures.count() > 0 &&
-                         op->waits() != Waits::opening && env_.timers.pending(op->timers.wake);
-  Error error = tried_all ? op->last_error() : op->error(code, why);
-  // Adds the attempts of the search. If no node was reachable, a timeout becomes `unavailable`.
-  if (op->waits() == Waits::leader) search_.explain(op->shard(), error);
-  if (out_of_time && (op->waits() == Waits::leader || op->route.searching())) explain_no_leader(error);
-  if (out_of_time) explain_opening(op->shard(), error);
-  const bool answer_is_late = out_of_time && now - noticeable_delay < op->request().deadline;
-  fail(*op, std::move(error), now);
+  const bool out_of_time = ending == Ending::out_of_time;
+  const Duration late = out_of_time ? now - op.request().deadline : Duration{0};
+  const bool answer_is_late = out_of_time && late < noticeable_delay;
+  finish(op.id(), tl::make_unexpected(error_of(op, ending, verdict, late)), now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
   for (const CallRecord& call : unanswered) {
     calls_.on_no_answer(call.node, now);
@@ -105,11 +99,7 @@ void Session::on_deadline(OpId id, TimePoint now) {
   Operation* const op = operations_.find(id);
   if (op == nullptr) return;
   if (postpone_deadline(op->request(), now)) return set_deadline_timer(*op);
-  std::string why = "out of time";
-  if (op->waits() == Waits::token && !tokens_.failure().empty()) why += "; " + tokens_.failure();
-  if (const Duration late = now - op->request().deadline; late >= noticeable_delay)
-    why += "; the event loop was blocked: it noticed this " + util::to_text(late) + " late";
-  fail(id, ErrorCode::deadline_exceeded, why, now);
+  interrupt(*op, Ending::out_of_time, verdict_of(ErrorCode::deadline_exceeded), now);
 }
 
 }  // namespace norikv::core

@@ -49,20 +49,14 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
   calls_.abandon(id, std::nullopt);
 }
 
-/// Names the probable cause of a timeout, unless the node does not seem to be alive or another one leads.
-void Session::explain_opening(std::uint32_t shard, Error& error) const {
+/// The node that is probably opening the shard. A node that does not seem to be alive, or has a successor, is not.
+std::optional<std::size_t> Session::opening_node(std::uint32_t shard) const {
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {
     const bool seems_alive = cluster.health(node) == NodeHealth::up || !env_.options.connection.watch_topology;
-    if (!router_.is_opening(node, shard) || !seems_alive || router_.has_moved(shard, node)) continue;
-    if (error.code == ErrorCode::unavailable) {  // attempts from before the restart
-      error.code = ErrorCode::deadline_exceeded;
-      error.message = "out of time";
-    }
-    error.message += "; the shard is probably being opened on " + cluster.address(node) +
-                     ", which can take up to a minute after a restart";
-    return;
+    if (router_.is_opening(node, shard) && seems_alive && !router_.has_moved(shard, node)) return node;
   }
+  return std::nullopt;
 }
 
 }  // namespace norikv::core

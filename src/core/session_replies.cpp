@@ -76,6 +76,7 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   const std::uint32_t shard = op.shard();
   calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);
+  op.has_recovered = true;
   stop_waiting(op);  // a second request of it may have waited for a slot
   if (is_of_key(call.method)) topology_.on_shard_answer(shard, call.node, call.started);
   budget_.on_success(now);
@@ -94,7 +95,8 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   counters.failures.add();
   if (verdict.node_answered) counters.latency.record(now - call.started);
   observer_.on_attempt_end(op, call, verdict.code, now);
-  record_attempt(op, call, verdict.code, util::one_line(verdict.detail), now);
+  record_attempt(op, call, verdict, now);
+  op.has_recovered = false;
 
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict);
   FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.stage_effect(),
@@ -119,10 +121,9 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   apply_decision(op, call, decision, now);
 }
 
-void Session::record_attempt(Operation& op, const CallRecord& call, ErrorCode code, std::string_view detail,
-                             TimePoint now) {
-  Attempt attempt{topology_.cluster().address(call.node), code, std::string{detail.substr(0, max_detail)},
-                  now - call.started};
+void Session::record_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
+  Attempt attempt{topology_.cluster().address(call.node), verdict.code,
+                  util::one_line(verdict.detail).substr(0, max_detail), now - call.started, verdict.cause};
   if (op.route.searching()) search_.record_attempt(op.shard(), attempt);
   op.failures.add(std::move(attempt));
 }
@@ -204,7 +205,7 @@ void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
   const TimePoint deadline = op.request().deadline;
   const Duration max_delay = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
   const TimePoint allowed = budget_.take(wanted, std::min(now + max_delay, deadline), now);
-  if (allowed >= deadline) return fail(op, op.last_error(), now);
+  if (allowed >= deadline) return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);
   if (allowed > wanted) env_.counters.requests.budget_waits.add();
   pause(op, allowed, Waits::pause);
 }

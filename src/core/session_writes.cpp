@@ -3,16 +3,8 @@
 
 #include "core/session.hpp"
 
-// Queues writes in their lane, passes events to their `WriteFsm`, and executes the steps that it redequeued.
+// Queues writes in their lane, passes events to their `WriteFsm`, and executes the steps that it returns.
 namespace norikv::core {
-namespace {
-
-std::string advice(const WriteOptions& options) {
-  return options.in_flight_per_shard == 1 ? "; put_many takes any number of entries, and norikv::pipelined is faster"
-                                          : "; put_many takes any number of entries";
-}
-
-}  // namespace
 
 // --- lanes ---
 
@@ -26,13 +18,10 @@ void Session::enter_lane(Operation& op, TimePoint now) {
       return;
     case WritePipeline::Entry::full:
       op.ticket().refused = true;
-      return fail(id, ErrorCode::overloaded,
-                  "too many writes wait for this shard (WriteOptions::queued_per_shard)" + advice(env_.options.writes),
-                  now);
+      return fail(op, Ending::queue_full, verdict_of(ErrorCode::overloaded), now);
     case WritePipeline::Entry::misses_deadline:
       op.ticket().refused = true;
-      return fail(id, ErrorCode::overloaded,
-                  "the write would time out in this shard's queue" + advice(env_.options.writes), now);
+      return fail(op, Ending::would_time_out, verdict_of(ErrorCode::overloaded), now);
   }
 }
 
@@ -42,13 +31,8 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
     Operation& op = *operations_.find(id);
     execute(op, op.write.start(write_context(now)), now);
   }
-  for (const OpId id : dequeued.late) {
-    const Operation& op = *operations_.find(id);
-    Error error =
-        op.error(ErrorCode::overloaded, "the write waited in this shard's queue until too little time was left");
-    explain_opening(op.shard(), error);
-    fail(op, std::move(error), now);
-  }
+  for (const OpId id : dequeued.late)
+    fail(*operations_.find(id), Ending::waited_too_long, verdict_of(ErrorCode::overloaded), now);
 }
 
 void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {
@@ -98,7 +82,8 @@ void Session::execute(Operation& op, WriteStep&& next, TimePoint now) {
   } else if (auto* const success = std::get_if<Success>(&next)) {
     finish(op.id(), std::move(*success), now);
   } else {
-    fail(op, op.error_of(std::get<step::Fail>(next).why), now);
+    const auto& failure = std::get<step::Fail>(next);
+    fail(op, failure.ending, failure.why, now);
   }
 }
 

@@ -64,6 +64,8 @@ TEST_CASE("With all nodes unreachable an operation ends within its time and list
     CHECK(error.attempts_made >= error.attempts.size());
     CHECK_FALSE(error.maybe_applied);  // nothing was sent
     CHECK(error.advice() == Advice::retry_later);
+    CHECK(error.cause == ErrorCause::connection_refused);
+    CHECK(error.describe().starts_with("nothing listens at 127.0.0.1:"));
     for (const RawPeer* peer : {&one, &two}) CHECK(error.describe().find(peer->address()) != std::string::npos);
   }
 }

@@ -104,7 +104,7 @@ class Examples(unittest.TestCase):
         # Nothing listens on port 1, or this machine is a museum.
         code, out, err = run("example_quickstart", NORIKV_NODE="127.0.0.1:1")
         self.assertEqual((code, out), (1, ""))
-        self.assertRegex(err, r"\Aunavailable: .*127\.0\.0\.1:1 unavailable")
+        self.assertRegex(err, r"\Anothing listens at 127\.0\.0\.1:1: .*\(unavailable\).*127\.0\.0\.1:1 unavailable")
 
     def test_quickstart_misled(self):
         """the quickstart with a malformed address names it"""
@@ -181,7 +181,7 @@ class Examples(unittest.TestCase):
                    "a condition on it", "  precondition_failed: .*", "  advice: retry_now",
                    "a write without an answer", "  deadline_exceeded: .*the write may have been applied.*",
                    "  advice: retry_later, after reading what the key has now",
-                   "a node that is gone", "  (unavailable|deadline_exceeded): (?!.*applied).* unavailable .*",
+                   "a node that is gone", r"  nothing listens at .* \((unavailable|deadline_exceeded)\)(?!.*applied).* unavailable .*",
                    "  advice: retry_later")
 
     def test_shutdown(self):

@@ -268,11 +268,11 @@ void Script::show(std::size_t node, const wire::View& view) {
   settle();
 }
 
-void Script::end_stream(std::size_t node, int code, std::string text) {
+void Script::end_stream(std::size_t node, int code, std::string text, core::Incident incident) {
   REQUIRE(streaming(node));
   const core::WatchId id = streams_.at(node);
   streams_.erase(node);
-  session_.on_stream_end({id, code, std::move(text)}, now_);
+  session_.on_stream_end({id, code, std::move(text), incident}, now_);
   settle();
 }
 

@@ -33,6 +33,7 @@ unit_test_files = files(
   '../core/writes/confirmation_test.cpp',
   '../core/writes/confirmer_test.cpp',
   '../core/operations/consistency_test.cpp',
+  '../core/operations/error_report_test.cpp',
   '../core/routing/leader_search_test.cpp',
   '../core/operations/operation_test.cpp',
   '../core/operations/operations_test.cpp',

@@ -19,8 +19,9 @@ void Readiness::end(std::uint64_t id, Result<void> result) {
   waiters_.erase(found);
 }
 
-void Readiness::fail(std::uint64_t id, ErrorCode code, std::string_view why) {
+void Readiness::fail(std::uint64_t id, ErrorCode code, std::string_view why, ErrorCause cause) {
   Error error;
+  error.cause = cause;
   error.code = code;
   error.message = why;
   end(id, tl::make_unexpected(std::move(error)));

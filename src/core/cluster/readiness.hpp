@@ -20,7 +20,7 @@ class Readiness {
   /// Returns an id for `end` and `fail`.
   std::uint64_t wait(Need need, TimePoint deadline, ReadyCallback callback);
   void end(std::uint64_t id, Result<void> result);
-  void fail(std::uint64_t id, ErrorCode code, std::string_view why);
+  void fail(std::uint64_t id, ErrorCode code, std::string_view why, ErrorCause cause = ErrorCause::none);
   void fail_all(ErrorCode code, std::string_view why);
   /// Completes the waiters that are satisfied when `up` of `all` nodes are up.
   void on_nodes(std::size_t up, std::size_t all);

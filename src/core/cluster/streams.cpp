@@ -108,7 +108,9 @@ std::optional<std::size_t> Streams::node_of(WatchId id) const {
 }
 
 void Streams::on_view(std::size_t node, TimePoint now) {
-  if (has(node)) execute(node, streams_[node]->op.on_view(now));
+  if (!has(node)) return;
+  streams_[node]->incident = Incident::none;
+  execute(node, streams_[node]->op.on_view(now));
 }
 
 std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth health, TimePoint now) {
@@ -128,6 +130,7 @@ std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd
   Stream& stream = *streams_[node];
   nodes_.erase(end.id);
   stream.id.reset();
+  stream.incident = end.incident;
   stream.error = end.message.empty() ? "status " + std::to_string(end.status) : util::one_line(end.message);
   if (stream.op.state() == ConnectionState::connected || stream.op.state() == ConnectionState::silent)
     publish(node, ConnectionState::lost, stream.error);

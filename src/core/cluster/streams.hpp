@@ -69,6 +69,9 @@ class Streams {
   [[nodiscard]] std::string last_error(std::size_t node) const {
     return has(node) ? streams_[node]->error : std::string{};
   }
+  [[nodiscard]] Incident last_incident(std::size_t node) const {
+    return has(node) ? streams_[node]->incident : Incident::none;
+  }
   /// The state of each stream, for a new subscriber.
   [[nodiscard]] std::vector<ConnectionEvent> states() const;
 
@@ -83,6 +86,7 @@ class Streams {
     std::uint64_t token = 0;
     std::uint64_t refused_token = 0;
     std::string error{};
+    Incident incident = Incident::none;  // of the last end, until a view arrives
     TimePoint ended{};
     TimePoint answered{};  // when the node last answered a request
   };

@@ -8,6 +8,7 @@
 #include <norikv/error.hpp>
 
 #include "core/ids.hpp"
+#include "core/operations/error_report.hpp"
 
 namespace norikv::core {
 
@@ -21,10 +22,10 @@ class AttemptLog {
   /// Including those that were not kept.
   [[nodiscard]] std::uint32_t count() const { return count_; }
 
-  void add_to(Error& error) const {
-    for (const Attempt& attempt : entries_) append(error.attempts, attempt);
-    error.attempts_made += count_;
-    if (error.node.empty() && !entries_.empty()) error.node = entries_.back().node;
+  void add_to(ErrorFacts& facts) const {
+    for (const Attempt& attempt : entries_) append(facts.attempts, attempt);
+    facts.attempts_made += count_;
+    if (facts.node.empty() && !entries_.empty()) facts.node = entries_.back().node;
   }
 
   static constexpr std::size_t capacity = 16;

@@ -55,27 +55,14 @@ Phase Operation::phase() const {
   return Phase::queued;
 }
 
-Error Operation::error_of(const Verdict& verdict) const {
-  std::string message{verdict.detail.substr(0, max_detail)};
-  if (message.empty()) message = to_string(verdict.code);
-  Error result = error(verdict.code, message);
-  result.mismatch = verdict.mismatch;
-  result.permanent = verdict.do_not_retry;
-  // "CAS failed: key does not exist" leaves out what was expected.
-  if (!result.mismatch && request_.expected && verdict.detail.starts_with("CAS failed"))
-    result.mismatch = VersionMismatch{*request_.expected, std::nullopt};
-  return result;
-}
-
-Error Operation::error(ErrorCode code, std::string_view message) const {
-  Error result;
-  result.code = code;
-  result.message = message;
-  result.shard = shard();
-  result.phase = phase();
-  failures.add_to(result);
-  result.maybe_applied = in_flight.any() && stage_effect() == Effect::write;
-  return result;
+ErrorFacts Operation::facts(Ending ending, Verdict verdict) const {
+  ErrorFacts facts{ending, std::move(verdict), shard(), phase(), writes(), request_.expected, write.summary()};
+  if (in_flight.any() && stage_effect() == Effect::write) facts.write.may_be_applied = true;
+  failures.add_to(facts);
+  facts.has_recovered = has_recovered && waits_ != Waits::leader;
+  facts.searches_leader = route.searching();
+  facts.awaits_search = waits_ == Waits::leader;
+  return facts;
 }
 
 void Operation::mark_nodes(std::vector<bool>& marks) const {

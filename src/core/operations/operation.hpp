@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "core/operations/attempts.hpp"
+#include "core/operations/error_report.hpp"
 #include "core/operations/request.hpp"
 #include "core/operations/retry_policy.hpp"
 #include "core/routing/route.hpp"
@@ -74,10 +74,8 @@ class Operation {
   std::optional<std::size_t> leave_queue() { return std::exchange(queued_at_, std::nullopt); }
   [[nodiscard]] Phase phase() const;
 
-  // Errors. `WriteFsm::explain` completes them when the operation ends.
-  [[nodiscard]] Error last_error() const { return error_of(retries.last_verdict()); }
-  [[nodiscard]] Error error_of(const Verdict& verdict) const;
-  [[nodiscard]] Error error(ErrorCode code, std::string_view message) const;
+  /// What the operation itself knows for its error. `Session::error_of` adds what the other parts know.
+  [[nodiscard]] ErrorFacts facts(Ending ending, Verdict verdict) const;
 
   /// Marks the node indices that the operation refers to.
   void mark_nodes(std::vector<bool>& marks) const;
@@ -85,6 +83,7 @@ class Operation {
   Route route;
   InFlight in_flight;
   AttemptLog failures;
+  bool has_recovered = false;  ///< Its latest reply was a success.
   RetryPolicy retries;
   WriteFsm write;
   struct Timers {
@@ -107,8 +106,5 @@ class Operation {
     bool runnable = false;
   } links_;
 };
-
-/// How many bytes of a server's or transport's text an error quotes.
-inline constexpr std::size_t max_detail = 200;
 
 }  // namespace norikv::core

@@ -44,17 +44,8 @@ TimePoint LeaderSearch::end_round(std::uint32_t shard, TimePoint wanted, TimePoi
   return search.next_round = std::max(wanted, now + long_pause + more);
 }
 
-void LeaderSearch::explain(std::uint32_t shard, Error& error) const {
-  const auto found = searches_.find(shard);
-  if (found == searches_.end()) return;
-  found->second.failures.add_to(error);
-  if (error.attempts.empty()) return;
-  const auto unreachable = [](const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; };
-  if (error.code == ErrorCode::deadline_exceeded && std::ranges::all_of(error.attempts, unreachable)) {
-    // Report the cause instead of the timeout, as an operation with its own attempts would.
-    error.code = ErrorCode::unavailable;
-    error.message = error.attempts.back().detail;
-  }
+void LeaderSearch::add_attempts_to(ErrorFacts& facts) const {
+  if (const auto found = searches_.find(facts.shard); found != searches_.end()) found->second.failures.add_to(facts);
 }
 
 LeaderSearch::Search* LeaderSearch::find(std::uint32_t shard) {

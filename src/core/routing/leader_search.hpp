@@ -41,8 +41,8 @@ class LeaderSearch {
   /// where the searches of many shards could overload the cluster. `fraction` is a random number in (0, 1].
   [[nodiscard]] TimePoint end_round(std::uint32_t shard, TimePoint wanted, TimePoint now, double fraction);
   void record_attempt(std::uint32_t shard, const Attempt& attempt) { searches_[shard].failures.add(attempt); }
-  /// Adds the search's failed attempts to the error of a waiter.
-  void explain(std::uint32_t shard, Error& error) const;
+  /// Adds the search's failed attempts to the facts of a waiter.
+  void add_attempts_to(ErrorFacts& facts) const;
 
   /// The search of a shard; null = none.
   [[nodiscard]] Search* find(std::uint32_t shard);

@@ -11,12 +11,7 @@
 namespace norikv::core {
 namespace {
 
-step::Fail fail_with(ErrorCode code, std::string message) {
-  Verdict why;
-  why.code = code;
-  why.detail = std::move(message);
-  return {std::move(why)};
-}
+step::Fail abort_with(Ending ending) { return {verdict_of(ErrorCode::aborted), ending}; }
 
 }  // namespace
 
@@ -136,8 +131,7 @@ std::optional<step::Fail> WriteFsm::on_leader_change(const WriteContext& context
   if (history_.acknowledged) {
     if (leader != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
   } else if (lost_by_ && leader != lost_by_ && !request_.may_apply_twice) {
-    return fail_with(ErrorCode::aborted,
-                     "the leader has changed after it lost this write, which its successor may have");
+    return abort_with(Ending::lost_by_former_leader);
   }
   return std::nullopt;
 }
@@ -198,7 +192,7 @@ WriteStep WriteFsm::on_lost(const WriteContext& context) {
   const bool has_time = starts + 2 * server::slowest_prompt_answer < request_.deadline;
   if (losses_ >= server::losses_of_a_dropping_shard && !has_time) {
     context.confirmer.warn_dropped(request_.shard, node);
-    return fail_with(ErrorCode::aborted, "the shard does not store this write");
+    return abort_with(Ending::not_stored);
   }
   context.env.counters.writes.lost_writes_repeated.add();
   return again;
@@ -209,16 +203,15 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
   if (!history_.acknowledged) return step::Fail{*history_.unknown_outcome};
   if (history_.acknowledged->leader_changed) {
     if (request_.may_apply_twice) return repeat(context);
-    return fail_with(ErrorCode::aborted, "the leader has changed, and the key does not show this write yet");
+    return abort_with(Ending::leader_changed);
   }
   // Either the write is lost or the server is overloaded: both call for a lower rate.
   if (server::may_lose_writes(history_.acknowledged->version))
     context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
-  step::Fail failure = request_.has_condition() ? fail_condition(found) : fail_with(ErrorCode::aborted, {});
-  failure.why.detail = "the key does not show this write";
+  step::Fail failure = request_.has_condition() ? fail_condition(found) : abort_with(Ending::not_visible);
+  failure.ending = Ending::not_visible;
   if (request_.user_idempotency_key) {
-    failure.why.detail += ", and the server skips further writes with its idempotency key";
-    failure.why.do_not_retry = true;
+    failure.why.do_not_retry = true;  // the server skips further writes with this idempotency key
   } else if (!found) {
     // A shard that drops writes answers too slowly to prove the loss of a new key.
     const std::string& node = context.cluster.address(history_.acknowledged->node);
@@ -325,28 +318,19 @@ WriteStep WriteFsm::succeed(Version version) const {
 }
 
 step::Fail WriteFsm::fail_condition(const std::optional<Entry>& found) const {
-  const char* const message = !found              ? "the key does not exist"
-                              : request_.expected ? "the key has another version"
-                                                  : "the key already exists";
-  step::Fail failure = fail_with(ErrorCode::precondition_failed, message);
+  step::Fail failure{verdict_of(ErrorCode::precondition_failed), Ending::condition_failed};
   failure.why.mismatch = VersionMismatch{request_.expected, version_of(found)};
   // Other conditions can be renewed by reading the key.
   failure.why.do_not_retry = found && request_.conditional && request_.conditional->kind == Conditional::Kind::absent;
   return failure;
 }
 
-void WriteFsm::explain(Error& error) const {
-  // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
-  const bool may_be_repetition = error.code == ErrorCode::precondition_failed && request_.user_idempotency_key;
-  if (may_be_applied() || may_be_repetition) error.maybe_applied = true;
-  if (losses_ >= server::losses_beyond_doubt) error.permanent = true;  // not even a restart cures the shard
-  if (losses_ >= server::losses_of_a_dropping_shard)
-    error.message += "; " + never_stored(losses_);
-  else if (history_.acknowledged)
-    error.message += "; the write was acknowledged, but could not be confirmed";
-  if (error.code == ErrorCode::aborted && error.maybe_applied && losses_ < server::losses_of_a_dropping_shard &&
-      request_.is_plain_write() && !request_.may_apply_twice)
-    error.message += "; with the option `repeatable` it would be sent again";
+WriteSummary WriteFsm::summary() const {
+  return {.may_be_applied = may_be_applied(),
+          .acknowledged = history_.acknowledged.has_value(),
+          .losses = losses_,
+          .own_idempotency_key = request_.user_idempotency_key,
+          .could_be_repeatable = request_.is_plain_write() && !request_.may_apply_twice};
 }
 
 // --- used by all stages ---

@@ -9,6 +9,7 @@
 
 #include "core/cluster/cluster_state.hpp"
 #include "core/environment.hpp"
+#include "core/operations/error_report.hpp"
 #include "core/operations/request.hpp"
 #include "core/operations/retry_policy.hpp"
 #include "core/writes/confirmer.hpp"
@@ -28,9 +29,10 @@ namespace step {
 struct Send {
   std::optional<TimePoint> not_before{};
 };
-/// End with an error, to which the session adds the attempts.
+/// End with an error.
 struct Fail {
   Verdict why;
+  Ending ending = Ending::attempt_failed;
 };
 }  // namespace step
 
@@ -93,8 +95,8 @@ class WriteFsm {
   [[nodiscard]] const std::string& idempotency_key() const { return idempotency_key_; }
   /// Whether the server may yet apply an attempt that has failed.
   [[nodiscard]] bool may_still_apply(TimePoint now) const { return now < applies_until_; }
-  /// Adds what is known about the write to its error, however it ends.
-  void explain(Error& error) const;
+  /// What is known about the write for its error, however it ends.
+  [[nodiscard]] WriteSummary summary() const;
 
  private:
   void discard_acknowledgement(const WriteContext& context);

@@ -186,6 +186,11 @@ std::size_t WritePipeline::queued(std::uint32_t lane) const {
   return found == lanes_.end() ? 0 : found->second.queued;
 }
 
+bool WritePipeline::is_key_busy(const Place& place) const {
+  const auto held = places_.find(key_place(place));
+  return held != places_.end() && 2 * held->second.waiting.size() > queued(place.lane);
+}
+
 std::size_t WritePipeline::taken(std::uint32_t lane) const {
   const auto found = lanes_.find(lane);
   return found == lanes_.end() ? 0 : found->second.in_flight + found->second.settling.size();

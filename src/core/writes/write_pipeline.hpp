@@ -98,6 +98,8 @@ class WritePipeline {
   /// The number of held places in all lanes.
   [[nodiscard]] std::size_t places() const { return places_.size(); }
 
+  /// Whether most of the writes that are queued in the place's lane wait for its key.
+  [[nodiscard]] bool is_key_busy(const Place& place) const;
   /// Whether any number of writes of a shard may be in flight.
   [[nodiscard]] bool unlimited() const { return options_.in_flight_per_shard == 0; }
 

@@ -34,9 +34,10 @@ TEST_CASE_METHOD(Part, "A timeout behind a search that reached no node is report
   const bool reached = GENERATE(false, true);
   search.record_attempt(0, {"a:1", reached ? ErrorCode::not_leader : ErrorCode::unavailable, "", 1ms});
   search.record_attempt(0, {"b:1", ErrorCode::unavailable, "refused", 1ms});
-  Error error;
-  error.code = ErrorCode::deadline_exceeded;
-  search.explain(0, error);
+  ErrorFacts facts{Ending::out_of_time, verdict_of(ErrorCode::deadline_exceeded)};
+  facts.awaits_search = true;
+  search.add_attempts_to(facts);
+  const Error error = report_error(facts);
   CHECK(error.code == (reached ? ErrorCode::deadline_exceeded : ErrorCode::unavailable));
   CHECK(error.node == "b:1");
   CHECK(error.attempts_made == 2);

@@ -118,4 +118,28 @@ TEST_CASE("A write that found no leader says so, although one node was unreachab
   CHECK(write.error().message.find("no node that answers leads") != std::string::npos);
 }
 
+TEST_CASE("A refused write blames its key only if most of the queue waits for that key") {
+  Led script{1};
+  const bool same_key = GENERATE(false, true);
+  const auto store = [](const std::optional<Entry>&) { return Change::store("v"); };
+  for (int i = 0; i < 1000; ++i) {
+    const auto write = script.update(0, store, {}, same_key ? "busy" : "");
+    if (write.pending()) continue;
+    CHECK(write.error().cause == (same_key ? ErrorCause::busy_key : ErrorCause::busy_shard));
+    return;
+  }
+  FAIL("no write was refused");
+}
+
+TEST_CASE("A wait for nodes says that nothing listens only if every missing node refuses the connection") {
+  Script script{watched_nodes(2)};
+  const auto waiting = script.wait_ready(Need::any_node, 50ms);
+  const bool both = GENERATE(false, true);
+  script.end_stream(0, 14, "", core::Incident::connection_refused);
+  script.end_stream(1, 14, "", both ? core::Incident::connection_refused : core::Incident::none);
+  script.wait(50ms);
+  CHECK(waiting.error().cause == (both ? ErrorCause::connection_refused : ErrorCause::none));
+  CHECK(waiting.error().describe().starts_with("nothing listens at a:7447, b:7447") == both);
+}
+
 }  // namespace norikv::core_session_health_test

@@ -5,9 +5,7 @@ namespace norikv::core_session_opening_test {
 using namespace norikv::test;
 using namespace std::chrono_literals;
 
-bool blames_opening(const Submitted& operation) {
-  return operation.error().message.find("probably being opened") != std::string::npos;
-}
+bool blames_opening(const Submitted& operation) { return operation.error().cause == ErrorCause::shard_opening; }
 
 TEST_CASE("The request that opens a shard outlives the operations behind it, and is the only one") {
   Led script;
@@ -41,9 +39,7 @@ TEST_CASE("A reset stream does not show that the shard is open") {
   for (int i = 0; i < 3; ++i) script.get(5);
   core::Reply reset;
   reset.status = 13;
-  reset.message =
-      GENERATE(as<std::string>{}, "The stream was reset: INTERNAL_ERROR", "Received RST_STREAM with error code 2",
-               "Stream removed (Received RST_STREAM with error code 2)");
+  reset.incident = core::Incident::stream_reset;
   script.answer(script.expect(a_get), reset);
   script.wait(100ms);
   CHECK(script.expect(a_get).opens());

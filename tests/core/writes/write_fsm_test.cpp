@@ -42,9 +42,7 @@ struct Part : test::CoreParts {
 TEST_CASE_METHOD(Part, "An unknown outcome ends a write without an idempotency key") {
   WriteFsm& write = sent(add(wire::Method::put));
   CHECK(fails(write, grpc_status::internal).kind == Kind::finish);
-  Error error;
-  write.explain(error);
-  CHECK(error.maybe_applied);
+  CHECK(write.summary().may_be_applied);
 }
 
 TEST_CASE_METHOD(Part, "After an unknown outcome a write with a key waits for its lane to settle, and reads") {

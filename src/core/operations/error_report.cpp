@@ -1,0 +1,219 @@
+#include "core/operations/error_report.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/server_assumptions.hpp"
+#include "core/writes/confirmer.hpp"
+#include "util/text.hpp"
+
+namespace norikv::core {
+namespace {
+
+/// Appends a part to the message. The first part that has a cause determines the cause of the error.
+void add(Error& error, ErrorCause cause, std::string_view text) {
+  if (error.cause == ErrorCause::none) error.cause = cause;
+  if (!error.message.empty()) error.message += "; ";
+  error.message += text;
+}
+
+bool is_unanswered(ErrorCode code) { return code == ErrorCode::unavailable || code == ErrorCode::deadline_exceeded; }
+
+bool drops_writes(const ErrorFacts& facts) { return facts.write.losses >= server::losses_of_a_dropping_shard; }
+
+bool waited_for_opening(const ErrorFacts& facts) {
+  return !facts.opening_node.empty() &&
+         (facts.ending == Ending::out_of_time || facts.ending == Ending::waited_too_long);
+}
+
+// --- the members other than message and cause ---
+
+ErrorCode code_of(const ErrorFacts& facts) {
+  const ErrorCode code = facts.verdict.code;
+  // Attempts that found no connection are from before the restart of the node that is opening the shard.
+  if (waited_for_opening(facts)) return code == ErrorCode::unavailable ? ErrorCode::deadline_exceeded : code;
+  // An operation that waits for a search gets the code that it would have after attempts of its own.
+  const auto unreachable = [](const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; };
+  const bool reached_no_node = !facts.attempts.empty() && std::ranges::all_of(facts.attempts, unreachable);
+  return code == ErrorCode::deadline_exceeded && facts.awaits_search && reached_no_node ? ErrorCode::unavailable : code;
+}
+
+Error without_words(const ErrorFacts& facts) {
+  Error error;
+  error.code = code_of(facts);
+  error.node = facts.node;
+  error.shard = facts.shard;
+  error.phase = facts.phase;
+  error.attempts = facts.attempts;
+  error.attempts_made = facts.attempts_made;
+  error.mismatch = facts.verdict.mismatch;
+  // The server's "CAS failed: key does not exist" leaves out what was expected.
+  if (!error.mismatch && facts.expected && facts.verdict.detail.starts_with("CAS failed"))
+    error.mismatch = VersionMismatch{facts.expected, std::nullopt};
+  // An earlier operation under the same key, which the server has forgotten, may be what changed the version.
+  const bool may_be_repetition = error.code == ErrorCode::precondition_failed && facts.write.own_idempotency_key;
+  error.maybe_applied = facts.write.may_be_applied || may_be_repetition;
+  // Not even a restart cures a shard that has lost so many writes.
+  error.permanent = facts.verdict.do_not_retry || facts.write.losses >= server::losses_beyond_doubt;
+  return error;
+}
+
+// --- likely causes ---
+
+/// The latest attempt at each node, oldest first. An attempt that the deadline has ended at once shows nothing.
+std::vector<const Attempt*> latest_by_node(const std::vector<Attempt>& attempts) {
+  std::vector<const Attempt*> latest;
+  for (const Attempt& attempt : attempts) {
+    if (attempt.outcome == ErrorCode::deadline_exceeded && attempt.duration < noticeable_delay) continue;
+    std::erase_if(latest, [&](const Attempt* earlier) { return earlier->node == attempt.node; });
+    latest.push_back(&attempt);
+  }
+  return latest;
+}
+
+/// Names why no node was reached. Returns false if a node was reached, or if the reason is not known.
+bool add_unreached(Error& error, const ErrorFacts& facts) {
+  if (!is_unanswered(error.code) || facts.has_recovered || waited_for_opening(facts)) return false;
+  const std::vector<const Attempt*> latest = latest_by_node(facts.attempts);
+  std::vector<std::string_view> refusing;
+  const Attempt* other = nullptr;
+  for (const Attempt* const attempt : latest) {
+    if (attempt->cause == ErrorCause::none) return false;
+    if (attempt->cause == ErrorCause::connection_refused)
+      refusing.push_back(attempt->node);
+    else
+      other = attempt;
+  }
+  std::ranges::sort(refusing);
+  if (other != nullptr)
+    add(error, other->cause, other->detail);
+  else if (!refusing.empty())
+    add(error, ErrorCause::connection_refused, nothing_listens_at(refusing));
+  return !latest.empty();
+}
+
+/// With a wrong number of shards, writes of one shard collide, and requests go to the leaders of other shards.
+bool may_come_from_shard_count(ErrorCode code, const ErrorFacts& facts) {
+  if (code != ErrorCode::deadline_exceeded) return code == ErrorCode::aborted || code == ErrorCode::not_leader;
+  return facts.writes || std::ranges::count(facts.attempts, ErrorCode::not_leader, &Attempt::outcome) > 0;
+}
+
+/// Whether a search for the leader has ended while nodes were refusing, whichever node was asked last.
+bool found_no_leader(ErrorCode code, const ErrorFacts& facts) {
+  if (!is_unanswered(code) || !(facts.searches_leader || facts.awaits_search)) return false;
+  return std::ranges::any_of(facts.attempts, [&](const Attempt& attempt) {
+    return attempt.outcome == ErrorCode::not_leader && std::ranges::none_of(facts.attempts, [&](const Attempt& later) {
+             return &later > &attempt && later.node == attempt.node && later.outcome == ErrorCode::unavailable;
+           });
+  });
+}
+
+void add_shard_causes(Error& error, const ErrorFacts& facts) {
+  if (waited_for_opening(facts)) {
+    add(error, ErrorCause::shard_opening,
+        "the shard is probably being opened on " + facts.opening_node +
+            ", which can take up to a minute after a restart");
+  }
+  if (facts.wrong_shards != 0 && may_come_from_shard_count(error.code, facts)) {
+    add(error, ErrorCause::wrong_shard_count,
+        "the server does not have " + std::to_string(facts.wrong_shards) +
+            " shards: correct ClientOptions::total_shards, or use Client::connect");
+  }
+  if (error.code == ErrorCode::not_leader && error.maybe_applied) {
+    add(error, ErrorCause::leader_lost, "the shard lost its leader during the write");
+  } else if (error.code == ErrorCode::not_leader || found_no_leader(error.code, facts)) {
+    // NoriKV 0.1.0 also answers NOT_LEADER for a shard that it can't create.
+    add(error, ErrorCause::no_leader,
+        "no node that answers leads the shard: if that lasts, check the list of nodes, the number of shards, and "
+        "whether the server's disk is full");
+  }
+}
+
+// --- the ending ---
+
+void add_refusal(Error& error, const WriteSummary& write, const std::string& refusal) {
+  if (write.key_is_busy) {
+    add(error, ErrorCause::busy_key,
+        "the key is busy: set WriteOptions::combine to send the waiting writes of a key as one");
+    return add(error, ErrorCause::none, refusal);
+  }
+  add(error, ErrorCause::busy_shard,
+      refusal + "; put_many takes any number of entries" +
+          (write.one_at_a_time ? ", and norikv::pipelined is faster" : ""));
+}
+
+std::string_view failed_condition(const VersionMismatch& mismatch) {
+  if (!mismatch.actual) return "the key does not exist";
+  return mismatch.expected ? "the key has another version" : "the key already exists";
+}
+
+void add_ending(Error& error, const ErrorFacts& facts) {
+  const Verdict& verdict = facts.verdict;
+  const auto say = [&](std::string_view text) { add(error, ErrorCause::none, text); };
+  // Another node may be up, so the failure of one connection is not the cause of the error.
+  const ErrorCause of_reply = verdict.cause == ErrorCause::proxy_answer ? verdict.cause : ErrorCause::none;
+  switch (facts.ending) {
+    case Ending::attempt_failed:
+      return add(
+          error, of_reply,
+          verdict.detail.empty() ? to_string(verdict.code) : std::string_view{verdict.detail}.substr(0, max_detail));
+    case Ending::interrupted:
+      return say(verdict.detail);
+    case Ending::out_of_time:
+      if (verdict.detail.empty() || error.code != verdict.code) return say("out of time");
+      return add(error, of_reply, verdict.detail);
+    case Ending::queue_full:
+      return add_refusal(error, facts.write, "too many writes wait for this shard (WriteOptions::queued_per_shard)");
+    case Ending::would_time_out:
+      return add_refusal(error, facts.write, "the write would time out in this shard's queue");
+    case Ending::waited_too_long:
+      return add_refusal(error, facts.write, "the write waited in this shard's queue until too little time was left");
+    case Ending::condition_failed:
+      return say(failed_condition(verdict.mismatch.value_or(VersionMismatch{})));
+    case Ending::not_stored:
+      return say("the shard does not store this write");
+    case Ending::not_visible:
+      return say(facts.write.own_idempotency_key
+                     ? "the key does not show this write, and the server skips further writes with its idempotency key"
+                     : "the key does not show this write");
+    case Ending::leader_changed:
+      return add(error, ErrorCause::leader_lost, "the leader has changed, and the key does not show this write yet");
+    case Ending::lost_by_former_leader:
+      return add(error, ErrorCause::leader_lost,
+                 "the leader has changed after it lost this write, which its successor may have");
+  }
+}
+
+void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
+  if (drops_writes(facts)) return;
+  if (facts.write.acknowledged)
+    add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");
+  if (error.code == ErrorCode::aborted && error.maybe_applied && facts.write.could_be_repeatable)
+    add(error, ErrorCause::none, "with the option `repeatable` it would be sent again");
+}
+
+}  // namespace
+
+Error report_error(const ErrorFacts& facts) {
+  Error error = without_words(facts);
+  if (drops_writes(facts)) add(error, ErrorCause::writes_dropped, never_stored(facts.write.losses));
+  const bool unreached = add_unreached(error, facts);
+  add_shard_causes(error, facts);
+  if (!facts.token_failure.empty()) add(error, ErrorCause::none, facts.token_failure);
+  if (facts.noticed_late >= noticeable_delay) {
+    add(error, ErrorCause::loop_blocked,
+        "the event loop was blocked, and noticed the deadline " + util::to_text(facts.noticed_late) + " late");
+  }
+  // The ending of such an error would only repeat the text of the failed connection.
+  if (!unreached || error.code != ErrorCode::unavailable) add_ending(error, facts);
+  add_outcome_of_write(error, facts);
+  return error;
+}
+
+std::string nothing_listens_at(const std::vector<std::string_view>& addresses) {
+  std::string list;
+  for (const std::string_view address : addresses) list.append(list.empty() ? "" : ", ").append(address);
+  return "nothing listens at " + list + ": start the server, or correct the address";
+}
+
+}  // namespace norikv::core

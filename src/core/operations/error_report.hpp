@@ -1,0 +1,83 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <norikv/error.hpp>
+
+#include "core/operations/status_policy.hpp"
+
+// The one place that chooses the cause and the words of an operation's error. The other parts only collect facts.
+namespace norikv::core {
+
+/// The event that has ended an operation.
+enum class Ending : std::uint8_t {
+  // The text of these three is `Verdict::detail`.
+  attempt_failed,  ///< A failed attempt is not retried.
+  interrupted,     ///< A cancellation, a close, or a failure of the token source or of the update function.
+  out_of_time,     ///< The deadline has passed. The verdict may be that of the last attempt.
+
+  // The queue of its shard has refused a write.
+  queue_full,
+  would_time_out,
+  waited_too_long,
+
+  // A read of the key has ended a write.
+  condition_failed,       ///< `Verdict::mismatch` has the versions.
+  not_stored,             ///< The shard loses every repetition of the write.
+  not_visible,            ///< The read-back does not show the write, and does not prove its loss.
+  leader_changed,         ///< The read-back does not show the write, and the leader has changed since.
+  lost_by_former_leader,  ///< The leader lost the write and was then replaced.
+};
+
+/// What is known about a write. For a read, every member has its default.
+struct WriteSummary {
+  bool may_be_applied = false;       ///< By an attempt that is in flight or has ended.
+  bool acknowledged = false;         ///< The server has acknowledged the write, and no read has confirmed it.
+  std::uint32_t losses = 0;          ///< The writes that the shard has lost in a row.
+  bool own_idempotency_key = false;  ///< The user chose the idempotency key.
+  bool could_be_repeatable = false;  ///< The option `repeatable` applies to this write, and is not set.
+  bool key_is_busy = false;          ///< Most writes in the queue of the shard wait for this write's key.
+  bool one_at_a_time = false;        ///< `WriteOptions::in_flight_per_shard` is 1.
+};
+
+/// What is known about an operation and its shard when the operation fails.
+struct ErrorFacts {
+  Ending ending = Ending::attempt_failed;
+  Verdict verdict{};
+  std::uint32_t shard = 0;
+  Phase phase = Phase::queued;
+  bool writes = false;
+  std::optional<Version> expected{};  ///< The version that a put requires.
+  WriteSummary write{};
+
+  std::vector<Attempt> attempts{};  ///< Failed attempts, including those of the leader search that it waits for.
+  std::uint32_t attempts_made = 0;
+  std::string node{};              ///< The node that was asked last.
+  bool has_recovered = false;      ///< A request of the operation has succeeded after its last failure.
+  bool searches_leader = false;    ///< The operation asks the nodes for the leader.
+  bool awaits_search = false;      ///< The operation waits while another one asks the nodes.
+  std::string opening_node{};      ///< The node that is probably opening the shard; empty if there is none.
+  std::uint32_t wrong_shards = 0;  ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
+  std::string token_failure{};     ///< Why the operation has no token, if it waits for one.
+  Duration noticed_late{0};        ///< How long after the deadline the client noticed it.
+};
+
+/// A timer that fires this late means that the application has blocked the loop.
+inline constexpr Duration noticeable_delay = std::chrono::milliseconds{100};
+
+/// How many bytes of a server's or transport's text an error quotes.
+inline constexpr std::size_t max_detail = 200;
+
+/// The error of an operation. Its message names each likely cause, the most likely one first, and then the ending.
+[[nodiscard]] Error report_error(const ErrorFacts& facts);
+
+/// The words for the cause `connection_refused`.
+[[nodiscard]] std::string nothing_listens_at(const std::vector<std::string_view>& addresses);
+
+}  // namespace norikv::core
