@@ -25,8 +25,8 @@ Exit codes:
   4  any other error
 On failure, one line on stderr says what to do, unless `status` printed the problems to stdout (1)
 or the reader closed stdout (4). With --json the line is an object with "error", "message" and
-"exit_code". JSON gives bytes that are not UTF-8 in base64, in a field whose name ends in _base64:
-"value_base64" instead of "value".)";
+"exit_code", and "cause" if one is known. JSON gives bytes that are not UTF-8 in base64, in a field
+whose name ends in _base64: "value_base64" instead of "value".)";
 
 inline constexpr const char* put_more = R"(Prints the new version as TERM:INDEX.
 --json: {"key":"k","version":"0:7"}

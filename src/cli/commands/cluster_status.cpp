@@ -33,8 +33,7 @@ std::optional<Shards> led_by(const NodeReport& node) {
 std::string reason_of(const Error& error) {
   const auto attempt = std::ranges::find(error.attempts, ErrorCode::unavailable, &Attempt::outcome);
   if (attempt == error.attempts.end()) return "timeout";
-  constexpr std::string_view refused = "Connection refused";  // the usual reason; gRPC's full text is verbose
-  if (attempt->detail.find(refused) != std::string::npos) return std::string{refused};
+  if (attempt->cause == ErrorCause::connection_refused) return "Connection refused";
   return with_flag_names(attempt->detail);
 }
 
@@ -144,6 +143,10 @@ std::optional<Failure> no_answer(const std::vector<NodeReport>& nodes, const Tar
     all.attempts_made += node.error->attempts_made;
     all.attempts.insert(all.attempts.end(), node.error->attempts.begin(), node.error->attempts.end());
   }
+  const auto is_refused = [](const NodeReport& node) {
+    return node.error && node.error->cause == ErrorCause::connection_refused;
+  };
+  if (std::ranges::all_of(nodes, is_refused)) all.cause = ErrorCause::connection_refused;
   return client_failure(std::move(all), target);
 }
 

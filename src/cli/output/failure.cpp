@@ -48,14 +48,8 @@ bool never_connected(const Error& error) {
          });
 }
 
-bool was_refused(const Attempt& attempt) { return attempt.detail.find("refused") != std::string::npos; }
-
-// The library reports these causes only in its texts.
-bool is_from_proxy(const Attempt& attempt) { return attempt.detail.find("A proxy answered") != std::string::npos; }
-bool waited_for_opening(const Error& error) { return error.message.find("being opened") != std::string::npos; }
-bool found_no_leader(const Error& error) { return error.message.find("answers leads") != std::string::npos; }
-bool has_wrong_shards(const Error& error) { return error.message.find("total_shards, or") != std::string::npos; }
-bool was_never_stored(const Error& error) { return error.message.find("never stored") != std::string::npos; }
+bool was_refused(const Attempt& attempt) { return attempt.cause == ErrorCause::connection_refused; }
+bool is_from_proxy(const Attempt& attempt) { return attempt.cause == ErrorCause::proxy_answer; }
 
 std::string opening_message(const Error& error, const Target& target) {
   if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
@@ -91,14 +85,15 @@ std::string no_leader_message(const Error& error, const Target& target) {
       if (attempt.outcome == ErrorCode::not_leader) std::erase(silent, attempt.node);
     }
     return fmt::format(
-        "no node leads {}, after {} attempts in {}{}: see `norikv status`; NoriKV 0.1.0 elects a leader only as a "
+        "no node leads {}, after {} attempts in {}{}: see `norikv status`, and check whether a server's disk is full; "
+        "NoriKV 0.1.0 elects a leader only as a "
         "single node",
         shard, error.attempts_made, to_text(target.timeout),
         silent.empty() ? "" : fmt::format(" (no answer from {})", fmt::join(silent, ", ")));
   }
   return fmt::format(
-      "no node leads {}, after {} attempts in {}: check that --nodes names all nodes and that the server has {} "
-      "shards, else pass --shards",
+      "no node leads {}, after {} attempts in {}: check that --nodes names all nodes, that the server has {} "
+      "shards (else pass --shards), and that its disk is not full",
       shard, error.attempts_made, to_text(target.timeout), target.shards);
 }
 
@@ -121,15 +116,16 @@ std::string mismatch_message(const Error& error) {
 }
 
 std::string message_of(const Error& error, const Target& target) {
-  if (was_never_stored(error)) return error.message;
+  if (error.cause == ErrorCause::writes_dropped || error.cause == ErrorCause::wrong_shard_count) return error.message;
+  if (error.cause == ErrorCause::shard_opening) return opening_message(error, target);
   switch (error.code) {
     case ErrorCode::precondition_failed:
       return mismatch_message(error);
     case ErrorCode::unavailable:
     case ErrorCode::deadline_exceeded:
-      if (waited_for_opening(error)) return opening_message(error, target);
       if (never_connected(error)) return unreachable_message(error, target);
-      if (found_no_leader(error) || all_attempts(error, ErrorCode::not_leader)) return no_leader_message(error, target);
+      if (error.cause == ErrorCause::no_leader || all_attempts(error, ErrorCode::not_leader))
+        return no_leader_message(error, target);
       if (std::ranges::any_of(error.attempts, is_from_proxy)) break;
       if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
       break;
@@ -193,10 +189,8 @@ std::optional<Failure> check_entry(std::size_t size, bool allow_large) {
 Failure client_failure(Error error, const Target& target) {
   Failure failure{exit_code_of(error.code), std::string{to_string(error.code)},
                   with_flag_names(message_of(error, target))};
-  if (has_wrong_shards(error) && failure.message.find("--shards auto") == std::string::npos)
-    failure.message += fmt::format("; the server does not have {} shards: use --shards auto", target.shards);
   if (error.maybe_applied) failure.message += "; the write may have been applied: read the key before you repeat it";
-  failure.cause = std::move(error);
+  failure.error = std::move(error);
   return failure;
 }
 
@@ -207,11 +201,12 @@ std::string to_json(const Failure& failure) {
   json.text("error", failure.name)
       .text("message", one_line(failure.message))
       .number("exit_code", static_cast<std::uint64_t>(failure.exit_code));
-  if (!failure.cause) return json.str();
-  const Error& error = *failure.cause;
+  if (!failure.error) return json.str();
+  const Error& error = *failure.error;
   if (!error.node.empty()) json.text("node", error.node);
   if (error.shard) json.number("shard", *error.shard);
   json.number("attempts", error.attempts_made).boolean("maybe_applied", error.maybe_applied);
+  if (error.cause != ErrorCause::none) json.text("cause", to_string(error.cause));
   if (error.mismatch) {
     const auto add = [&](std::string_view name, const std::optional<Version>& version) {
       version ? json.text(name, to_text(*version)) : json.raw(name, "null");

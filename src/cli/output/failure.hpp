@@ -27,7 +27,7 @@ struct Failure {
   ExitCode exit_code = ExitCode::other;
   std::string name;     ///< For machines: "usage", "io", "broken_pipe", "port_taken", or the name of an `ErrorCode`.
   std::string message;  ///< For people: what is wrong and what to do. Empty if already printed to stdout.
-  std::optional<Error> cause{};  ///< The client's error, if any.
+  std::optional<Error> error{};  ///< The client's error, if any.
 };
 
 template <class T>
@@ -48,8 +48,8 @@ using Outcome = tl::expected<T, Failure>;
 
 /// "norikv: MESSAGE" in one line, without the newline.
 [[nodiscard]] std::string to_line(const Failure& failure);
-/// One JSON object: error, message, exit_code, and what else is known: node, shard, attempts, maybe_applied, expected,
-/// actual.
+/// One JSON object: error, message, exit_code, and what else is known: node, shard, attempts, maybe_applied, cause,
+/// expected, actual.
 [[nodiscard]] std::string to_json(const Failure& failure);
 
 }  // namespace norikv::cli

@@ -64,7 +64,9 @@ NodeReport failing(std::string address, ErrorCode code, std::string detail) {
 }
 
 NodeReport down(std::string address) {
-  return failing(std::move(address), ErrorCode::unavailable, "no address is left: connect: Connection refused");
+  NodeReport report = failing(std::move(address), ErrorCode::unavailable, "the transport's words");
+  report.error->cause = report.error->attempts.front().cause = ErrorCause::connection_refused;
+  return report;
 }
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -183,6 +185,7 @@ TEST_CASE("if no node answers, the reason decides the exit code") {
   REQUIRE(unreachable);
   CHECK(unreachable->exit_code == ExitCode::unreachable);
   CHECK(contains(unreachable->message, "nothing listens at a:1, b:1"));
+  CHECK(contains(to_json(*unreachable), R"("cause":"connection_refused")"));
   const auto refused = no_answer({down("a:1"), failing("b:1", ErrorCode::unauthenticated, "no token")}, target);
   REQUIRE(refused);
   CHECK(refused->exit_code == ExitCode::other);

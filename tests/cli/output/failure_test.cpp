@@ -28,7 +28,7 @@ Failure failure_of(ErrorCode code, std::vector<Attempt> attempts = {}) {
   return client_failure(error_of(code, std::move(attempts)), target);
 }
 
-const Attempt refused{"127.0.0.1:7447", ErrorCode::unavailable, "connect: Connection refused", 1ms};
+const Attempt refused{"127.0.0.1:7447", ErrorCode::unavailable, "", 1ms, ErrorCause::connection_refused};
 const Attempt unreachable{"127.0.0.1:7447", ErrorCode::unavailable, "No route to host", 1ms};
 const Attempt not_leader{"127.0.0.1:7447", ErrorCode::not_leader, "NOT_LEADER", 1ms};
 
@@ -115,18 +115,19 @@ TEST_CASE("a write that may have been applied says so") {
   CHECK_FALSE(contains(failure_of(ErrorCode::deadline_exceeded).message, "may have been applied"));
 }
 
-TEST_CASE("a shard without a leader points to --nodes and --shards") {
+TEST_CASE("a shard without a leader points to --nodes, --shards and the disk") {
   Error error = error_of(ErrorCode::deadline_exceeded, {not_leader, not_leader});
   error.shard = 7;
   const std::string message = client_failure(error, target).message;
   CHECK(contains(message, "no node leads shard 7"));
   CHECK(contains(message, "1024 shards"));
+  CHECK(contains(message, "disk"));
 }
 
 TEST_CASE("among several nodes without a leader only the silent one is named") {
   Error error = error_of(ErrorCode::deadline_exceeded,
                          {{"b:1", ErrorCode::unavailable, "", 1ms}, {"a:1", ErrorCode::not_leader, "", 1ms}});
-  error.message = "out of time; no node that answers leads the shard";
+  error.cause = ErrorCause::no_leader;
   CHECK(contains(client_failure(error, {{"a:1", "b:1"}, "--nodes"}).message,
                  "(no answer from b:1): see `norikv status`"));
 }
@@ -164,13 +165,27 @@ TEST_CASE("a client error in JSON has the fields that scripts need") {
   CHECK(contains(json, R"("expected":"0:5","actual":null})"));
 }
 
+TEST_CASE("a client error in JSON has its cause, if one is known") {
+  Error error = error_of(ErrorCode::deadline_exceeded);
+  CHECK_FALSE(contains(to_json(client_failure(error, target)), R"("cause")"));
+  error.cause = ErrorCause::shard_opening;
+  CHECK(contains(to_json(client_failure(error, target)), R"("cause":"shard_opening")"));
+}
+
+TEST_CASE("a wrong number of shards is reported with the names of flags") {
+  Error error = error_of(ErrorCode::not_leader, {not_leader});
+  error.cause = ErrorCause::wrong_shard_count;
+  error.message = "correct ClientOptions::total_shards, or use Client::connect";
+  CHECK(client_failure(error, target).message == "correct --shards, or use --shards auto");
+}
+
 TEST_CASE("a failed system call says what and why") {
   CHECK(system_failure("can't write to stdout", ENOSPC).message == "can't write to stdout: No space left on device");
 }
 
 TEST_CASE("a shard that is being opened needs a longer timeout, up to a minute") {
   Error error = error_of(ErrorCode::deadline_exceeded, {refused});  // from before the restart
-  error.message = "shard 3 is probably being opened";
+  error.cause = ErrorCause::shard_opening;
   const std::string text = client_failure(error, target).message;
   CHECK(contains(text, error.message));
   CHECK(contains(text, "longer --timeout, up to 60s"));
@@ -181,7 +196,7 @@ TEST_CASE("a shard that is being opened needs a longer timeout, up to a minute")
 
 TEST_CASE("a write that the server drops is not blamed on the timeout") {
   Error error = error_of(GENERATE(ErrorCode::aborted, ErrorCode::deadline_exceeded));
-  error.message = "acknowledged 5 times, never stored";
+  error.cause = ErrorCause::writes_dropped;
   CHECK(client_failure(error, target).message == error.message);
 }
 
@@ -194,7 +209,8 @@ TEST_CASE("a write that a deposed leader refused is not blamed on the configurat
 }
 
 TEST_CASE("a proxy's answer is passed on, with the names of flags") {
-  const Attempt answer{"a:1", ErrorCode::unavailable, "A proxy answered: TlsOptions::certificate", 1ms};
+  const Attempt answer{"a:1", ErrorCode::unavailable, "A proxy answered: TlsOptions::certificate", 1ms,
+                       ErrorCause::proxy_answer};
   Error error = error_of(ErrorCode::deadline_exceeded, {answer});
   error.maybe_applied = GENERATE(false, true);
   const std::string text = client_failure(error, target).message;
