@@ -209,6 +209,7 @@ napi_value to_js(napi_env env, const Error& error) {
   return Object{env}
       .set("code", to_string(error.code))
       .set("message", message(error.message))
+      .set("reason", error.cause == ErrorCause::none ? null(env) : to_js(env, to_string(error.cause)))
       .set("node", text_or_null(env, error.node))
       .set("shard", error.shard ? to_js(env, *error.shard) : null(env))
       .set("maybeApplied", error.maybe_applied)

@@ -9,6 +9,11 @@ export type ErrorCode =
   | 'PRECONDITION_FAILED' | 'PROTOCOL' | 'NOT_SUPPORTED' | 'SERVER_ERROR' | 'THROTTLED' | 'PERMISSION_DENIED'
   | 'UNAUTHENTICATED' | 'NOT_FOUND' | 'ALREADY_EXISTS' | 'OUT_OF_RANGE' | 'ABORTED' | 'DATA_LOSS' | 'UNKNOWN';
 
+/** The likely cause of an error, where more is known than its code says. New ones may be added. */
+export type ErrorReason =
+  | 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening'
+  | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked';
+
 /** One request to one node. */
 export interface Attempt {
   node: string;
@@ -23,6 +28,7 @@ export interface Attempt {
 export interface NativeError {
   code: string;
   message: string;
+  reason: ErrorReason | null;
   node: string | null;
   shard: number | null;
   maybeApplied: boolean;
@@ -34,6 +40,8 @@ export interface NativeError {
 export class NorikvError extends Error {
   override name = 'NorikvError';
   readonly code: ErrorCode;
+  /** The likely cause, or null. Branch on this, not on the message. */
+  readonly reason: ErrorReason | null;
   /** Writes: whether the server may have applied it, or may still do so. */
   readonly maybeApplied: boolean;
   readonly advice: NativeError['advice'];
@@ -46,6 +54,7 @@ export class NorikvError extends Error {
   constructor(error: NativeError, options?: { cause?: unknown }) {
     super(error.message, options);
     this.code = codeOf(error.code);
+    this.reason = error.reason;
     this.maybeApplied = error.maybeApplied;
     this.advice = error.advice;
     this.node = error.node;
@@ -85,7 +94,7 @@ export interface BulkResult {
   taken: number;
 }
 
-/** Not all entries have succeeded. `code` and `cause` are those of what stopped the call, or of the first failure. */
+/** Not all entries have succeeded. `code`, `reason` and `cause` are from what stopped the call, or the first failure. */
 export class BulkError extends NorikvError {
   override name = 'BulkError';
   declare readonly cause: unknown;
@@ -94,14 +103,14 @@ export class BulkError extends NorikvError {
 
   constructor(method: string, readonly result: BulkResult, stopped: NorikvError | null) {
     const { succeeded, failed, notTried } = result;
-    const reason = stopped ?? failed[0].error;
+    const first = stopped ?? failed[0].error;
     const counts = `${succeeded} succeeded, ${failed.length} failed, ${notTried.length} not tried`;
     super({
-      ...reason,
-      message: `${method} ${stopped ? 'stopped' : 'ended'} with ${counts}: ${reason.message}`,
+      ...first,
+      message: `${method} ${stopped ? 'stopped' : 'ended'} with ${counts}: ${first.message}`,
       maybeApplied: succeeded > 0 || failed.some(({ error }) => error.maybeApplied),
-      attempts: reason.attempts ?? [],
-    }, 'cause' in reason ? { cause: reason.cause } : {});
+      attempts: first.attempts ?? [],
+    }, 'cause' in first ? { cause: first.cause } : {});
     this.stopped = stopped !== null;
     Object.defineProperty(this, 'result', { enumerable: false });  // as `attempts`
   }
@@ -113,7 +122,7 @@ function codeOf(name: string): ErrorCode {
 
 /** An error that this package raises before anything is sent. */
 export function unsent(code: ErrorCode, message: string): NativeError {
-  return { code, message, node: null, shard: null, maybeApplied: false, advice: 'do_not_retry', attempts: [] };
+  return { code, message, reason: null, node: null, shard: null, maybeApplied: false, advice: 'do_not_retry', attempts: [] };
 }
 
 export const cancelled = unsent('CANCELLED', 'the call was aborted');

@@ -1,6 +1,6 @@
 export { Client } from './client';
 export { AbortError, BulkError, NorikvError, PreconditionError, TimeoutError } from './errors';
-export type { Attempt, BulkResult, ErrorCode } from './errors';
+export type { Attempt, BulkResult, ErrorCode, ErrorReason } from './errors';
 export type * from './options';
 export type * from './cluster';
 export type { CallTrace } from './tracing';

@@ -22,6 +22,7 @@ test('TLS needs the right authority, and takes a token along', async (t) => {
   const stranger = support.client(t, { ...options, tls: true, token: 'secret', timeout: 300 });
   await assert.rejects(stranger.get('key'), (error) => {
     assert.match(JSON.stringify(error.attempts), /certificate/);
+    assert.equal(error.reason, 'no_connection');
     assert.doesNotMatch(inspect(error), /attempts/);
     return true;
   });
