@@ -181,7 +181,8 @@ class Examples(unittest.TestCase):
                    "a condition on it", "  precondition_failed: .*", "  advice: retry_now",
                    "a write without an answer", "  deadline_exceeded: .*the write may have been applied.*",
                    "  advice: retry_later, after reading what the key has now",
-                   "a node that is gone", r"  nothing listens at .* \((unavailable|deadline_exceeded)\)(?!.*applied).* unavailable .*",
+                   "a node that is gone",
+                   r"  nothing listens at .* \((unavailable|deadline_exceeded)\)(?!.*applied).* unavailable .*",
                    "  advice: retry_later")
 
     def test_shutdown(self):
