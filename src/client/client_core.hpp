@@ -20,9 +20,9 @@
 #include "client/shutdown.hpp"
 #include "client/stream_mover.hpp"
 #include "client/tls_renewal.hpp"
-#include "core/admission.hpp"
 #include "core/session.hpp"
 #include "core/transport.hpp"
+#include "flow/admission.hpp"
 #include "flow/flow.hpp"
 #include "loop/catch_up.hpp"
 #include "loop/event_loop.hpp"
@@ -179,7 +179,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   core::Session session_;  // loop thread only, except for its counters and leader table
 
   // any thread
-  core::Admission admission_;
+  flow::Admission admission_;
   std::atomic<std::uint64_t> next_operation_{1};
   SharedView view_;
 

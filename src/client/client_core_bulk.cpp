@@ -27,7 +27,9 @@ void add_errors(Found& found, const BulkResult& result) {
   const auto valid = std::ranges::find_if(
       result.failed, [](const auto& failed) { return failed.error.code != ErrorCode::invalid_argument; });
   const Error& cause = result.stopped || valid == result.failed.end() ? result.error() : valid->error;
-  const auto skipped = tl::make_unexpected(client::make_error(cause.code, "not tried: " + cause.message));
+  Error not_tried = client::make_error(cause.code, "not tried: " + cause.message);
+  not_tried.cause = cause.cause;
+  const auto skipped = tl::make_unexpected(std::move(not_tried));
   for (const BulkResult::NotTried& key : result.not_tried) found[key.index] = skipped;
   for (std::size_t index = result.taken; index < found.size(); ++index) found[index] = skipped;
 }

@@ -24,7 +24,7 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
                draft.request, [error = std::move(*draft.invalid)] { return error; }, std::move(callback)),
            0;
   if (const auto admitted = flow_.submitter().admit(draft.request); !admitted) {
-    if (admitted.error() == core::Admission::Full::client) filled_up();
+    if (admitted.error() == flow::Admission::Full::client) filled_up();
     refuse(
         draft.request, [what = admitted.error()] { return flow::error_of(what); }, std::move(callback));
     return 0;

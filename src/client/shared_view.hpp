@@ -6,8 +6,8 @@
 #include <norikv/cluster.hpp>
 #include <norikv/stats.hpp>
 
-#include "core/admission.hpp"
 #include "core/session.hpp"
+#include "flow/admission.hpp"
 #include "util/fork.hpp"
 
 namespace norikv::detail {
@@ -15,7 +15,7 @@ namespace norikv::detail {
 /// The client state that other threads may read: the cluster view and the statistics.
 class SharedView {
  public:
-  SharedView(const core::Session& session, const core::Admission& admission)
+  SharedView(const core::Session& session, const flow::Admission& admission)
       : session_(session), admission_(admission), shared_{session.cluster(), session.node_counters()} {}
 
   /// [loop thread] Publishes the session's latest state.
@@ -33,7 +33,7 @@ class SharedView {
   [[nodiscard]] std::vector<NodeStats> node_stats() const;
 
   const core::Session& session_;
-  const core::Admission& admission_;
+  const flow::Admission& admission_;
   const util::ProcessMark process_{};
   mutable std::mutex mutex_;
   Shared shared_;  // guarded by mutex_

@@ -176,8 +176,11 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
 
 /// Updates whether the shard is open on the node after a failed request.
 void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now) {
-  if (is_of_key(call.method) && comes_from_shard(verdict))
+  if (is_of_key(call.method) && comes_from_shard(verdict)) {
     topology_.on_shard_answer(call.shard, call.node, call.started);
+    // A shard that has just been opened is electing its leader, however long the search has lasted before.
+    if (call.opens) search_.restart_rounds(call.shard);
+  }
   // A restart ends the node's topology stream. Without one, a failed connection is the sign of it.
   const bool connection_failed = verdict.code == ErrorCode::unavailable && !call.cancelled && !verdict.reconnecting;
   if (connection_failed && !streams_.is(call.node, ConnectionState::connected))
@@ -187,6 +190,7 @@ void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
   calls_.on_answer(node, now);
   streams_.on_answer(node, now);
+  if (topology_.cluster().health(node) == NodeHealth::down) streams_.end_backoff(node, now);
   topology_.on_answer(node, now);
 }
 

@@ -157,6 +157,7 @@ void Bulk::on_error(Item& item, Error error, TimePoint now) {
     if (writes() && !error.maybe_applied) return skip(item, now);
     error.code = tally_.stopped()->code;
     error.message = tally_.stopped()->message;
+    error.cause = tally_.stopped()->cause;
   }
   const std::uint32_t shard = item.demand.shard;
   tally_.on_failed(item.entry.first, take_indices(item), error);
@@ -176,7 +177,7 @@ bool Bulk::may_requeue(const Item& item, const Error& error) const {
 
 void Bulk::expire(Job& job, Stall stall, TimePoint now) {
   const std::uint32_t shard = job.demand.shard;
-  Error error = stall == Stall::client ? error_of(core::Admission::Full::client) : explain_stall(shard);
+  Error error = stall == Stall::client ? error_of(Admission::Full::client) : explain_stall(shard);
   tally_.set_last_error(error);
   skip(static_cast<Item&>(job), now);
   on_stall(stall, shard, std::move(error), now);
@@ -214,6 +215,7 @@ void Bulk::stop(Error why, TimePoint now) {
   if (stopped_ || done()) return;
   stopped_ = true;
   tally_.set_last_error(why);
+  if (why.phase == Phase::queued) why.shard.reset();  // otherwise it would read as if the whole call had been queued
   tally_.set_stopped(std::move(why));
   skip_waiting([](const Item&) { return true; }, now);
   // The newest is cancelled first. Cancelling an older operation would let one that is queued behind it be sent.

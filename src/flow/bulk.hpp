@@ -25,7 +25,7 @@ struct BulkOrder {
   std::optional<TimePoint> deadline;  ///< Of the whole call.
   bool repeatable = true;
   std::size_t max_failures = SIZE_MAX;
-  std::size_t admitted_bytes = 0;  ///< What `core::Admission` counts for the container.
+  std::size_t admitted_bytes = 0;  ///< What `Admission` counts for the container.
   std::optional<Error> refusal;    ///< Why the call ends before its first entry.
 
   // The source: first `entries`, then one of the two functions.

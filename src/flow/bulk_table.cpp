@@ -7,7 +7,7 @@
 
 namespace norikv::flow {
 
-BulkTable::BulkTable(core::Session& session, core::Admission& admission, Scheduler& scheduler, Submitter& submitter,
+BulkTable::BulkTable(core::Session& session, Admission& admission, Scheduler& scheduler, Submitter& submitter,
                      const Clock& clock)
     : admission_(admission), context_{session, scheduler, submitter, clock, [this](std::uint64_t id) {
                                         request_step(id);

@@ -22,10 +22,10 @@ class BulkTable {
   /// `server::read_back_window`, and long against a turn of the loop.
   static constexpr Duration longest_step = std::chrono::milliseconds{5};
 
-  BulkTable(core::Session& session, core::Admission& admission, Scheduler& scheduler, Submitter& submitter,
+  BulkTable(core::Session& session, Admission& admission, Scheduler& scheduler, Submitter& submitter,
             const Clock& clock);
 
-  /// Requires that `core::Admission::try_admit_bulk` was called for the order. Runs no user code.
+  /// Requires that `Admission::try_admit_bulk` was called for the order. Runs no user code.
   void add(BulkOrder order, TimePoint now);
   /// The answer to `BulkOrder::ask`.
   void on_supplied(std::uint64_t id, Result<std::vector<KeyValue>> entries);
@@ -51,7 +51,7 @@ class BulkTable {
   void finish(std::uint64_t id);
   void deliver(BulkOrder& order, BulkResult result);
 
-  core::Admission& admission_;
+  Admission& admission_;
   const Bulk::Context context_;
   std::unordered_map<std::uint64_t, Pending> pending_;
   std::deque<std::uint64_t> due_;  // the calls that need a step

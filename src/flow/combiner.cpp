@@ -185,6 +185,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
     if (member->leaving && (again || key.group.withdrawn)) {
       error.code = *member->leaving;
       error.message = reason_for(error.code);
+      error.cause = ErrorCause::none;
     }
     member->request.ticket.refused = error.code == ErrorCode::overloaded;
     finish({&key, member}, tl::make_unexpected(std::move(error)));
@@ -281,6 +282,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
   if (error.message.empty() || !member.grouped) {
     error.code = code;
     error.message = why;
+    error.cause = ErrorCause::none;
     error.shard = member.request.shard;
     error.phase = Phase::queued;
     error.maybe_applied = member.has_stored;

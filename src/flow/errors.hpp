@@ -4,7 +4,7 @@
 
 #include <norikv/error.hpp>
 
-#include "core/admission.hpp"
+#include "flow/admission.hpp"
 
 // The errors of work that has not reached the session.
 namespace norikv::flow {
@@ -16,16 +16,16 @@ namespace norikv::flow {
   return error;
 }
 
-[[nodiscard]] inline Error error_of(core::Admission::Full what) {
+[[nodiscard]] inline Error error_of(Admission::Full what) {
   switch (what) {
-    case core::Admission::Full::node:
+    case Admission::Full::node:
       return error_of(ErrorCode::overloaded,
                       "too many operations wait for the node that leads this shard (LimitOptions::queued_per_node)");
-    case core::Admission::Full::node_bytes:
+    case Admission::Full::node_bytes:
       return error_of(ErrorCode::overloaded,
                       "the operations for the node that leads this shard hold half of LimitOptions::bytes, which is "
                       "the limit per node");
-    case core::Admission::Full::client:
+    case Admission::Full::client:
       break;
   }
   return error_of(ErrorCode::overloaded, "the client is full (LimitOptions); see has_room and when_room");

@@ -7,7 +7,7 @@
 
 namespace norikv::flow {
 
-Flow::Flow(const ClientOptions& options, core::Session& session, core::Admission& admission, Clock clock,
+Flow::Flow(const ClientOptions& options, core::Session& session, Admission& admission, Clock clock,
            core::Session::TrafficSource traffic_of)
     : session_(session),
       clock_(std::move(clock)),

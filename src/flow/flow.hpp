@@ -16,7 +16,7 @@ namespace norikv::flow {
 class Flow {
  public:
   /// The options, the session and the admission must outlive it.
-  Flow(const ClientOptions& options, core::Session& session, core::Admission& admission, Clock clock,
+  Flow(const ClientOptions& options, core::Session& session, Admission& admission, Clock clock,
        core::Session::TrafficSource traffic_of);
 
   [[nodiscard]] Submitter& submitter() { return submitter_; }

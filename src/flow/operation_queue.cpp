@@ -10,9 +10,7 @@
 
 namespace norikv::flow {
 
-using core::Effect;
-
-OperationQueue::OperationQueue(const ClientOptions& options, core::Session& session, core::Admission& admission,
+OperationQueue::OperationQueue(const ClientOptions& options, core::Session& session, Admission& admission,
                                Scheduler& scheduler)
     : options_(options), session_(session), admission_(admission), scheduler_(scheduler) {}
 

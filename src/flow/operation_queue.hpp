@@ -24,8 +24,7 @@ class OperationQueue final : private JobSource {
   /// in time which ones NoriKV 0.1.0 has lost. Bulk calls may run more, because their writes are repeatable.
   static constexpr std::size_t most_writes = 256;
 
-  OperationQueue(const ClientOptions& options, core::Session& session, core::Admission& admission,
-                 Scheduler& scheduler);
+  OperationQueue(const ClientOptions& options, core::Session& session, Admission& admission, Scheduler& scheduler);
   OperationQueue(const OperationQueue&) = delete;
   OperationQueue& operator=(const OperationQueue&) = delete;
   ~OperationQueue() = default;
@@ -66,13 +65,13 @@ class OperationQueue final : private JobSource {
 
   const ClientOptions& options_;
   core::Session& session_;
-  core::Admission& admission_;
+  Admission& admission_;
   Scheduler& scheduler_;
   util::Recycler memory_;
   std::pmr::unordered_map<Id, Item> items_{&memory_};
   std::pmr::unordered_map<std::uint64_t, Key> keys_{&memory_};
-  core::Admission::Amount followers_;  // those that have started
-  std::size_t writes_ = 0;             // those that have started and are no followers
+  Admission::Amount followers_;  // those that have started
+  std::size_t writes_ = 0;       // those that have started and are no followers
   std::size_t waiting_ = 0;
   Id last_id_ = 0;
 };

@@ -43,7 +43,7 @@ void RoomWaiters::on_submitted(std::optional<Reservations::Caller> thread) {
     reservations_.cancel(*calling_);  // the callback itself submits, and not the thread that has waited
 }
 
-bool RoomWaiters::is_kept_out_only_by(core::Admission::Amount jobs) const {
+bool RoomWaiters::is_kept_out_only_by(Admission::Amount jobs) const {
   // Without a running job, nothing is sure to end the wait for a release.
   return !empty() && (jobs.operations > 0 || admission_.has_released_since_rejection()) &&
          admission_.has_room_without(jobs, waiters_.front().operations, reservations_.total());

@@ -7,8 +7,8 @@
 
 #include <norikv/client.hpp>
 
-#include "core/admission.hpp"
 #include "core/session.hpp"
+#include "flow/admission.hpp"
 #include "flow/clock.hpp"
 #include "flow/reservations.hpp"
 
@@ -18,7 +18,7 @@ namespace norikv::flow {
 /// previous one has submitted. [loop thread]
 class RoomWaiters {
  public:
-  RoomWaiters(const LimitOptions& limits, core::Session& session, core::Admission& admission, const Clock& clock)
+  RoomWaiters(const LimitOptions& limits, core::Session& session, Admission& admission, const Clock& clock)
       : most_(limits.operations), session_(session), admission_(admission), clock_(clock) {}
 
   /// `thread`: the thread that waits, unless it is the loop's. It can only submit after its callback has returned, so
@@ -39,7 +39,7 @@ class RoomWaiters {
   }
 
   /// Whether the first waiter will be woken, at the latest when the running `jobs` have ended.
-  [[nodiscard]] bool is_kept_out_only_by(core::Admission::Amount jobs) const;
+  [[nodiscard]] bool is_kept_out_only_by(Admission::Amount jobs) const;
   /// How many waiters were woken so far.
   [[nodiscard]] std::uint64_t woken() const { return woken_; }
   [[nodiscard]] bool empty() const { return waiters_.empty(); }
@@ -56,7 +56,7 @@ class RoomWaiters {
 
   const std::size_t most_;
   core::Session& session_;
-  core::Admission& admission_;
+  Admission& admission_;
   const Clock& clock_;
   std::deque<Waiter> waiters_;
   Reservations reservations_;

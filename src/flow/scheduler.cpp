@@ -6,8 +6,6 @@
 namespace norikv::flow {
 namespace {
 
-using core::Effect;
-
 /// The part of a timeout that an operation may leave unused, because it ends early if its next attempt would come too
 /// late. A shorter silence does not endanger an operation either.
 Duration margin_of(Duration timeout) { return timeout / 5; }
@@ -15,8 +13,7 @@ Duration margin_of(Duration timeout) { return timeout / 5; }
 }  // namespace
 
 // Jobs use at most three quarters of the client, which leaves room for its other operations.
-Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, core::Admission& admission,
-                     RoomWaiters& waiters)
+Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, Admission& admission, RoomWaiters& waiters)
     : capacity_(session.capacity()),
       clock_(session.stall_clock()),
       leaders_(session.leader_table()),
@@ -156,10 +153,13 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
   const bool has_stalled =
       queue.silence.at(shard_time(queue, now)) >= job.demand.timeout - margin_of(job.demand.timeout);
+  // The other shards are also quiet once the jobs of a dead one have filled a source's read-ahead. But then they have
+  // answered during the silence of this shard, or during this job.
+  const bool others_answer = queue.answers_before != answers_ || job.answers_before_ != answers_;
   vacate(queue, job, now);
   update(queue, now);
   if (!has_stalled) return Stall::none;
-  return job.answers_before_ == answers_ ? Stall::cluster : Stall::shard;
+  return others_answer ? Stall::shard : Stall::cluster;
 }
 
 void Scheduler::release(Job& job, TimePoint now) {

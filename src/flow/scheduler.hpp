@@ -10,8 +10,8 @@
 
 #include <norikv/error.hpp>
 
-#include "core/admission.hpp"
 #include "core/session.hpp"
+#include "flow/admission.hpp"
 #include "flow/job.hpp"
 #include "flow/room_waiters.hpp"
 #include "flow/silence.hpp"
@@ -21,7 +21,7 @@ namespace norikv::flow {
 
 /// Decides when waiting work starts, and when it has waited in vain. No clock, and it calls no user code itself.
 ///
-/// **A job starts** when its shard and its link have room (`core::Capacity`), and the client has (`core::Admission`).
+/// **A job starts** when its shard and its link have room (`core::Capacity`), and the client has (`Admission`).
 /// Shards are served round-robin, and so are the sources that have jobs for a shard. Where the client's capacity is
 /// short, jobs and the waiters of `when_room` get it alternately.
 ///
@@ -32,7 +32,7 @@ class Scheduler {
   /// The jobs that one `start_jobs` starts at most: as many as the default `callbacks_per_turn` completes.
   static constexpr std::size_t jobs_per_turn = 256;
 
-  Scheduler(const LimitOptions& limits, core::Session& session, core::Admission& admission, RoomWaiters& waiters);
+  Scheduler(const LimitOptions& limits, core::Session& session, Admission& admission, RoomWaiters& waiters);
 
   // --- for sources ---
 
@@ -119,7 +119,7 @@ class Scheduler {
   core::Capacity& capacity_;
   const core::StallClock& clock_;
   const core::LeaderTable& leaders_;
-  core::Admission& admission_;
+  Admission& admission_;
   RoomWaiters& waiters_;
   const std::size_t most_running_bytes_;
 
@@ -133,7 +133,7 @@ class Scheduler {
   std::uint64_t waiters_woken_ = 0;  // `RoomWaiters::woken` when the jobs last had all the capacity that they wanted
   std::vector<std::int32_t> full_links_;  // during `start_jobs`
   std::vector<Queue*> passed_over_;       // during `start_jobs`
-  bool client_is_full_ = false;           // a job waits for `core::Admission`
+  bool client_is_full_ = false;           // a job waits for `Admission`
   bool is_due_ = false;
 };
 

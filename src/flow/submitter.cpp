@@ -6,13 +6,12 @@ namespace norikv::flow {
 
 using Origin = core::Request::Origin;
 
-Submitter::Submitter(const WriteOptions& options, core::Session& session, core::Admission& admission,
-                     const Clock& clock)
+Submitter::Submitter(const WriteOptions& options, core::Session& session, Admission& admission, const Clock& clock)
     : combines_(options.combine), session_(session), admission_(admission), clock_(clock) {
   admission_.set_write_depth(session_.write_depth());
 }
 
-tl::expected<void, core::Admission::Full> Submitter::admit(core::Request& request) {
+tl::expected<void, Admission::Full> Submitter::admit(core::Request& request) {
   const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, request.effect());
   if (!ticket) return tl::make_unexpected(ticket.error());
   request.ticket = *ticket;

@@ -4,21 +4,21 @@
 #include <optional>
 #include <string>
 
-#include "core/admission.hpp"
 #include "core/session.hpp"
+#include "flow/admission.hpp"
 #include "flow/clock.hpp"
 #include "flow/combiner.hpp"
 
 namespace norikv::flow {
 
-/// The way of every operation into the session: through `core::Admission`, and through the `Combiner` if writes are
+/// The way of every operation into the session: through `Admission`, and through the `Combiner` if writes are
 /// combined. [loop thread, except for `admit`]
 class Submitter {
  public:
-  Submitter(const WriteOptions& options, core::Session& session, core::Admission& admission, const Clock& clock);
+  Submitter(const WriteOptions& options, core::Session& session, Admission& admission, const Clock& clock);
 
   /// [any thread] Reserves capacity for the request; after an error nothing is reserved.
-  [[nodiscard]] tl::expected<void, core::Admission::Full> admit(core::Request& request);
+  [[nodiscard]] tl::expected<void, Admission::Full> admit(core::Request& request);
   /// Requires that the request was admitted.
   void submit(core::Request&& request, core::Callback&& callback, TimePoint now);
   void cancel(core::OpId id, TimePoint now);
@@ -41,7 +41,7 @@ class Submitter {
  private:
   const bool combines_;
   core::Session& session_;
-  core::Admission& admission_;
+  Admission& admission_;
   const Clock& clock_;
   Combiner combiner_{session_};
 };

@@ -23,7 +23,8 @@ unit_test_files = files(
   '../wire/view_test.cpp',
   '../wire/vectors_test.cpp',
   # src/core
-  '../core/admission_test.cpp',
+  '../core/flow/capacity_test.cpp',
+  '../core/flow/stall_clock_test.cpp',
   '../core/operations/backoff_test.cpp',
   '../core/routing/breaker_test.cpp',
   '../core/routing/calls_test.cpp',
@@ -72,7 +73,11 @@ unit_test_files = files(
   '../core/writes/write_pipeline_test.cpp',
   '../support/session_script.cpp',
   # src/flow
+  '../flow/admission_test.cpp',
+  '../flow/bulk_test.cpp',
   '../flow/combiner_test.cpp',
+  '../flow/operation_queue_test.cpp',
+  '../flow/scheduler_test.cpp',
 )
 
 if grpc_enabled

@@ -60,6 +60,10 @@ class Streams {
   void on_answer(std::size_t node, TimePoint now) {
     if (has(node)) streams_[node]->answered = now;
   }
+  /// A node that was down has answered, so its stream need not wait for the end of its backoff.
+  void end_backoff(std::size_t node, TimePoint now) {
+    if (is(node, ConnectionState::backing_off)) env_.timers.bring_forward(streams_[node]->timer, now);
+  }
   [[nodiscard]] std::optional<Report> on_timer(std::size_t node, NodeHealth health, TimePoint now);
   /// `health`: the node's current one. `back_off` follows once the report has been published.
   [[nodiscard]] std::optional<Report> on_end(std::size_t node, const StreamEnd& end, NodeHealth health, TimePoint now);

@@ -12,10 +12,10 @@
 #include <norikv/observer.hpp>
 #include <norikv/vectors.hpp>
 
-#include "core/admission.hpp"
 #include "core/ids.hpp"
 #include "core/operations/consistency.hpp"
 #include "core/operations/status_policy.hpp"
+#include "core/operations/ticket.hpp"
 #include "core/writes/conditional.hpp"
 #include "core/writes/place.hpp"
 #include "wire/wire.hpp"

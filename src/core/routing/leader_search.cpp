@@ -44,6 +44,10 @@ TimePoint LeaderSearch::end_round(std::uint32_t shard, TimePoint wanted, TimePoi
   return search.next_round = std::max(wanted, now + long_pause + more);
 }
 
+void LeaderSearch::restart_rounds(std::uint32_t shard) {
+  if (Search* const search = find(shard)) search->rounds = 0;
+}
+
 void LeaderSearch::add_attempts_to(ErrorFacts& facts) const {
   if (const auto found = searches_.find(facts.shard); found != searches_.end()) found->second.failures.add_to(facts);
 }

@@ -40,6 +40,8 @@ class LeaderSearch {
   /// Counts a round that found no leader, and returns when the next begins: at `wanted`, or later in a long outage,
   /// where the searches of many shards could overload the cluster. `fraction` is a random number in (0, 1].
   [[nodiscard]] TimePoint end_round(std::uint32_t shard, TimePoint wanted, TimePoint now, double fraction);
+  /// Forgets the rounds so far, because an election is only beginning now.
+  void restart_rounds(std::uint32_t shard);
   void record_attempt(std::uint32_t shard, const Attempt& attempt) { searches_[shard].failures.add(attempt); }
   /// Adds the search's failed attempts to the facts of a waiter.
   void add_attempts_to(ErrorFacts& facts) const;

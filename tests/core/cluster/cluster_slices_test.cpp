@@ -232,6 +232,7 @@ TEST_CASE("A node that a queued view adds can be used by a timer that is due at 
   Request get;
   get.id = OpId{1};
   get.method = wire::Method::get;
+  get.payload = std::make_shared<const std::string>(wire::encode_get("key"));
   get.deadline = now + 5s;
   session.submit(std::move(get), {}, now);
   session.on_view(stream, view_of(0, 2, ClusterState::shards_per_slice + 1, leaderless), now);

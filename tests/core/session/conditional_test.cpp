@@ -401,7 +401,7 @@ TEST_CASE("Ten thousand updates of one key that are refused one after the other 
   for (int i = 0; i < 10'000; ++i) others.push_back(script.update(4, append_x, {.timeout = 2s}, "2"));
   script.answer(script.expect(a_get), missing());
   const auto write = script.expect(a_put);
-  script.wait(1s);  // which the next one won't have
+  script.wait(1900ms);  // the next one has less time left than a commit takes
   script.answer(write, written(1));
   CHECK(first.succeeded());
   for (const Submitted& other : others) CHECK(other.failed_with(ErrorCode::overloaded));

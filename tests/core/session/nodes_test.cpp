@@ -1,6 +1,6 @@
 #include <limits>
 
-#include "core/admission.hpp"
+#include "flow/admission.hpp"
 #include "support/session_script.hpp"
 
 namespace norikv::core_session_nodes_test {
@@ -262,7 +262,7 @@ TEST_CASE("Operations for a silent leader count for its node, even after the lea
   Script script{options};
   script.claims(0, {0});
   script.claims(1, {1});
-  core::Admission admission{options.limits, script.session().leader_table(), 2};
+  flow::Admission admission{options.limits, script.session().leader_table(), 2};
   script.get(0);
   script.get(0);
   const std::vector<OnWire> silent = script.unanswered();

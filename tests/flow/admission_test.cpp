@@ -1,14 +1,15 @@
-#include "core/admission.hpp"
+#include "flow/admission.hpp"
 
 #include <thread>
 #include <vector>
 
-#include "core/reservations.hpp"
+#include "flow/room_waiters.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_admission_test {
 
 using namespace norikv::core;
+using namespace norikv::flow;
 
 namespace {
 
@@ -20,6 +21,36 @@ LimitOptions limits(std::size_t operations, std::size_t bytes) {
 }
 
 const LeaderTable nobody{1};
+
+/// The waiters of an admission, with a session to deliver their callbacks.
+class Waiting {
+ public:
+  Waiting(Admission& admission, const LimitOptions& limits) : waiters(limits, session_, admission, clock_) {}
+
+  void add(std::size_t operations) {
+    waiters.add(operations, std::nullopt,
+                [this, operations](const Result<void>& room) { (room ? woken_ : failed).push_back(operations); });
+  }
+  /// What the waiters have asked for that are woken now.
+  std::vector<std::size_t> wake() {
+    waiters.wake();
+    for (auto& deliveries = session_.deliveries(); !deliveries.empty(); deliveries.pop_front()) {
+      if (auto* const deferred = std::get_if<Deferred>(&deliveries.front())) deferred->task();
+      if (auto* const ready = std::get_if<ReadyResult>(&deliveries.front())) ready->callback(ready->result);
+    }
+    return std::exchange(woken_, {});
+  }
+  bool wakes_one() { return wake().size() == 1; }
+
+ private:
+  Session session_{{.nodes = {"a:7447"}}, 1};
+  const Clock clock_ = [] { return TimePoint{}; };
+  std::vector<std::size_t> woken_;
+
+ public:
+  RoomWaiters waiters;
+  std::vector<std::size_t> failed;
+};
 
 }  // namespace
 
@@ -120,25 +151,25 @@ TEST_CASE("A client of one operation is free again when it holds none") {
 TEST_CASE("Waiters for room are served first come, first served") {
   Admission admission{limits(4, 1000), nobody, 1};
   for (int i = 0; i < 4; ++i) REQUIRE(admission.try_admit(1, 0));
-  std::vector<int> told;
-  admission.wait(3, [&](Result<void>) { told.push_back(1); });
-  admission.wait(1, [&](Result<void>) { told.push_back(2); });
+  Waiting waiting{admission, limits(4, 1000)};
+  waiting.add(3);
+  waiting.add(1);
   admission.release({1});
-  CHECK_FALSE(admission.take_satisfied());  // the first one needs three
+  CHECK(waiting.wake().empty());  // the first one needs three
   admission.release({1});
   admission.release({1});
-  while (ReadyCallback callback = admission.take_satisfied()) callback({});
-  CHECK(told == std::vector<int>{1, 2});
-  CHECK_FALSE(admission.take_waiter());
+  CHECK(waiting.wake() == std::vector<std::size_t>{3, 1});
+  CHECK(waiting.waiters.empty());
 }
 
 TEST_CASE("A waiter for more than the limit waits for the whole capacity") {
   Admission admission{limits(2, 1000), nobody, 1};
   REQUIRE(admission.try_admit(1, 0));
-  admission.wait(100, [](Result<void>) {});
-  CHECK_FALSE(admission.take_satisfied());
+  Waiting waiting{admission, limits(2, 1000)};
+  waiting.add(100);
+  CHECK_FALSE(waiting.wakes_one());
   admission.release({1});
-  CHECK(admission.take_satisfied());
+  CHECK(waiting.wakes_one());
 }
 
 TEST_CASE("After a rejection a waiter waits for an operation to end, although the client has room") {
@@ -153,16 +184,17 @@ TEST_CASE("After a rejection a waiter waits for an operation to end, although th
   const Ticket other = admission.try_admit(1, 1).value();
   REQUIRE_FALSE(admission.try_admit(1, 0));
   CHECK(admission.has_room());
-  admission.wait(1, [](Result<void>) {});
-  CHECK_FALSE(admission.take_satisfied());
+  Waiting waiting{admission, options};
+  waiting.add(1);
+  CHECK_FALSE(waiting.wakes_one());
   admission.release(other);
-  CHECK(admission.take_satisfied());
+  CHECK(waiting.wakes_one());
 
   REQUIRE_FALSE(admission.try_admit(1, 0));  // the same producer tries again: once for each that ends
-  admission.wait(1, [](Result<void>) {});
-  CHECK_FALSE(admission.take_satisfied());
+  waiting.add(1);
+  CHECK_FALSE(waiting.wakes_one());
   admission.release(hanging);
-  CHECK(admission.take_satisfied());
+  CHECK(waiting.wakes_one());
   CHECK(admission.try_admit(1, 0));
 }
 
@@ -171,11 +203,12 @@ TEST_CASE("After a rejection by a write queue a waiter waits for another operati
   const Ticket first = *admission.try_admit(1, 0);
   Ticket second = *admission.try_admit(1, 0);
   second.refused = true;
-  admission.wait(1, [](Result<void>) {});
+  Waiting waiting{admission, limits(10, 1000)};
+  waiting.add(1);
   admission.release(second);
-  CHECK_FALSE(admission.take_satisfied());
+  CHECK_FALSE(waiting.wakes_one());
   admission.release(first);
-  CHECK(admission.take_satisfied());
+  CHECK(waiting.wakes_one());
 }
 
 TEST_CASE("After a rejection for size a waiter waits for an operation to end") {
@@ -184,25 +217,29 @@ TEST_CASE("After a rejection for size a waiter waits for an operation to end") {
   REQUIRE(admission.try_admit(1, 0));
   REQUIRE_FALSE(admission.try_admit(9, 0));
   CHECK(admission.has_room());  // for another small one
-  admission.wait(1, [](Result<void>) {});
-  CHECK_FALSE(admission.take_satisfied());
+  Waiting waiting{admission, limits(100, 10)};
+  waiting.add(1);
+  CHECK_FALSE(waiting.wakes_one());
   admission.release({1});
-  CHECK(admission.take_satisfied());
+  CHECK(waiting.wakes_one());
 }
 
 TEST_CASE("A waiter does not wait if no operation is pending") {
   Admission admission{limits(100, 10), nobody, 1};
   REQUIRE_FALSE(admission.try_admit(11, 0));
-  admission.wait(1, [](Result<void>) {});
-  CHECK(admission.take_satisfied());
+  Waiting waiting{admission, limits(100, 10)};
+  waiting.add(1);
+  CHECK(waiting.wakes_one());
 }
 
-TEST_CASE("At close all waiters are returned, with or without room") {
-  Admission admission{limits(1, 1000), nobody, 1};
+TEST_CASE("At close all waiters are called, with or without room") {
+  Admission admission{limits(2, 1000), nobody, 1};
   REQUIRE(admission.try_admit(1, 0));
-  admission.wait(1, [](Result<void>) {});
-  CHECK(admission.take_waiter());
-  CHECK_FALSE(admission.take_waiter());
+  Waiting waiting{admission, limits(2, 1000)};
+  for (const std::size_t operations : {1, 2, 1}) waiting.add(operations);
+  waiting.waiters.close({});
+  CHECK(waiting.wake() == std::vector<std::size_t>{1});
+  CHECK(waiting.failed == std::vector<std::size_t>{2, 1});
 }
 
 TEST_CASE("Competing threads never exceed the capacity") {
@@ -279,13 +316,14 @@ TEST_CASE("The size estimate for waiters forgets a large operation") {
   Admission admission{limits(1000, 64 << 20), nobody, 1};
   admission.release(*admission.try_admit(1 << 20, 0));
   int told = 0;
-  admission.wait(100, [&](Result<void>) { ++told; });
+  Waiting waiting{admission, limits(1000, 64 << 20)};
+  waiting.add(100);
   auto ticket = admission.try_admit(10, 0);
   for (int i = 0; i < 2000; ++i) {
     auto next = admission.try_admit(10, 0);
     admission.release(*ticket);
     ticket = next;
-    if (auto callback = admission.take_satisfied()) callback({});
+    if (waiting.wakes_one()) ++told;
   }
   CHECK(told == 1);
 }

@@ -14,20 +14,14 @@
 
 #include "core/cluster/leader_table.hpp"
 #include "core/operations/status_policy.hpp"
+#include "core/operations/ticket.hpp"
 #include "core/writes/write_backlog.hpp"
 
-namespace norikv::core {
+namespace norikv::flow {
 
-/// The capacity that one operation has reserved in `Admission`.
-struct Ticket {
-  std::size_t bytes = 0;
-  std::int32_t node = -1;  ///< The node that it is counted for; -1 = none.
-  bool beyond = false;     ///< It is above `in_flight_per_node`, and counts against `queued_per_node` instead.
-  bool refused = false;    ///< A write queue rejected it after admission.
-  bool spare = false;      ///< A read that was admitted although writes fill the client.
-  bool writes = false;
-  std::optional<WriteBacklog::Write> backlog{};  ///< How it is counted there.
-};
+using core::Effect;
+using core::Ticket;
+using core::WriteBacklog;
 
 /// Admission control: counts pending operations and their bytes against the client's limits.
 ///
@@ -36,7 +30,7 @@ struct Ticket {
 /// writes fill it, reads may exceed the limit by an eighth, so that slow writes do not stop them.
 class Admission {
  public:
-  Admission(const LimitOptions& limits, const LeaderTable& leaders, std::size_t nodes)
+  Admission(const LimitOptions& limits, const core::LeaderTable& leaders, std::size_t nodes)
       : limits_(limits), leaders_(leaders), several_nodes_(nodes > 1) {}
 
   struct Amount {
@@ -229,7 +223,7 @@ class Admission {
   }
 
   LimitOptions limits_;
-  const LeaderTable& leaders_;
+  const core::LeaderTable& leaders_;
   std::atomic<bool> several_nodes_;
   std::atomic<bool> full_{false};
   std::array<Quota, max_quotas> quotas_;
@@ -247,4 +241,4 @@ class Admission {
   WriteBacklog backlog_;
 };
 
-}  // namespace norikv::core
+}  // namespace norikv::flow

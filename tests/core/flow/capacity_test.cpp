@@ -1,0 +1,63 @@
+#include "core/flow/capacity.hpp"
+
+#include "support/catch.hpp"
+
+namespace norikv::core_capacity_test {
+
+using namespace norikv::core;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Fills the window, and ends all of its operations with this gradient.
+void round_trip(Window& window, double gradient) {
+  std::size_t count = 0;
+  while (window.fits(1)) count = window.add(1);
+  for (std::size_t ended = 0; ended < count; ++ended) {
+    window.adapt(1, count, gradient);
+    window.remove(1);
+  }
+}
+
+}  // namespace
+
+TEST_CASE("A window doubles in a round trip, halves in one, and can shrink to one operation and grow again") {
+  Window window{10};
+  round_trip(window, 100);
+  CHECK(window.limit() == 20);
+  round_trip(window, 0.01);
+  CHECK(window.limit() == 10);
+  for (int i = 0; i < 10; ++i) round_trip(window, 0.01);
+  window.add(1);
+  CHECK_FALSE(window.fits(1));
+  window.remove(1);
+  for (int i = 0; i < 10; ++i) round_trip(window, 2);
+  CHECK(window.limit() > 100);
+}
+
+TEST_CASE("Neither one outlier nor a light load decides a window") {
+  Window window{100};
+  window.adapt(1, 1, 0.001);
+  CHECK(window.limit() == 99.5);
+  for (int i = 0; i < 1000; ++i) window.adapt(1, 10, 1000);
+  CHECK(window.limit() == 99.5);
+}
+
+TEST_CASE("One pause of the server does not decide the duration of a write") {
+  Capacity capacity{{}};
+  TimePoint now{1h};
+  const auto write = [&](Duration duration) {
+    for (int overlapping = 0; overlapping < 5; ++overlapping) capacity.on_write(1, now, duration);
+    now += duration;
+    return capacity.write_duration(1).value();
+  };
+  CHECK_FALSE(capacity.write_duration(1));
+  CHECK(write(2100ms) == 150ms);
+  CHECK(write(100ms) == 100ms);
+  CHECK(write(100ms) == 100ms);
+  CHECK(write(2100ms) == 100ms);
+  CHECK(write(900ms) == 900ms);
+  CHECK_FALSE(capacity.write_duration(2));
+}
+
+}  // namespace norikv::core_capacity_test
