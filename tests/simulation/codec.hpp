@@ -9,7 +9,7 @@
 #include <norikv/types.hpp>
 
 #include "core/transport.hpp"
-#include "simulation/linearizability.hpp"
+#include "simulation/guarantees/linearizability.hpp"
 #include "testing/model/cluster_model.hpp"
 #include "testing/model/vector_model.hpp"
 #include "wire/wire.hpp"

@@ -14,7 +14,7 @@
 #include "core/admission.hpp"
 #include "core/session.hpp"
 #include "simulation/agenda.hpp"
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 #include "simulation/mutation.hpp"
 #include "simulation/network.hpp"
 #include "simulation/scenario.hpp"

@@ -1,7 +1,7 @@
 # The whole session on a virtual network and clock.
-simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'effects.cpp', 'history.cpp', 'host.cpp',
-  'host_users.cpp', 'judge.cpp', 'judge_confirm.cpp', 'judge_end.cpp', 'judge_look.cpp', 'judge_retries.cpp', 'judge_tokens.cpp',
-  'judge_openings.cpp', 'judge_wire.cpp', 'linearizability.cpp', 'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp',
+simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'guarantees/effects.cpp', 'guarantees/history.cpp', 'host.cpp',
+  'host_users.cpp', 'policy/cluster_view.cpp', 'policy/confirmation.cpp', 'policy/errors.cpp', 'policy/first_reads.cpp', 'policy/retries.cpp', 'policy/tokens.cpp',
+  'policy/openings.cpp', 'policy/policy.cpp', 'guarantees/linearizability.cpp', 'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp',
   'world.cpp', include_directories: tests_include, build_by_default: false,
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])
@@ -11,7 +11,7 @@ simulation_dep = declare_dependency(link_with: simulation,
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,
   dependencies: simulation_dep)
 
-simulation_tests = executable('simulation_tests', 'linearizability_test.cpp', 'simulation_test.cpp',
+simulation_tests = executable('simulation_tests', 'guarantees/linearizability_test.cpp', 'simulation_test.cpp',
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [simulation_dep, catch_dep])
 test('simulation', nice, args: simulation_tests, timeout: 600, priority: 1)

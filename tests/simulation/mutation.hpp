@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/session.hpp"
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 #include "simulation/scenario.hpp"
 
 // Deliberate defects of the client, which the checks must detect.

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "simulation/chaos.hpp"
-#include "simulation/effects.hpp"
-#include "simulation/history.hpp"
+#include "simulation/guarantees/effects.hpp"
+#include "simulation/guarantees/history.hpp"
 #include "simulation/host.hpp"
 #include "simulation/users.hpp"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "simulation/record.hpp"
+#include "simulation/policy/record.hpp"
 
 namespace norikv::simulation {
 

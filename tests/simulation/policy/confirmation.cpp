@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 
 // The rules for a confirmed write: it reads its key, writes, and reads its key again before its callback runs.
 namespace norikv::simulation {

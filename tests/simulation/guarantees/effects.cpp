@@ -1,4 +1,4 @@
-#include "simulation/effects.hpp"
+#include "simulation/guarantees/effects.hpp"
 
 #include <algorithm>
 

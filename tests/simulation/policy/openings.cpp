@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 
 // The rules for a request whose shard may be closed: it is the only one, and a read has a minute and is not cancelled.
 namespace norikv::simulation {

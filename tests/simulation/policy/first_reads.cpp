@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 
 // Checks on writes that read their key first (a "look"): they read, decide, and write what they decided.
 namespace norikv::simulation {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "simulation/agenda.hpp"
-#include "simulation/effects.hpp"
-#include "simulation/linearizability.hpp"
-#include "simulation/record.hpp"
+#include "simulation/guarantees/effects.hpp"
+#include "simulation/guarantees/linearizability.hpp"
+#include "simulation/policy/record.hpp"
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
 

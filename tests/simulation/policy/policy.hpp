@@ -11,8 +11,8 @@
 #include "core/session.hpp"
 #include "simulation/agenda.hpp"
 #include "simulation/codec.hpp"
-#include "simulation/effects.hpp"
-#include "simulation/record.hpp"
+#include "simulation/guarantees/effects.hpp"
+#include "simulation/policy/record.hpp"
 #include "simulation/scenario.hpp"
 
 namespace norikv::simulation {

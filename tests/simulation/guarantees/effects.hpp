@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "simulation/record.hpp"
+#include "simulation/policy/record.hpp"
 
 namespace norikv::simulation {
 

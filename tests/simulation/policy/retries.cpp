@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 
 // Checks on the timing and rate of retries.
 namespace norikv::simulation {

@@ -13,7 +13,7 @@
 
 #include "core/admission.hpp"
 #include "core/ids.hpp"
-#include "simulation/linearizability.hpp"
+#include "simulation/guarantees/linearizability.hpp"
 #include "simulation/meaning.hpp"
 #include "testing/model/cluster_model.hpp"
 #include "wire/wire.hpp"

@@ -1,4 +1,4 @@
-#include "simulation/history.hpp"
+#include "simulation/guarantees/history.hpp"
 
 #include <algorithm>
 #include <utility>

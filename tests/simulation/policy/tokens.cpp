@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "simulation/authority.hpp"
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 #include "util/text.hpp"
 
 // Tokens: which ones go on the wire, and when their source is asked.

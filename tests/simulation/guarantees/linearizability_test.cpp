@@ -1,4 +1,4 @@
-#include "simulation/linearizability.hpp"
+#include "simulation/guarantees/linearizability.hpp"
 
 #include <algorithm>
 

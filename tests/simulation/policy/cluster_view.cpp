@@ -1,4 +1,4 @@
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 
 #include <algorithm>
 #include <utility>

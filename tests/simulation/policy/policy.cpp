@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/operations/consistency.hpp"
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 #include "util/text.hpp"
 #include "wire/vectors.hpp"
 

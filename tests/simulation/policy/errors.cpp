@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <set>
 
-#include "simulation/judge.hpp"
+#include "simulation/policy/policy.hpp"
 #include "util/text.hpp"
 
 // Checks on the result of an operation.
