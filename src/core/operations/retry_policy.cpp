@@ -68,15 +68,20 @@ bool RetryPolicy::tries_another_token(const FailedAttempt& attempt) {
 }
 
 Decision RetryPolicy::after_not_leader(const FailedAttempt& attempt, Route& route) {
-  // Administration gets `not_found` from a node that lacks the shard. That is the result only if all nodes lack it.
+  // Administration gets `not_found` from a node that lacks the shard. That is the result only if every node that
+  // may respond lacks it, including the nodes that a round skips because they are full or their breaker is open.
   shard_exists_ = shard_exists_ || attempt.verdict.code != ErrorCode::not_found;
   if (shard_exists_) last_.code = ErrorCode::not_leader;
   route.on_refusal(attempt.node);
   if (attempt.hint) return reroute;
   ++not_leader_;
   if (makes_rounds(route) ? has_nodes_left(attempt, route) : not_leader_ == 1) return reroute;
-  const auto refused = [&](std::size_t node) { return route.refused_by(node); };  // a round skips full nodes
-  if (!shard_exists_ && std::ranges::all_of(attempt.rounds.candidates(attempt.now), refused)) return give_up;
+  if (!shard_exists_) {
+    const auto refused = [&](std::size_t node) { return route.refused_by(node); };
+    if (std::ranges::all_of(attempt.rounds.reachable_nodes(), refused)) return give_up;
+    last_.code = ErrorCode::unavailable;
+    last_.detail = "a node that may have the shard could not be asked";
+  }
   return back_off(attempt, attempt.options.not_leader, not_leader_);
 }
 

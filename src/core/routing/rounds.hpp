@@ -34,6 +34,9 @@ class Rounds {
   /// The nodes that a round currently includes.
   [[nodiscard]] std::vector<std::size_t> candidates(TimePoint now) const;
 
+  /// The nodes that are not known to be unreachable, whatever their circuit breakers allow.
+  [[nodiscard]] std::vector<std::size_t> reachable_nodes() const;
+
   /// A second node for a read that any replica may answer: one that has the shard, is usable, and is not `first`.
   [[nodiscard]] std::optional<std::size_t> other_replica(std::uint32_t shard, std::size_t first, TimePoint now) const;
 

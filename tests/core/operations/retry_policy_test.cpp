@@ -108,6 +108,45 @@ TEST_CASE("A pause clears the refusals of a route, but not its pushback times") 
   CHECK(marks == std::vector<bool>{false, true, false});
 }
 
+/// A snapshot whose shard node 0 lacks, while rounds skip node 1 because its circuit breaker is open.
+struct SkippingSnapshot : Trial {
+  SkippingSnapshot() : Trial(wire::Method::snapshot_shard) {
+    route = Route{Route::Goal::each_node};
+    for (std::uint32_t i = 0; i < options.breaker.failures; ++i) breakers[1].on_failure(start + 5s, 1);
+  }
+  Decision lacks_shard(std::size_t node, TimePoint now = start) {
+    Verdict verdict;
+    verdict.failure = Failure::not_leader;
+    verdict.code = ErrorCode::not_found;
+    FailedAttempt attempt{verdict, request, options, rounds, request.effect(), node};
+    attempt.now = now;
+    rounds.mark_asked(node, route.rotation(), now);
+    return policy.after(attempt, route);
+  }
+};
+
+// The next two tests fail if only the nodes of the round count: the snapshot then ends at once, with not_found.
+TEST_CASE_METHOD(SkippingSnapshot, "A snapshot is not not_found until a node with an open breaker was asked") {
+  CHECK(lacks_shard(0).kind == Kind::wait);
+  route.on_pause_end();
+  route.rotation().asked.clear();  // the next round begins
+  breakers[1].allow_trial(start);
+  CHECK(lacks_shard(1).kind == Kind::reroute);
+  CHECK(lacks_shard(0).kind == Kind::finish);
+  CHECK(policy.last_verdict().code == ErrorCode::not_found);
+}
+
+TEST_CASE_METHOD(SkippingSnapshot, "A snapshot that has no time left to ask a node is unavailable") {
+  CHECK(lacks_shard(0, start + 5s - 1ms).kind == Kind::finish);
+  CHECK(policy.last_verdict().code == ErrorCode::unavailable);
+}
+
+TEST_CASE_METHOD(SkippingSnapshot, "A snapshot does not wait for a node that is down") {
+  static_cast<void>(state.on_health(1, NodeHealth::down, "test", start));
+  CHECK(lacks_shard(0).kind == Kind::finish);
+  CHECK(policy.last_verdict().code == ErrorCode::not_found);
+}
+
 TEST_CASE("A permanent failure is not retried") {
   CHECK(Trial{wire::Method::get}.fails(Failure::permanent).kind == Kind::finish);
 }
