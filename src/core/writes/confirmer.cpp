@@ -117,8 +117,9 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
-  // Any change of the key shows that the shard stores writes.
-  if (write.before && write.before->version != version_of(found)) losses_.erase(request.shard);
+  // Any change of the key shows that the shard stores writes. That ends a series of losses, and neither this write nor
+  // one that overlaps it begins the next series. Without a first read, only the write's own bytes show a change.
+  if (write.before ? write.before->version != version_of(found) : own) losses_[request.shard] = {.last = now};
   if (finding.fate == Fate::kept && own && write.answered) {
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;

@@ -80,8 +80,8 @@ class Confirmer {
   };
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
                               TimePoint now);
-  /// An acknowledged write is not stored. Returns how many of the shard were not in a row, and warns if they are many.
-  /// Writes that overlap count once, because they may have collided.
+  /// Counts an acknowledged write that its read-back does not show. Returns how many writes of the shard were lost in a
+  /// row, and warns if they are many. Writes that overlap count once, because they may have collided.
   [[nodiscard]] std::uint32_t count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now);
   /// Warns that a shard drops writes: once, until it has stored one again.
   void warn_dropped(std::uint32_t shard, const std::string& node);
@@ -101,7 +101,7 @@ class Confirmer {
   };
   struct Losses {
     std::uint32_t in_a_row = 0;
-    TimePoint last{};
+    TimePoint last{};  // of the latest loss or stored write; a write that was sent earlier is not counted
     bool warned = false;
   };
 

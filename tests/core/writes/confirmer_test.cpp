@@ -68,4 +68,27 @@ TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was rea
   CHECK(finding.version == found.version);
 }
 
+// Without the fix the first count is 1, although the write may have been stored and then removed.
+TEST_CASE_METHOD(Part, "A write whose read-back shows that the shard stores writes does not count as a loss") {
+  WriteHistory history;
+  history.before = Before{Version{0, 4}};
+  history.sent = start;
+  history.acknowledged = confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms);
+  static_cast<void>(confirmer.judge(put.request(), history, std::nullopt, start + 21ms));
+  const std::uint32_t shard = put.request().shard;
+  CHECK(confirmer.count_loss(shard, "a:1", start, start + 21ms) == 0);
+  CHECK(confirmer.count_loss(shard, "a:1", start + 30ms, start + 50ms) == 1);
+}
+
+// Without the fix the last count is 2, because only a comparison with the first read ended a series.
+TEST_CASE_METHOD(Part, "A stored write ends a series of losses, also if its first read has failed") {
+  const std::uint32_t shard = put.request().shard;
+  CHECK(confirmer.count_loss(shard, "a:1", start, start + 20ms) == 1);
+  WriteHistory history;
+  history.sent = start + 30ms;
+  history.acknowledged = confirmer.acknowledgement(call(history.sent), {0, 5}, {}, start + 50ms);
+  REQUIRE(confirmer.judge(put.request(), history, Entry{"new", {0, 5}}, start + 51ms).fate == Fate::kept);
+  CHECK(confirmer.count_loss(shard, "a:1", start + 60ms, start + 80ms) == 1);
+}
+
 }  // namespace norikv::core_confirmer_test
