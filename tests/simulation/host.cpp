@@ -30,8 +30,9 @@ Host::Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& t
       index_(index),
       agenda_(agenda),
       trace_(trace),
-      judge_(scenario, agenda, index),
-      mutant_(mutation, scenario, judge_, session_),
+      guarantees_(scenario, agenda, index),
+      policy_(scenario, agenda, index),
+      mutant_(mutation, scenario, policy_, session_),
       session_(mutant_.options(), scenario.seed * 31 + index),
       admission_(mutant_.options().limits, session_.leader_table(), scenario.options.nodes.size()),
       network_(scenario, index, agenda, trace, servers, *this),
@@ -46,7 +47,8 @@ void Host::start() {
 
 void Host::on_reply(core::Reply reply) {
   post([this, reply = std::move(reply)]() mutable {
-    const OperationRecord* const operation = judge_.replied(reply, session_.next_deadline());
+    guarantees_.answered(reply);
+    const OperationRecord* const operation = policy_.replied(reply, session_.next_deadline());
     trace_("client {}: call {} is answered: status {} {}{}{}{}", index_, number(reply.id), reply.status, reply.message,
            list_of(reply.metadata), reply.sent == core::Sent::unknown ? "" : " (not carried out)",
            operation == nullptr ? "" : brought_by(operation->last_answered()));
@@ -63,25 +65,25 @@ void Host::on_view(core::WatchId id, wire::View view) {
     const std::shared_ptr<const ClusterView> before = session_.cluster();
     session_.on_view(id, std::move(told), agenda_.now());
     if (replaced_.count(id) != 0) {
-      if (session_.cluster() != before) judge_.fail("incarnation", "a cancelled stream changed the cluster view");
+      if (session_.cluster() != before) policy_.fail("incarnation", "a cancelled stream changed the cluster view");
       return;
     }
     if (find_node(*before, streams_.at(id)) == nullptr) return;  // it was removed meanwhile
-    judge_.stream_speaks(id);
-    judge_.view_shown(streams_.at(id), !std::exchange(spoken_[id], true), view, *before, *session_.cluster());
+    policy_.stream_speaks(id);
+    policy_.view_shown(streams_.at(id), !std::exchange(spoken_[id], true), view, *before, *session_.cluster());
   });
 }
 
 void Host::on_stream_end(core::StreamEnd end) {
   post([this, end = std::move(end)] {
     // The status of a cancelled stream is ignored.
-    if (end.status == 16 && replaced_.count(end.id) == 0) judge_.stream_refused(end.id);
-    if (spoken_[end.id] && replaced_.count(end.id) == 0) judge_.stream_lost(streams_.at(end.id));
+    if (end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
+    if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
     session_.on_stream_end(end, agenda_.now());
   });
 }
 
-// A call on the loop's thread runs immediately, unless it would overtake queued inputs.
+// An input from the loop's thread runs immediately, unless it would overtake queued inputs.
 void Host::enter(std::function<void()> change) {
   if (!in_turn_ && (agenda_.now() < blocked_until_ || !inbox_.empty())) return post(std::move(change));
   input(change);
@@ -103,7 +105,7 @@ void Host::input(const std::function<void()>& change) {
   change();
   for (std::size_t i = delivered; i < session_.deliveries().size(); ++i) {
     if (const auto* request = std::get_if<core::AskToken>(&session_.deliveries()[i]))
-      judge_.source_needed(request->ask);
+      policy_.source_needed(request->ask);
   }
   const std::span<core::Action> taken = session_.take_actions();
   Mutation::Actions actions{std::make_move_iterator(taken.begin()), std::make_move_iterator(taken.end())};
@@ -112,18 +114,21 @@ void Host::input(const std::function<void()>& change) {
     OperationRecord* operation = nullptr;
     if (auto* call = std::get_if<core::Call>(&action)) {
       mutant_.send(*call);
-      operation = judge_.started(*call, node_of(call->address), *before, *session_.cluster(), session_.cluster_state());
+      const std::size_t node = node_of(call->address);
+      if (const ObservedOperation* owner = guarantees_.sent(*call, node)) operation = &policy_.operation(owner->number);
+      policy_.started(*call, operation, node, *before, *session_.cluster(), session_.cluster_state());
     }
     if (const auto* watch = std::get_if<core::StartWatch>(&action)) {
-      judge_.watches(node_of(watch->address), *session_.cluster());
-      judge_.stream_opens(*watch);
+      policy_.watches(node_of(watch->address), *session_.cluster());
+      policy_.stream_opens(*watch);
     }
-    if (const auto* retain = std::get_if<core::Retain>(&action)) judge_.retains(retain->addresses, *session_.cluster());
-    if (const auto* given_up = std::get_if<core::CancelCall>(&action)) judge_.given_up(given_up->id);
+    if (const auto* retain = std::get_if<core::Retain>(&action))
+      policy_.retains(retain->addresses, *session_.cluster());
+    if (const auto* given_up = std::get_if<core::CancelCall>(&action)) policy_.given_up(given_up->id);
     if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) replaced_.insert(replaced->id);
     actions_.push_back({std::move(action), operation});
   }
-  judge_.believes(*before, *session_.cluster());
+  policy_.believes(*before, *session_.cluster());
   if (trace_.on()) trace_beliefs(*before, *session_.cluster());
 }
 
@@ -157,7 +162,7 @@ void Host::turn() {
   for (std::deque<std::function<void()>> batch = std::exchange(inbox_, {}); !batch.empty(); batch.pop_front())
     input(batch.front());
   input([this] {
-    judge_.timers_run(session_.cluster_state());
+    policy_.timers_run(session_.cluster_state());
     session_.advance_to(agenda_.now());
   });
   carry_out();
@@ -166,12 +171,14 @@ void Host::turn() {
   in_turn_ = false;
   if (!session_.deliveries().empty() || !inbox_.empty()) wake(agenda_.now());
   if (const auto next = session_.next_deadline()) wake(*next);
-  if (inbox_.empty()) judge_.after_turn(session_);
+  if (!session_.deliveries().empty() || !inbox_.empty()) return;
+  guarantees_.loop_idle();
+  policy_.loop_idle(session_.cluster_state());
 }
 
 std::size_t Host::node_of(const std::string& address) const {
   const std::optional<std::size_t> node = node_of_address(address);
-  if (!node || *node >= scenario_.cluster.nodes) judge_.fail("address", "a request goes to " + address);
+  if (!node || *node >= scenario_.cluster.nodes) policy_.fail("address", "a request goes to " + address);
   return *node;
 }
 
@@ -183,7 +190,7 @@ void Host::carry_out() {
       trace_("client {}: call {} to node {}: {} {}", index_, number(call->id), node, wire::path(call->method),
              operation == nullptr ? "as a probe" : "for operation " + std::to_string(operation->number));
       mutant_.transmit(*call);
-      network_.start(std::move(*call), node, judge_.server_record_of(call->id));
+      network_.start(std::move(*call), node, guarantees_.server_record_of(call->id));
     } else if (auto* watch = std::get_if<core::StartWatch>(&started.action)) {
       const std::size_t node = node_of(watch->address);
       streams_[watch->id] = node;
@@ -212,9 +219,11 @@ void Host::deliver_some() {
     } else if (auto* decide = std::get_if<core::Decide>(&delivery)) {
       deliver(*decide);
     } else if (auto* event = std::get_if<TopologyEvent>(&delivery)) {
-      judge_.topology(*event);
+      guarantees_.topology(*event);
+      policy_.topology(*event);
     } else if (auto* warning = std::get_if<WarningEvent>(&delivery)) {
-      judge_.warning(*warning);
+      guarantees_.warning(*warning);
+      policy_.warning(*warning);
     } else if (const auto* request = std::get_if<core::AskToken>(&delivery)) {
       deliver(*request);
     }
@@ -249,7 +258,7 @@ void Host::deliver(const core::AskToken& request) {
   agenda_.after(latency, [this, id] {
     post([this, id, answer = some_token()] {
       trace_("client {}: its token source {}", index_, answer ? "gives " + answer->text : "fails: " + answer.error());
-      judge_.source_answers(id, answer);
+      policy_.source_answers(id, answer);
       SourceAnswer told{id, answer};
       mutant_.change(told);
       session_.on_token(told.id, std::move(told.token), agenda_.now());
@@ -272,22 +281,22 @@ tl::expected<Token, std::string> Host::some_token() {
 // -- The end ---------------------------------------------------------------------------------------------------------
 
 void Host::check_released() {
+  for (const Called& called : called_) {
+    if (called.times == 0) guarantees_.fail("callback-missing", called.what + " was never called back");
+  }
+  if (network_.open() > 0) guarantees_.fail("left-open", "calls or streams are left after the close");
   const core::Session::Held held = session_.held();
   const auto nothing = [this](std::size_t left, const char* what) {
-    if (left > 0) judge_.fail("left-behind", std::to_string(left) + " " + what + " are left after the close");
+    if (left > 0) policy_.fail("left-behind", std::to_string(left) + " " + what + " are left after the close");
   };
-  if (!session_.closed()) judge_.fail("left-behind", "the close does not complete");
+  if (!session_.closed()) policy_.fail("left-behind", "the close does not complete");
   nothing(held.operations, "operations");
   nothing(held.calls, "calls");
   nothing(held.searches, "searches");
   nothing(held.timers, "timers");
   nothing(held.queued, "operations in queues of nodes");
-  nothing(network_.open(), "calls and streams of the network");
   nothing(admission_.operations(), "admitted operations");
   nothing(admission_.bytes(), "admitted bytes");
-  for (const Called& called : called_) {
-    if (called.times == 0) judge_.fail("callback-missing", called.what + " was never called back");
-  }
 }
 
 }  // namespace norikv::simulation

@@ -14,9 +14,10 @@
 #include "core/admission.hpp"
 #include "core/session.hpp"
 #include "simulation/agenda.hpp"
-#include "simulation/policy/policy.hpp"
+#include "simulation/guarantees/guarantees.hpp"
 #include "simulation/mutation.hpp"
 #include "simulation/network.hpp"
+#include "simulation/policy/policy.hpp"
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
 
@@ -72,14 +73,14 @@ class Host final : private NetworkSink {
   /// Blocks the loop for `time`.
   void block_loop(Duration time);
 
-  /// Call at the end of a run. Throws if the client has not released everything.
+  /// For the end of a run. Throws if the client has not released everything.
   void check_released();
   [[nodiscard]] std::size_t index() const { return index_; }
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool closed() { return closing_ && session_.closed() && session_.deliveries().empty(); }
 
-  [[nodiscard]] Judge& judge() { return judge_; }
-  [[nodiscard]] const Judge& judge() const { return judge_; }
+  [[nodiscard]] const Guarantees& guarantees() const { return guarantees_; }
+  [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] Network& network() { return network_; }
   [[nodiscard]] const core::Session& session() const { return session_; }
 
@@ -102,6 +103,7 @@ class Host final : private NetworkSink {
   void deliver(core::Decide& decide);
   void deliver(const core::AskToken& request);
   tl::expected<Token, std::string> some_token();
+  OperationRecord& add(OperationRecord record);
   void encode(const Ask& ask, OperationRecord& record);
   core::Request request_of(OperationRecord& operation, const core::Ticket& ticket, Decision decide);
   core::Callback callback_of(OperationRecord& operation, Then then);
@@ -111,12 +113,12 @@ class Host final : private NetworkSink {
 
   /// Runs the body of a callback. Callbacks must not throw, so a violation is stored and rethrown by `deliver_some`.
   void in_callback(const std::function<void()>& run);
-  /// Counts the calls of a callback that must run exactly once.
+  /// Counts the runs of a callback that must run exactly once.
   struct Called {
     std::string what;
     int times = 0;
   };
-  Called& expect_call(std::string what);
+  Called& expect_callback(std::string what);
   struct Started {
     core::Action action;
     const OperationRecord* operation = nullptr;
@@ -126,7 +128,8 @@ class Host final : private NetworkSink {
   std::size_t index_;
   Agenda& agenda_;
   Trace& trace_;
-  Judge judge_;
+  Guarantees guarantees_;
+  Policy policy_;
   Mutant mutant_;
   core::Session session_;
   core::Admission admission_;
@@ -147,7 +150,7 @@ class Host final : private NetworkSink {
   std::optional<Violation> caught_;
   bool in_turn_ = false;
   bool closing_ = false;          // the user has called `close`
-  bool session_closing_ = false;  // the session has received that call
+  bool session_closing_ = false;  // the session has received that `close`
   std::uint64_t next_id_ = 1;
   std::uint64_t keys_drawn_ = 0;  // idempotency keys generated for updates
 };

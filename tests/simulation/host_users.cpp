@@ -7,7 +7,7 @@
 #include "util/text.hpp"
 #include "wire/vectors.hpp"
 
-// The user-facing part of `Host`: API calls and their callbacks.
+// The user-facing part of `Host`: operations and their callbacks.
 namespace norikv::simulation {
 namespace {
 
@@ -55,7 +55,7 @@ std::uint64_t Host::submit(Ask ask) {
   const auto ticket = admission_.try_admit(bytes, record.shard);
   if (!ticket) {
     record.refused = true;
-    OperationRecord& refused = judge_.submitted(std::move(record));
+    OperationRecord& refused = add(std::move(record));
     refuse(refused, std::move(ask.then));
     return refused.number;
   }
@@ -63,7 +63,7 @@ std::uint64_t Host::submit(Ask ask) {
   record.id = core::OpId{next_id_++};
   record.ticket = *ticket;
   encode(ask, record);
-  OperationRecord& operation = judge_.submitted(std::move(record));
+  OperationRecord& operation = add(std::move(record));
   trace_("client {}: operation {}: {} {} (shard {}){}{}{}{}{}{}", index_, operation.number,
          wire::path(operation.method), operation.key, operation.shard, looks_text(operation.looks),
          operation.repeatable ? " repeatable" : "", operation.by_key ? " by key" : "",
@@ -87,9 +87,16 @@ std::uint64_t Host::submit(Ask ask) {
   return operation.number;
 }
 
+OperationRecord& Host::add(OperationRecord record) {
+  OperationRecord& operation = policy_.add(std::move(record));
+  guarantees_.submitted(operation);
+  policy_.submitted(operation);
+  return operation;
+}
+
 void Host::encode(const Ask& ask, OperationRecord& record) {
   if (ask.idempotent) {
-    record.idempotency_key = ask.key_of ? judge_.operation(*ask.key_of).idempotency_key
+    record.idempotency_key = ask.key_of ? policy_.operation(*ask.key_of).idempotency_key
                                         : "client " + std::to_string(index_) + " operation " + std::to_string(next_id_);
   }
   const std::string& token = record.idempotency_key;
@@ -141,10 +148,10 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
   conditional.update = [this, record = &operation, decide = std::move(decide)](const std::optional<Entry>& found) {
     std::optional<Stored> stored;
     in_callback([&] {
-      judge_.asked(*record, found);
+      policy_.asked(*record, found);
       stored = decide(*record);
-      judge_.decided(*record, stored ? std::optional(stored->value) : std::nullopt,
-                     stored ? stored->ttl : std::nullopt);
+      policy_.decided(*record, stored ? std::optional(stored->value) : std::nullopt,
+                      stored ? stored->ttl : std::nullopt);
       trace_("client {}: operation {} makes {} of {}", index_, record->number,
              stored ? text_of(stored->value) : "nothing new", found ? found->value : "a missing key");
     });
@@ -154,7 +161,7 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
 }
 
 void Host::refuse(OperationRecord& operation, Then then) {
-  if (admission_.bytes() == 0) judge_.fail("admission", operation, "an empty client is full");
+  if (admission_.bytes() == 0) policy_.fail("admission", operation, "an empty client is full");
   auto callback = std::make_shared<core::Callback>(callback_of(operation, std::move(then)));
   const OperationKind kind = operation.looks == Looks::update ? OperationKind::update : core::kind_of(operation.method);
   post([this, callback, kind] {
@@ -178,7 +185,8 @@ void Host::tell(OperationRecord& operation, const Then& then, Result& result, Ke
     if (result) keep(*result);
     trace_("client {}: operation {} ends: {}", index_, operation.number,
            result ? outcome(operation) : result.error().describe());
-    judge_.told(operation, result ? std::nullopt : std::optional(std::move(result.error())));
+    guarantees_.told(operation, result ? std::nullopt : std::optional(std::move(result.error())));
+    policy_.told(operation);
     if (then) then(operation);
   });
 }
@@ -237,31 +245,31 @@ core::Callback Host::callback_of(OperationRecord& operation, Then then) {
 }
 
 void Host::cancel(std::uint64_t number_of) {
-  OperationRecord& operation = judge_.operation(number_of);
+  OperationRecord& operation = policy_.operation(number_of);
   if (operation.refused) return;
-  judge_.cancelled(operation);
+  operation.cancelled = true;
   trace_("client {}: operation {} is cancelled", index_, number_of);
   core::OpId id = operation.id;
   mutant_.change(id);
   enter([this, id] { session_.cancel(id, agenda_.now()); });
 }
 
-Host::Called& Host::expect_call(std::string what) {
+Host::Called& Host::expect_callback(std::string what) {
   called_.push_back({std::move(what), 0});
   return called_.back();
 }
 
 void Host::drain() {
-  Called* const called = &expect_call("drain");
+  Called* const called = &expect_callback("drain");
   // A drain completes after all operations that were submitted before it.
-  const std::vector<std::uint64_t> before = judge_.pending_operations();
+  const std::vector<std::uint64_t> before = policy_.pending_operations();
   enter([this, called, before] {
     session_.drain([this, called, before] {
       in_callback([&] {
-        if (++called->times > 1) judge_.fail("callback-twice", "a drain was called back twice");
+        if (++called->times > 1) guarantees_.fail("callback-twice", "a drain was called back twice");
         for (const std::uint64_t operation : before) {
-          if (judge_.operation(operation).pending() && !judge_.operation(operation).refused)
-            judge_.fail("drain", judge_.operation(operation), "a drain overtook it");
+          if (policy_.operation(operation).pending() && !policy_.operation(operation).refused)
+            guarantees_.fail("drain", policy_.operation(operation), "a drain overtook it");
         }
       });
     });
@@ -269,14 +277,14 @@ void Host::drain() {
 }
 
 void Host::wait_ready(Need need, Duration timeout) {
-  Called* const called = &expect_call("wait_ready");
+  Called* const called = &expect_callback("wait_ready");
   const TimePoint deadline = agenda_.now() + timeout;
   enter([this, called, need, deadline] {
     session_.wait_ready(need, deadline, [this, called, deadline](Result<void> result) {
       in_callback([&] {
-        if (++called->times > 1) judge_.fail("callback-twice", "wait_ready was called back twice");
+        if (++called->times > 1) guarantees_.fail("callback-twice", "wait_ready was called back twice");
         if (!result && result.error().code == ErrorCode::deadline_exceeded && agenda_.now() < deadline)
-          judge_.fail("wrong-end", "wait_ready ran out of time too early");
+          guarantees_.fail("wrong-end", "wait_ready ran out of time too early");
       });
     });
   });
@@ -284,12 +292,12 @@ void Host::wait_ready(Need need, Duration timeout) {
 
 // A subscriber first receives the state at its position in the sequence of events.
 void Host::subscribe() {
-  Called* const called = &expect_call("subscribe");
+  Called* const called = &expect_callback("subscribe");
   enter([this, called] {
     session_.defer([this, called, view = session_.cluster()] {
       in_callback([&] {
-        if (++called->times > 1) judge_.fail("callback-twice", "a replay came twice");
-        judge_.replay(*view);
+        if (++called->times > 1) guarantees_.fail("callback-twice", "a replay came twice");
+        guarantees_.replay(*view);
       });
     });
   });
@@ -304,7 +312,7 @@ void Host::set_nodes(const std::vector<std::size_t>& nodes) {
     if (closing_) return;
     trace_("client {}: has {} nodes from now on, the first is {}", index_, nodes.size(),
            address_of_node(nodes.front()));
-    judge_.named(nodes);
+    policy_.named(nodes);
     session_.set_nodes(addresses, agenda_.now());
   });
 }
@@ -315,7 +323,9 @@ void Host::close(Duration grace) {
   const TimePoint ends = agenda_.now() + grace;
   enter([this, grace, ends] {
     session_closing_ = true;
-    judge_.closing(std::max(ends, agenda_.now() + grace));
+    const TimePoint at = std::max(ends, agenda_.now() + grace);
+    guarantees_.closing(at);
+    policy_.closing(at);
     session_.close(grace, agenda_.now());
   });
   wake(agenda_.now());

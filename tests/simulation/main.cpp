@@ -24,7 +24,7 @@ int run_one(std::uint64_t seed, bool trace) {
   std::printf("seed %llu: %s\n%zu operations, %zu succeeded, %zu requests, %llu steps\n",
               static_cast<unsigned long long>(seed), report.scenario.c_str(), report.operations, report.succeeded,
               report.requests, static_cast<unsigned long long>(report.steps));
-  if (report.violation) std::printf("%s: %s\n", report.violation->check.c_str(), report.violation->detail.c_str());
+  if (report.violation) std::printf("%s\n", report.violation->describe().c_str());
   std::printf("%d passed, %d failed\n", report.violation ? 0 : 1, report.violation ? 1 : 0);
   return report.violation ? 1 : 0;
 }
@@ -50,9 +50,9 @@ class Runner {
     succeeded_ += report.succeeded;
     requests_ += report.requests;
     if (report.violation && ++failed_ <= 20) {
-      std::printf("seed %llu FAILED (%s)\n  %s: %s\n  replay: ./dev simulate --seed %llu --trace\n",
-                  static_cast<unsigned long long>(seed), report.scenario.c_str(), report.violation->check.c_str(),
-                  report.violation->detail.c_str(), static_cast<unsigned long long>(seed));
+      std::printf("seed %llu FAILED (%s)\n  %s\n  replay: ./dev simulate --seed %llu --trace\n",
+                  static_cast<unsigned long long>(seed), report.scenario.c_str(), report.violation->describe().c_str(),
+                  static_cast<unsigned long long>(seed));
     }
     const std::uint64_t step = std::max<std::uint64_t>(1, arguments_.seeds / 10);
     if (++done_ % step == 0)

@@ -1,11 +1,21 @@
-# The whole session on a virtual network and clock.
-simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'guarantees/effects.cpp', 'guarantees/history.cpp', 'host.cpp',
-  'host_users.cpp', 'policy/cluster_view.cpp', 'policy/confirmation.cpp', 'policy/errors.cpp', 'policy/first_reads.cpp', 'policy/retries.cpp', 'policy/tokens.cpp',
-  'policy/openings.cpp', 'policy/policy.cpp', 'guarantees/linearizability.cpp', 'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp',
-  'world.cpp', include_directories: tests_include, build_by_default: false,
+# A library of its own, so that no unit of compilation mixes these checks with code that knows the client's state.
+guarantees = static_library('guarantees', 'guarantees/effects.cpp', 'guarantees/failed_writes.cpp',
+  'guarantees/guarantees.cpp', 'guarantees/history.cpp', 'guarantees/limits.cpp', 'guarantees/linearizability.cpp',
+  'guarantees/results.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp', 'guarantees/topology_events.cpp',
+  'guarantees/warnings.cpp', include_directories: tests_include, build_by_default: false,
+  cpp_args: ['-include', meson.current_source_dir() / 'guarantees/no_client_state.hpp'],
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])
-simulation_dep = declare_dependency(link_with: simulation,
+
+# The whole session on a virtual network and clock.
+simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'host.cpp', 'host_users.cpp',
+  'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp', 'world.cpp',
+  'policy/cluster_view.cpp', 'policy/confirmation.cpp', 'policy/errors.cpp', 'policy/first_reads.cpp',
+  'policy/openings.cpp', 'policy/policy.cpp', 'policy/queues.cpp', 'policy/retries.cpp', 'policy/routing.cpp',
+  'policy/tokens.cpp', include_directories: tests_include, build_by_default: false,
+  override_options: ['optimization=g', 'unity_size=36'],
+  dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])
+simulation_dep = declare_dependency(link_with: [simulation, guarantees],
   dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
 
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,

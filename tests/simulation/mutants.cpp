@@ -33,7 +33,7 @@ Detected run(const Mutation& mutation, std::uint64_t seeds) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     const Report report = run_seed(seed, Tracing::off, &mutation);
     // A seed that also fails without the mutation does not count.
-    if (report.violation && !run_seed(seed).violation) return {report.violation->check, seed};
+    if (report.violation && !run_seed(seed).violation) return {report.violation->name(), seed};
   }
   return {};
 }
@@ -70,7 +70,7 @@ class Runner {
 int run_one(const Mutation& mutation, std::uint64_t seed, bool trace) {
   const Report report = run_seed(seed, trace ? Tracing::on : Tracing::off, &mutation);
   std::fputs(report.trace.c_str(), stdout);
-  if (report.violation) std::printf("%s: %s\n", report.violation->check.c_str(), report.violation->detail.c_str());
+  if (report.violation) std::printf("%s\n", report.violation->describe().c_str());
   return report.violation ? 1 : 0;
 }
 

@@ -17,12 +17,12 @@ namespace norikv::simulation {
 struct Delay {
   Duration time{0};
 };
-/// A request of an operation, on its way from the session to the judge.
+/// A request of an operation, on its way from the session to the checks.
 struct Outgoing {
   core::Call& call;
   const OperationRecord& operation;  ///< With the attempts before this one.
 };
-/// A request on its way from the judge to the servers.
+/// A request on its way from the checks to the servers.
 struct Transmitted {
   core::Call& call;
 };
@@ -41,8 +41,8 @@ struct SourceAnswer {
 class Mutant;
 
 /// A defect that does not depend on the client's code: the real session is used, and what passes between it and its
-/// host is changed. Inputs are changed after the judge has seen them and outputs before, so that the client seems to be
-/// at fault.
+/// host is changed. Inputs are changed after the checks have seen them and outputs before, so that the client seems to
+/// be at fault.
 struct Mutation {
   template <class... What>
   using ChangeOf = std::variant<void (*)(What&)..., void (*)(What&, Mutant&)...>;
@@ -64,7 +64,7 @@ struct Mutation {
 /// Applies the mutation of one client. Without a mutation it does nothing.
 class Mutant {
  public:
-  Mutant(const Mutation* mutation, const Scenario& scenario, const Judge& judge, core::Session& session);
+  Mutant(const Mutation* mutation, const Scenario& scenario, const Policy& policy, core::Session& session);
 
   /// The options for the session, with the mutation applied.
   [[nodiscard]] const ClientOptions& options() const { return mutation_ == nullptr ? scenario_.options : options_; }
@@ -89,13 +89,13 @@ class Mutant {
   // For mutations.
   [[nodiscard]] bool chance(double probability) { return dice_.chance(probability); }
   [[nodiscard]] const Scenario& scenario() const { return scenario_; }
-  [[nodiscard]] const Judge& judge() const { return judge_; }
+  [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] core::Session& session() { return session_; }
 
  private:
   const Mutation* mutation_;
   const Scenario& scenario_;
-  const Judge& judge_;
+  const Policy& policy_;
   core::Session& session_;
   Dice dice_;
   ClientOptions options_;

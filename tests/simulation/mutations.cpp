@@ -43,9 +43,9 @@ void fail(core::Reply& reply, Code status) { reply = {reply.id, status, "Changed
 bool opens(const core::Call& call) { return call.deadline - call.decided >= 1min; }
 
 /// A pending write that is stored, and whose read-back at a new leader has found the value before it; or null.
-const OperationRecord* read_stale_value(const Judge& judge) {
-  for (const std::uint64_t number : judge.pending_operations()) {
-    const OperationRecord& operation = judge.operations()[number];
+const OperationRecord* read_stale_value(const Policy& policy) {
+  for (const std::uint64_t number : policy.pending_operations()) {
+    const OperationRecord& operation = policy.operations()[number];
     const AttemptRecord* const look = operation.look_answered();
     const AttemptRecord* const read = operation.read_back();
     if (look != nullptr && read != nullptr && operation.written()->leader_changed && operation.applied() > 0 &&
@@ -318,12 +318,12 @@ constexpr Mutation all[] = {
      }},
     {"the old value at a new leader proves that a write was not applied", "deposed leaders",
      [](core::Completion& end, Mutant& mutant) {
-       if (!end.outcome && end.outcome.error().code == ErrorCode::aborted && read_stale_value(mutant.judge()) != nullptr)
+       if (!end.outcome && end.outcome.error().code == ErrorCode::aborted && read_stale_value(mutant.policy()) != nullptr)
          end.outcome.error().maybe_applied = false;
      }},
     {"the old value at a new leader makes the client repeat a write", "deposed leaders",
      [](Mutation::Actions& actions, Mutant& mutant) {
-       const OperationRecord* const operation = read_stale_value(mutant.judge());
+       const OperationRecord* const operation = read_stale_value(mutant.policy());
        if (operation == nullptr || operation->looks != Looks::never || mutant.scenario().options.tokens.source) return;
        core::Call again;
        again.id = core::CallId{any_number};
@@ -350,7 +350,7 @@ constexpr Mutation all[] = {
      }},
     {"an opening is cancelled with its operation", "openings",
      [](Mutation::Actions& actions, Mutant& mutant) {
-       for (const OperationRecord& operation : mutant.judge().operations()) {
+       for (const OperationRecord& operation : mutant.policy().operations()) {
          if (operation.pending() || operation.attempts.empty()) continue;
          const AttemptRecord& last = operation.attempts.back();
          if (last.runs_on && !last.ended && !last.given_up) actions.emplace_back(core::CancelCall{last.call});
@@ -370,6 +370,17 @@ constexpr Mutation all[] = {
      }},
     {"an error does not say that its shard drops writes", "dropped writes",
      [](Error& error) { error.message.clear(); }},
+    {"a shard is said to drop writes after three losses that were not in a row", "dropped writes",
+     [](core::Completion&, Mutant& mutant) {
+       std::ptrdiff_t losses = 0;
+       for (const OperationRecord& operation : mutant.policy().operations())
+         losses += operation.shard == 0 ? operation.losses() : 0;
+       if (losses < 3 || mutant.scenario().faults.dropping_shard) return;
+       WarningEvent warning;
+       warning.kind = WarningKind::writes_dropped;
+       warning.shard = 0;
+       mutant.session().deliveries().emplace_back(std::move(warning));
+     }},
 
     // --- Leaders and nodes.
     {"a request does not go to the known leader", "routing",
@@ -451,15 +462,15 @@ constexpr Mutation all[] = {
     {"the token source is asked before it has answered", "tokens",
      [](ClientOptions& options) { options.tokens.answer_timeout = 1ms; }},
     {"an error contains a token", "tokens",
-     [](Error& error, Mutant& mutant) { error.message += mutant.judge().latest_token(); }},
+     [](Error& error, Mutant& mutant) { error.message += mutant.policy().latest_token(); }},
 };
 
 }  // namespace
 
 std::span<const Mutation> mutations() { return all; }
 
-Mutant::Mutant(const Mutation* mutation, const Scenario& scenario, const Judge& judge, core::Session& session)
-    : mutation_(mutation), scenario_(scenario), judge_(judge), session_(session), dice_(scenario.seed, 800) {
+Mutant::Mutant(const Mutation* mutation, const Scenario& scenario, const Policy& policy, core::Session& session)
+    : mutation_(mutation), scenario_(scenario), policy_(policy), session_(session), dice_(scenario.seed, 800) {
   if (mutation == nullptr) return;
   options_ = scenario.options;
   change(options_);
@@ -469,7 +480,7 @@ void Mutant::send(core::Call& call) {
   if (mutation_ == nullptr) return;
   const std::optional<std::uint64_t> number = traced_in(call.metadata);
   if (!number) return;
-  Outgoing request{call, judge_.operations().at(*number)};
+  Outgoing request{call, policy_.operations().at(*number)};
   change(request);
 }
 

@@ -11,7 +11,7 @@
 #include "simulation/agenda.hpp"
 #include "simulation/authority.hpp"
 #include "simulation/codec.hpp"
-#include "simulation/policy/record.hpp"
+#include "simulation/guarantees/observed.hpp"
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
 #include "testing/model/cluster_model.hpp"

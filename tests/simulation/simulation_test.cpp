@@ -24,7 +24,7 @@ void run_seeds(Wanted wanted) {
     ++run;
     const Report report = run_seed(seed);
     if (!report.violation) continue;
-    failures += "seed " + std::to_string(seed) + ": " + report.violation->check + ": " + report.violation->detail +
+    failures += "seed " + std::to_string(seed) + ": " + report.violation->describe() +
                 "\n  replay: ./dev simulate --seed " + std::to_string(seed) + " --trace\n";
   }
   INFO(failures);
@@ -34,15 +34,15 @@ void run_seeds(Wanted wanted) {
 
 }  // namespace
 
-TEST_CASE("With profile norikv no seed violates a guarantee") {
+TEST_CASE("With profile norikv no seed violates a guarantee or a policy") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::norikv; });
 }
 
-TEST_CASE("With profile replicated no seed violates a guarantee") {
+TEST_CASE("With profile replicated no seed violates a guarantee or a policy") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::replicated; });
 }
 
-TEST_CASE("With profile electing no seed violates a guarantee") {
+TEST_CASE("With profile electing no seed violates a guarantee or a policy") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::electing; });
 }
 

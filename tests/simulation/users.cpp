@@ -56,7 +56,7 @@ void Users::ask(const std::string& key) {
   request.then = [this](const OperationRecord& ended) { follow_up(ended); };
   const bool users_key = request.users_key;
   const std::uint64_t number = host_.submit(std::move(request));
-  if (users_key && !host_.judge().operation(number).refused) keyed_.push_back(number);
+  if (users_key && !host_.policy().operation(number).refused) keyed_.push_back(number);
 }
 
 // The callback of each operation. It sometimes submits, cancels, drains or subscribes.
@@ -186,7 +186,7 @@ Duration Users::some_timeout() {
 }
 
 void Users::cancel_some() {
-  const std::vector<std::uint64_t>& pending = host_.judge().pending_operations();
+  const std::vector<std::uint64_t>& pending = host_.policy().pending_operations();
   if (!pending.empty()) host_.cancel(pending[dice_.below(pending.size())]);
 }
 
@@ -232,7 +232,7 @@ void Users::try_everything(Duration timeout) {
 
 void Users::check_recovered() const {
   for (const std::uint64_t number : trials_) {
-    const OperationRecord& trial = host_.judge().operation(number);
+    const OperationRecord& trial = host_.policy().operation(number);
     if (trial.refused || (trial.error && trial.error->code == ErrorCode::overloaded)) continue;
     if (trial.is_write() && trial.lane() == scenario_.faults.dropping_shard) continue;
     // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
@@ -241,7 +241,7 @@ void Users::check_recovered() const {
     // So it is if a former leader refuses: without a topology stream, nothing has told the client of the change.
     if (write != nullptr && write->meaning.may_follow_append && !scenario_.options.connection.watch_topology) continue;
     if (trial.error)
-      host_.judge().fail("recovery", trial, "it failed after all faults had ended: " + trial.error->describe());
+      host_.policy().fail("recovery", trial, "it failed after all faults had ended: " + trial.error->describe());
   }
 }
 

@@ -1,6 +1,7 @@
 #include "simulation/world.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <vector>
 
@@ -39,16 +40,16 @@ class World {
     try {
       run_phases();
     } catch (Violation& violation) {
-      trace_("VIOLATION of {}: {}", violation.check, violation.detail);
+      trace_("VIOLATION of {}", violation.describe());
       report.violation = std::move(violation);
     }
     report.trace = trace_.text();
     report.steps = agenda_.steps();
     for (const std::unique_ptr<Host>& host : hosts_) {
-      for (const OperationRecord& operation : host->judge().operations()) {
+      for (const ObservedOperation* operation : host->guarantees().operations()) {
         ++report.operations;
-        report.succeeded += operation.succeeded() ? 1 : 0;
-        report.requests += operation.attempts.size();
+        report.succeeded += operation->succeeded() ? 1 : 0;
+        report.requests += operation->requests.size();
       }
     }
     return report;
@@ -94,14 +95,16 @@ class World {
       if (!host->closing()) host->close(dice_.chance(0.5) ? 0s : 500ms);
     }
     pass(5s);
-    std::vector<const std::deque<OperationRecord>*> operations;
-    for (const std::unique_ptr<Host>& host : hosts_) operations.push_back(&host->judge().operations());
+    std::vector<const ObservedOperation*> operations;
+    for (const std::unique_ptr<Host>& host : hosts_)
+      std::ranges::copy(host->guarantees().operations(), std::back_inserter(operations));
     const Effects effects{operations};
+    for (const std::unique_ptr<Host>& host : hosts_) host->guarantees().at_end(effects);
+    check_histories(operations, effects);
     for (const std::unique_ptr<Host>& host : hosts_) {
-      host->judge().at_end(effects);
       host->check_released();
+      host->policy().at_end();
     }
-    check_histories(effects);
     check_openings();
   }
 
@@ -114,23 +117,22 @@ class World {
     const bool disturbed = faults.broken_after + faults.scripted + faults.proxy_before + faults.proxy_after > 0 ||
                            faults.reset + faults.partition + faults.node_change > 0s;
     if (hosts_.size() == 1 && sees_restarts && !disturbed && servers_.openings().overlapping() > 0)
-      throw Violation{"opened-twice", "a node opened a shard twice at once"};
+      throw Violation{Violation::Kind::policy, "opened-twice", "a node opened a shard twice at once"};
   }
 
   void pass(Duration time) {
     const TimePoint end = agenda_.now() + time;
     while (agenda_.advance(end)) {
-      if (agenda_.steps() > max_steps) throw Violation{"endless", "the run exceeds the step limit"};
+      if (agenda_.steps() > max_steps)
+        throw Violation{Violation::Kind::guarantee, "endless", "the run exceeds the step limit"};
     }
   }
 
-  void check_histories(const Effects& effects) {
+  void check_histories(const std::vector<const ObservedOperation*>& operations, const Effects& effects) {
     // The stale reads of a new leader are not linearizable, whatever the client does.
     if (!scenario_.writes_are_safe() || scenario_.cluster.profile == testing::Profile::electing) return;
     Histories histories{scenario_, agenda_, servers_.kills(), effects};
-    for (const std::unique_ptr<Host>& host : hosts_) {
-      for (const OperationRecord& operation : host->judge().operations()) histories.add(operation);
-    }
+    for (const ObservedOperation* operation : operations) histories.add(*operation);
     histories.check(trace_);
   }
 

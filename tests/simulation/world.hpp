@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "simulation/policy/record.hpp"
+#include "simulation/violation.hpp"
 
 namespace norikv::simulation {
 

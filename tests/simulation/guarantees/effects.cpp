@@ -4,14 +4,11 @@
 
 namespace norikv::simulation {
 
-Effects::Effects(const std::vector<const std::deque<OperationRecord>*>& clients) {
-  for (const std::deque<OperationRecord>* operations : clients) {
-    for (const OperationRecord& operation : *operations) {
-      Key& key = keys_[operation.register_name()];
-      for (const AttemptRecord& attempt : operation.attempts) {
-        if (attempt.server->applied > 0) key.effects.push_back({&operation, &attempt});
-      }
-      if (operation.wrote() && operation.applied() == 0) key.lost.push_back(&operation);
+Effects::Effects(const std::vector<const ObservedOperation*>& operations) {
+  for (const ObservedOperation* operation : operations) {
+    Key& key = keys_[operation->register_name()];
+    for (const ObservedRequest& request : operation->requests) {
+      if (request.server->applied > 0) key.effects.push_back({operation, &request});
     }
   }
   for (auto& [name, key] : keys_) {
@@ -21,24 +18,27 @@ Effects::Effects(const std::vector<const std::deque<OperationRecord>*>& clients)
       write.unseen = write.at == key.effects[i + 1].write->server->at;
     }
   }
+  for (const ObservedOperation* operation : operations) {
+    if (operation->wrote() && operation->applied() == 0) keys_[operation->register_name()].lost.push_back(operation);
+  }
 }
 
-bool Effects::between(const OperationRecord& operation, TimePoint after, TimePoint before) const {
+bool Effects::between(const ObservedOperation& operation, TimePoint after, TimePoint before) const {
   return std::ranges::any_of(keys_.at(operation.register_name()).effects, [&](const Effect& effect) {
     const std::optional<Error>& error = effect.operation->error;
-    const bool denied = effect.write->refuted() || (error && !error->maybe_applied);
+    const bool denied = effect.operation->discarded(*effect.write) || (error && !error->maybe_applied);
     const TimePoint at = effect.write->server->at;
     return effect.operation != &operation && !denied && at >= after && at <= before;
   });
 }
 
-bool Effects::lost_between(const OperationRecord& operation, TimePoint after, TimePoint before) const {
-  return std::ranges::any_of(keys_.at(operation.register_name()).lost, [&](const OperationRecord* lost) {
-    return lost != &operation && lost->attempts.front().started <= before && lost->told_at >= after;
+bool Effects::lost_between(const ObservedOperation& operation, TimePoint after, TimePoint before) const {
+  return std::ranges::any_of(keys_.at(operation.register_name()).lost, [&](const ObservedOperation* lost) {
+    return lost != &operation && lost->requests.front().started <= before && lost->told_at >= after;
   });
 }
 
-bool Effects::may_come_back(const OperationRecord& operation, Value value) const {
+bool Effects::may_come_back(const ObservedOperation& operation, Value value) const {
   return std::ranges::any_of(keys_.at(operation.register_name()).effects, [&](const Effect& effect) {
     return effect.write->value == value && effect.operation->ttl;
   });

@@ -1,11 +1,10 @@
 #pragma once
 
-#include <deque>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "simulation/policy/record.hpp"
+#include "simulation/guarantees/observed.hpp"
 
 namespace norikv::simulation {
 
@@ -15,25 +14,25 @@ class Effects {
  public:
   /// Sets `ServerRecord::unseen` for each applied write: if a server commits several writes of one key at the same
   /// time, only the last one becomes visible.
-  explicit Effects(const std::vector<const std::deque<OperationRecord>*>& clients);
+  explicit Effects(const std::vector<const ObservedOperation*>& operations);
 
   /// Whether another operation's write was applied to the same key within [after, before]. Writes that were reported as
   /// not applied are ignored: they were never visible.
-  [[nodiscard]] bool between(const OperationRecord& operation, TimePoint after, TimePoint before) const;
+  [[nodiscard]] bool between(const ObservedOperation& operation, TimePoint after, TimePoint before) const;
   /// Whether another operation on the key succeeded in that interval although its write was lost, because the client
   /// considered it overwritten.
-  [[nodiscard]] bool lost_between(const OperationRecord& operation, TimePoint after, TimePoint before) const;
+  [[nodiscard]] bool lost_between(const ObservedOperation& operation, TimePoint after, TimePoint before) const;
   /// Whether `value` was written to the key with a time to live, so that a server restart may have restored it.
-  [[nodiscard]] bool may_come_back(const OperationRecord& operation, Value value) const;
+  [[nodiscard]] bool may_come_back(const ObservedOperation& operation, Value value) const;
 
  private:
   struct Effect {
-    const OperationRecord* operation = nullptr;
-    const AttemptRecord* write = nullptr;
+    const ObservedOperation* operation = nullptr;
+    const ObservedRequest* write = nullptr;
   };
   struct Key {
     std::vector<Effect> effects;
-    std::vector<const OperationRecord*> lost;
+    std::vector<const ObservedOperation*> lost;
   };
   std::map<std::string, Key> keys_;
 };

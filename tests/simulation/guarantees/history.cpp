@@ -3,20 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "simulation/violation.hpp"
+
 namespace norikv::simulation {
 namespace {
 
-bool may_be_open(const OperationRecord& operation) { return operation.error && operation.error->maybe_applied; }
+bool may_be_open(const ObservedOperation& operation) { return operation.error && operation.error->maybe_applied; }
 
-bool asks_leader(const OperationRecord& operation) {
+bool asks_leader(const ObservedOperation& operation) {
   return operation.is_write() || operation.consistency == Consistency::lease ||
          operation.consistency == Consistency::linearizable;
 }
 
-// Whether the attempt writes the operation's final value (for an update, that of its last round) and is not known to be
-// lost.
-bool writes_last(const OperationRecord& operation, const AttemptRecord& attempt) {
-  return attempt.is_write() && attempt.value == operation.value && !attempt.refuted();
+// Whether the request writes the operation's final value (for an update, that of its last round) and was not
+// discarded.
+bool writes_last(const ObservedOperation& operation, const ObservedRequest& request) {
+  return request.is_write() && request.value == operation.value && !operation.discarded(request);
 }
 
 const char* name_of(Access::Kind kind) {
@@ -25,7 +27,7 @@ const char* name_of(Access::Kind kind) {
 }
 
 // The value that the operation or its user read before the write; none for an unconditional write.
-std::optional<Value> expected_of(const OperationRecord& operation) {
+std::optional<Value> expected_of(const ObservedOperation& operation) {
   return operation.looks == Looks::update ? operation.rounds.back().seen : operation.expected;
 }
 
@@ -35,21 +37,21 @@ Access read(Value value, std::uint64_t begin, std::uint64_t end) {
 
 }  // namespace
 
-void Histories::add(const OperationRecord& operation) {
+void Histories::add(const ObservedOperation& operation) {
   if (operation.is_snapshot()) return;  // it changes no key
   operations_.push_back(&operation);
   if (operation.ttl) expiring_.insert(operation.value);
   if (operation.repeatable && operation.value != missing && operation.applied() > 1) repeated_.insert(operation.value);
 }
 
-void Histories::tell(const OperationRecord& operation) {
+void Histories::tell(const ObservedOperation& operation) {
   if (operation.is_write()) {
     tell_reads(operation);
   } else {
     if (!operation.succeeded() || !asks_leader(operation)) return;
-    Access access = read(operation.seen, operation.attempts.front().sent, operation.end);
-    for (const AttemptRecord& attempt : operation.attempts) {
-      if (attempt.succeeded()) access.end = std::min(access.end, attempt.answered);
+    Access access = read(operation.seen, operation.requests.front().sent, operation.end);
+    for (const ObservedRequest& request : operation.requests) {
+      if (request.succeeded() && request.value == operation.seen) access.end = std::min(access.end, request.answered);
     }
     return tell(operation, access, true);
   }
@@ -68,13 +70,13 @@ void Histories::tell(const OperationRecord& operation) {
 
 // NoriKV 0.1.0 may apply a retried write twice if it has forgotten the idempotency key or not stored it yet. Returns
 // the additional applications. Also sets expiry times: a time to live starts exactly when the server applies the write.
-std::vector<Access> Histories::repeats_of(const OperationRecord& operation, Access& first) const {
+std::vector<Access> Histories::repeats_of(const ObservedOperation& operation, Access& first) const {
   std::vector<Access> repeats;
-  std::vector<const AttemptRecord*> applied;
-  for (const AttemptRecord& attempt : operation.attempts) {
-    if (writes_last(operation, attempt) && attempt.server->applied > 0) applied.push_back(&attempt);
+  std::vector<const ObservedRequest*> applied;
+  for (const ObservedRequest& request : operation.requests) {
+    if (writes_last(operation, request) && request.server->applied > 0) applied.push_back(&request);
   }
-  std::ranges::stable_sort(applied, {}, [](const AttemptRecord* attempt) { return attempt->server->place; });
+  std::ranges::stable_sort(applied, {}, [](const ObservedRequest* request) { return request->server->place; });
   for (std::size_t i = 0; i < applied.size(); ++i) {
     const ServerRecord& write = *applied[i]->server;
     const Access::Kind kind = operation.value == missing ? Access::Kind::remove : Access::Kind::put;
@@ -99,7 +101,7 @@ void Histories::tell_kills(History& history) const {
   }
 }
 
-void Histories::tell(const OperationRecord& operation, const Access& access, bool happened) {
+void Histories::tell(const ObservedOperation& operation, const Access& access, bool happened) {
   if (access.kind == Access::Kind::mismatch && repeated_.contains(access.expected)) return;
   History& history = histories_[operation.register_name()];
   history.told.push_back(access);
@@ -109,36 +111,36 @@ void Histories::tell(const OperationRecord& operation, const Access& access, boo
 }
 
 // Adds the reads that belong to a write to the history, and each update round that ended with a version mismatch.
-void Histories::tell_reads(const OperationRecord& operation) {
+void Histories::tell_reads(const ObservedOperation& operation) {
   const auto saw = [&](const Access& access) { tell(operation, access, true); };
   const bool last_is_open = may_be_open(operation);
-  for (const AttemptRecord& attempt : operation.attempts) {
-    if (!attempt.ended) continue;
-    if (!attempt.is_write()) {
-      if (attempt.succeeded()) saw(read(attempt.value, attempt.sent, attempt.answered));
+  for (const ObservedRequest& request : operation.requests) {
+    if (!request.ended) continue;
+    if (!request.is_write()) {
+      if (request.succeeded()) saw(read(request.value, request.sent, request.answered));
       continue;
     }
     if (operation.looks != Looks::update || scenario_.cluster.profile == testing::Profile::norikv) continue;
-    if (!attempt.meaning.mismatch || (last_is_open && writes_last(operation, attempt))) continue;
+    if (!request.meaning.mismatch || (last_is_open && writes_last(operation, request))) continue;
     const auto round = std::find_if(operation.rounds.begin(), operation.rounds.end(),
-                                    [&](const Round& each) { return each.stored == attempt.value; });
+                                    [&](const Round& each) { return each.stored == request.value; });
     if (round == operation.rounds.end() || round->seen == missing) continue;
-    saw({Access::Kind::mismatch, missing, round->seen, attempt.sent, attempt.answered});
+    saw({Access::Kind::mismatch, missing, round->seen, request.sent, request.answered});
   }
 }
 
 // The write that an operation made or may have made; none if its result says nothing about the register.
-std::optional<Access> Histories::write_of(const OperationRecord& operation) const {
+std::optional<Access> Histories::write_of(const ObservedOperation& operation) const {
   if (operation.succeeded() && !operation.wrote()) return std::nullopt;
   const bool lost = operation.succeeded() && operation.applied() == 0;
   // The server deduplicated it by its idempotency key, or lost it and denied the read-back, or it would have expired.
-  if (lost && (operation.shares_key || operation.unreadable() || operation.ttl)) return std::nullopt;
+  if (lost && (operation.shares_key || operation.read_denied() || operation.ttl)) return std::nullopt;
   if (operation.error && !may_be_open(operation)) {
     // If NoriKV 0.1.0 applies a retried write twice, the version changes but the value does not.
     const bool mismatch = operation.error->code == ErrorCode::precondition_failed && operation.error->mismatch &&
-                          operation.expected && !operation.attempts.empty() && operation.attempts.back().is_write();
+                          operation.expected && !operation.requests.empty() && operation.requests.back().is_write();
     if (!mismatch || scenario_.cluster.profile == testing::Profile::norikv) return std::nullopt;
-    return Access{Access::Kind::mismatch, missing, *operation.expected, operation.attempts.front().sent, operation.end};
+    return Access{Access::Kind::mismatch, missing, *operation.expected, operation.requests.front().sent, operation.end};
   }
   Access access;
   access.kind = kind_of(operation);
@@ -151,12 +153,12 @@ std::optional<Access> Histories::write_of(const OperationRecord& operation) cons
     return access;
   }
   bool sent = false;
-  for (const AttemptRecord& attempt : operation.attempts) {
-    if (!writes_last(operation, attempt)) continue;
+  for (const ObservedRequest& request : operation.requests) {
+    if (!writes_last(operation, request)) continue;
     // A write cannot take effect before its first request is sent.
-    if (!std::exchange(sent, true)) access.begin = attempt.sent;
-    if (operation.succeeded() && attempt.succeeded() && !operation.starts_over(attempt))
-      access.end = std::min(access.end, attempt.answered);
+    if (!std::exchange(sent, true)) access.begin = request.sent;
+    if (operation.succeeded() && request.succeeded() && &request == operation.latest_write())
+      access.end = std::min(access.end, request.answered);
   }
   return access;
 }
@@ -164,7 +166,7 @@ std::optional<Access> Histories::write_of(const OperationRecord& operation) cons
 // A conditional write is atomic if the server compares at commit time, or if no other write of the key falls between
 // comparison and commit. Otherwise both succeed and it counts as unconditional, as documented for `at`, `absent` and
 // `update`.
-Access::Kind Histories::kind_of(const OperationRecord& operation) const {
+Access::Kind Histories::kind_of(const ObservedOperation& operation) const {
   using Kind = Access::Kind;
   const bool compared = !may_be_overtaken(operation) && !may_expire_unnoticed(operation);
   const bool stays_missing = !may_be_overtaken(operation) && !may_come_back(operation);
@@ -184,10 +186,10 @@ Access::Kind Histories::kind_of(const OperationRecord& operation) const {
 }
 
 // Whether another write of the key took effect between this operation's last comparison and its write.
-bool Histories::may_be_overtaken(const OperationRecord& operation) const {
-  const AttemptRecord* write = nullptr;
-  for (const AttemptRecord& attempt : operation.attempts) {
-    if (writes_last(operation, attempt) && attempt.server->applied > 0) write = &attempt;
+bool Histories::may_be_overtaken(const ObservedOperation& operation) const {
+  const ObservedRequest* write = nullptr;
+  for (const ObservedRequest& request : operation.requests) {
+    if (writes_last(operation, request) && request.server->applied > 0) write = &request;
   }
   if (write == nullptr) return false;
   // The server checks a write's expected version; NoriKV 0.1.0 does so on arrival.
@@ -195,7 +197,7 @@ bool Histories::may_be_overtaken(const OperationRecord& operation) const {
       operation.looks == Looks::update ? operation.rounds.back().version.has_value() : operation.wanted.has_value();
   if (names_version && scenario_.cluster.profile == testing::Profile::replicated) return false;
   const bool by_server = names_version && operation.method == wire::Method::put;
-  const AttemptRecord* const comparison = by_server ? write : operation.look_answered();
+  const ObservedRequest* const comparison = by_server ? write : operation.read_before(write->sent);
   if (comparison == nullptr || !comparison->server->served) return false;
   const TimePoint compared = *comparison->server->served;
   return effects_.between(operation, compared, write->server->at) ||
@@ -204,14 +206,15 @@ bool Histories::may_be_overtaken(const OperationRecord& operation) const {
 
 // NoriKV 0.1.0 compares on arrival and writes on commit. The lane excludes other writes in between, but the value can
 // still expire: a read can find the key missing before the write is applied.
-bool Histories::may_expire_unnoticed(const OperationRecord& operation) const {
+bool Histories::may_expire_unnoticed(const ObservedOperation& operation) const {
   const std::optional<Value> expected = expected_of(operation);
   return scenario_.cluster.profile == testing::Profile::norikv && expected && expiring_.count(*expected) > 0;
 }
 
 // Whether a server was killed between the read of a missing key and the write, which may restore an expired value.
-bool Histories::may_come_back(const OperationRecord& operation) const {
-  const AttemptRecord* const look = operation.look_answered();
+bool Histories::may_come_back(const ObservedOperation& operation) const {
+  const ObservedRequest* const write = operation.latest_write();
+  const ObservedRequest* const look = write == nullptr ? nullptr : operation.read_before(write->sent);
   return look != nullptr && !expiring_.empty() &&
          std::ranges::any_of(kills_, [&](std::uint64_t kill) { return look->sent < kill && kill < operation.end; });
 }
@@ -240,14 +243,14 @@ std::size_t Histories::first_violation(const std::vector<Access>& history) {
 }
 
 void Histories::check(Trace& trace) {
-  for (const OperationRecord* operation : operations_) tell(*operation);
+  for (const ObservedOperation* operation : operations_) tell(*operation);
   for (auto& [key, history] : histories_) {
     if (!expiring_.empty()) tell_kills(history);
     Linearizability result = check_register(history.told);
     if (result == Linearizability::undecided && check_register(history.known) == Linearizability::yes)
       result = Linearizability::yes;
     if (result == Linearizability::undecided)
-      throw Violation{"undecided", "the history of key " + key + " is too large"};
+      throw Violation{Violation::Kind::guarantee, "undecided", "the history of key " + key + " is too large"};
     for (std::size_t i = 0; result == Linearizability::no && i < history.told.size(); ++i) {
       const Access& access = history.told[i];
       const auto place = [](std::uint64_t of) { return of == Access::never ? "never" : std::to_string(of); };
@@ -255,8 +258,9 @@ void Histories::check(Trace& trace) {
             access.value, access.expected, access.begin, place(access.end), place(access.expires));
     }
     if (result == Linearizability::no)
-      throw Violation{"linearizable", "no order of the operations on key " + key + " explains what users saw up to " +
-                                          history.operations[first_violation(history.told)]};
+      throw Violation{Violation::Kind::guarantee, "linearizable",
+                      "no order of the operations on key " + key + " explains what users saw up to " +
+                          history.operations[first_violation(history.told)]};
   }
 }
 

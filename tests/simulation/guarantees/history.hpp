@@ -9,7 +9,7 @@
 #include "simulation/agenda.hpp"
 #include "simulation/guarantees/effects.hpp"
 #include "simulation/guarantees/linearizability.hpp"
-#include "simulation/policy/record.hpp"
+#include "simulation/guarantees/observed.hpp"
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
 
@@ -23,7 +23,7 @@ class Histories {
             const Effects& effects)
       : scenario_(scenario), agenda_(agenda), kills_(kills), effects_(effects) {}
 
-  void add(const OperationRecord& operation);
+  void add(const ObservedOperation& operation);
   /// Throws if the history of a key is not linearizable, and writes that history to `trace`.
   void check(Trace& trace);
 
@@ -33,23 +33,23 @@ class Histories {
     std::vector<Access> known;            // according to the servers: the writes that took effect, in order
     std::vector<std::string> operations;  // a description of each entry of `told`
   };
-  void tell(const OperationRecord& operation);
-  void tell(const OperationRecord& operation, const Access& access, bool happened);
-  void tell_reads(const OperationRecord& operation);
+  void tell(const ObservedOperation& operation);
+  void tell(const ObservedOperation& operation, const Access& access, bool happened);
+  void tell_reads(const ObservedOperation& operation);
   void tell_kills(History& history) const;
   [[nodiscard]] static std::size_t first_violation(const std::vector<Access>& history);
-  [[nodiscard]] std::optional<Access> write_of(const OperationRecord& operation) const;
-  [[nodiscard]] Access::Kind kind_of(const OperationRecord& operation) const;
-  [[nodiscard]] bool may_be_overtaken(const OperationRecord& operation) const;
-  [[nodiscard]] bool may_expire_unnoticed(const OperationRecord& operation) const;
-  [[nodiscard]] bool may_come_back(const OperationRecord& operation) const;
-  [[nodiscard]] std::vector<Access> repeats_of(const OperationRecord& operation, Access& first) const;
+  [[nodiscard]] std::optional<Access> write_of(const ObservedOperation& operation) const;
+  [[nodiscard]] Access::Kind kind_of(const ObservedOperation& operation) const;
+  [[nodiscard]] bool may_be_overtaken(const ObservedOperation& operation) const;
+  [[nodiscard]] bool may_expire_unnoticed(const ObservedOperation& operation) const;
+  [[nodiscard]] bool may_come_back(const ObservedOperation& operation) const;
+  [[nodiscard]] std::vector<Access> repeats_of(const ObservedOperation& operation, Access& first) const;
 
   const Scenario& scenario_;
   const Agenda& agenda_;
   const std::vector<std::uint64_t>& kills_;
   const Effects& effects_;
-  std::vector<const OperationRecord*> operations_;
+  std::vector<const ObservedOperation*> operations_;
   std::set<Value> expiring_;  // values with a time to live
   std::set<Value> repeated_;  // applied twice, so with two versions: a mismatch does not rule the value out
   std::map<std::string, History> histories_;

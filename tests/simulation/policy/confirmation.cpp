@@ -19,7 +19,7 @@ bool is_conditional(const OperationRecord& operation) { return operation.looks !
 }  // namespace
 
 /// The stage of the operation's next request.
-Stage Judge::stage_of(const OperationRecord& operation, wire::Method method) {
+Stage Policy::stage_of(const OperationRecord& operation, wire::Method method) {
   if (writes(method) || !operation.is_write()) return Stage::act;
   const AttemptRecord* const write = operation.written();
   const bool to_be_read = write != nullptr && write->confirmation != Confirmation::none;
@@ -28,7 +28,7 @@ Stage Judge::stage_of(const OperationRecord& operation, wire::Method method) {
 
 /// An unanswered write must read its key before a retry, because the real server records an idempotency key only when
 /// it answers. A write whose version the server checks is exempt.
-Confirmation Judge::doubt(const OperationRecord& operation) const {
+Confirmation Policy::doubt(const OperationRecord& operation) const {
   const Confirm confirm = scenario_.options.writes.confirm;
   if (operation.is_vector() || operation.is_snapshot() || confirm == Confirm::never) return Confirmation::none;
   if (!operation.has_idempotency_key || operation.repeatable || operation.unreadable() ||
@@ -40,15 +40,15 @@ Confirmation Judge::doubt(const OperationRecord& operation) const {
 }
 
 /// Whether the client must read this acknowledged write back.
-bool Judge::needs_confirmation(const OperationRecord& operation, const AttemptRecord& write) const {
+bool Policy::needs_confirmation(const OperationRecord& operation, const AttemptRecord& write) const {
   if (operation.is_vector() || operation.is_snapshot()) return false;
   const Confirm confirm = scenario_.options.writes.confirm;
   return confirm == Confirm::always || (confirm == Confirm::automatic && write.version->term == 0);
 }
 
 /// The outcome of an acknowledged write according to its read-back.
-Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, const AttemptRecord& write,
-                                            const AttemptRecord& read) const {
+Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, const AttemptRecord& write,
+                                             const AttemptRecord& read) const {
   const AttemptRecord* const look = operation.look_answered();
   const std::optional<Version> before = look != nullptr ? look->version : operation.wanted;
   const bool unchanged = (look != nullptr || operation.wanted) && read.version == before;
@@ -89,7 +89,7 @@ Confirmation Judge::outcome_of_acknowledged(const OperationRecord& operation, co
   return conclusive || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
 }
 
-void Judge::note_leaders(const ClusterView& before, const ClusterView& after) {
+void Policy::note_leaders(const ClusterView& before, const ClusterView& after) {
   if (after.nodes.size() == 1 || before.generation == after.generation) return;
   for (const std::uint64_t number : pending_) {
     OperationRecord& operation = operations_[number];
@@ -105,10 +105,10 @@ void Judge::note_leaders(const ClusterView& before, const ClusterView& after) {
   }
 }
 
-bool Judge::takes_too_long(const AttemptRecord& read) { return *read.ended - read.started - read.round_trip > prompt; }
+bool Policy::takes_too_long(const AttemptRecord& read) { return *read.ended - read.started - read.round_trip > prompt; }
 
 /// Whether an unanswered write may still be applied after this read, because the server may have been frozen.
-bool Judge::is_inconclusive(const OperationRecord& operation, const AttemptRecord& read) const {
+bool Policy::is_inconclusive(const OperationRecord& operation, const AttemptRecord& read) const {
   if (takes_too_long(read)) return true;
   for (const AttemptRecord* before = &read - 1; before >= operation.attempts.data(); --before) {
     if (before->is_write()) return *read.ended < *before->ended + scenario_.options.writes.lane_settle;
@@ -119,8 +119,8 @@ bool Judge::is_inconclusive(const OperationRecord& operation, const AttemptRecor
 }
 
 /// The outcome of an unanswered write according to its read-back.
-Confirmation Judge::outcome_of_unanswered(const OperationRecord& operation, const AttemptRecord& write,
-                                          const AttemptRecord& read) {
+Confirmation Policy::outcome_of_unanswered(const OperationRecord& operation, const AttemptRecord& write,
+                                           const AttemptRecord& read) {
   const AttemptRecord& look = *operation.look_answered();
   const bool expired = operation.ttl && *read.ended >= write.started + *operation.ttl;
   if (read.version == look.version) return expired ? Confirmation::unknown : Confirmation::absent;
@@ -131,7 +131,7 @@ Confirmation Judge::outcome_of_unanswered(const OperationRecord& operation, cons
 }
 
 /// A request of a write has succeeded.
-void Judge::confirm(OperationRecord& operation, AttemptRecord& attempt) {
+void Policy::confirm(OperationRecord& operation, AttemptRecord& attempt) {
   if (attempt.is_write()) {
     if (needs_confirmation(operation, attempt)) attempt.confirmation = Confirmation::awaited;
     return;
@@ -159,7 +159,7 @@ void Judge::confirm(OperationRecord& operation, AttemptRecord& attempt) {
 }
 
 /// A read that belongs to a write.
-void Judge::check_read(const OperationRecord& operation, Stage stage) const {
+void Policy::check_read(const OperationRecord& operation, Stage stage) const {
   const AttemptRecord* const write = operation.last_write();
   if (stage == Stage::confirm) {
     const Confirmation confirmation = operation.written()->confirmation;
@@ -175,7 +175,7 @@ void Judge::check_read(const OperationRecord& operation, Stage stage) const {
 }
 
 /// Checks a write request: the first one, or a retry after an unknown outcome or a loss.
-void Judge::check_sent(const OperationRecord& operation, const ServerRequest& request) const {
+void Policy::check_sent(const OperationRecord& operation) const {
   if (operation.is_vector() || operation.is_snapshot()) return;
   if (operation.loser_deposed)
     fail("repeated-after-unknown", operation, "it is repeated, and the new leader may have it");
@@ -196,24 +196,10 @@ void Judge::check_sent(const OperationRecord& operation, const ServerRequest& re
   const AttemptRecord* const written = operation.written();
   if (written != nullptr && written->confirmation == Confirmation::doubted && !operation.unreadable())
     fail("confirm", operation, "it was not answered, and is repeated without having read its key again");
-
-  const std::string& key = request.write.idempotency_key;
-  if (!operation.has_idempotency_key) {
-    if (!key.empty()) fail("idempotency-key", operation, "it has an idempotency key that was not requested");
-    return;
-  }
-  if (key.empty()) fail("idempotency-key", operation, "it has lost its key");
-  const Value value = request.write.value.empty() ? missing : value_of(request.write.value);
-  const bool again = earlier != nullptr && earlier->value == value && !earlier->succeeded();
-  if (again && key != earlier->idempotency_key)
-    fail("idempotency-key", operation, "it is repeated after an unknown outcome, under another key");
-  const bool used = std::ranges::any_of(
-      operation.attempts, [&](const AttemptRecord& each) { return each.succeeded() && each.idempotency_key == key; });
-  if (used) fail("idempotency-key", operation, "it is sent again under a key that the server has already recorded");
 }
 
 /// A write that succeeded, or an update that stored something.
-void Judge::check_confirmed(const OperationRecord& operation) const {
+void Policy::check_confirmed(const OperationRecord& operation) const {
   const AttemptRecord& write = *operation.written();
   switch (write.confirmation) {
     case Confirmation::none:
@@ -233,13 +219,13 @@ void Judge::check_confirmed(const OperationRecord& operation) const {
 }
 
 /// Whether the second read of its key has ended the operation.
-bool Judge::judged_by_read(const OperationRecord& operation) const {
+bool Policy::judged_by_read(const OperationRecord& operation) const {
   if (operation.attempts.empty() || operation.attempts.back().stage != Stage::confirm) return false;
   const Confirmation outcome = operation.written()->confirmation;
   return outcome == Confirmation::conflict || outcome == Confirmation::unknown;
 }
 
-void Judge::check_refuted(const OperationRecord& operation) const {
+void Policy::check_refuted(const OperationRecord& operation) const {
   const Error& error = *operation.error;
   if (operation.repeatable) fail("gave-up", operation, "it is repeatable, and ends with an unknown outcome");
   if (!operation.written()->succeeded()) {
@@ -265,13 +251,13 @@ void Judge::check_refuted(const OperationRecord& operation) const {
 }
 
 /// Whether the operation has ended right after a loss.
-bool Judge::gave_up_as_dropped(const OperationRecord& operation) {
+bool Policy::gave_up_as_dropped(const OperationRecord& operation) {
   return operation.error->code == ErrorCode::aborted && operation.losses() > 0 && !operation.loser_deposed &&
          operation.written()->confirmation == Confirmation::lost && operation.attempts.back().stage == Stage::confirm;
 }
 
 /// How many acknowledged writes of the shard their read-back did not show.
-std::ptrdiff_t Judge::unseen_writes(std::uint32_t shard) const {
+std::ptrdiff_t Policy::unseen_writes(std::uint32_t shard) const {
   std::ptrdiff_t count = 0;
   for (const OperationRecord& operation : operations_) {
     if (operation.shard != shard) continue;
@@ -282,21 +268,24 @@ std::ptrdiff_t Judge::unseen_writes(std::uint32_t shard) const {
   return count;
 }
 
-void Judge::check_dropped(const OperationRecord& operation) const {
+void Policy::check_dropped(const OperationRecord& operation) const {
   const std::string& message = operation.error->message;
   const bool says = message.find(" times, never stored") != std::string::npos;
-  if (says) {
-    constexpr std::string_view before_count = "acknowledged ";
-    const std::ptrdiff_t count = std::stol(message.substr(message.rfind(before_count) + before_count.size()));
-    if (count < many_losses || count > unseen_writes(operation.shard))
-      fail("dropped", operation, "its error has a wrong count: " + message);
-  }
   const auto stored = last_stored_.find(operation.shard);
   const bool in_a_row = stored == last_stored_.end() || stored->second < operation.begin;
   if (!says && in_a_row && operation.losses() >= many_losses)
     fail("dropped", operation, "its error does not say that it was never stored");
   if (gave_up_as_dropped(operation) && !said_to_drop_.contains(operation.shard))
     fail("dropped", operation, "there was no warning");
+}
+
+void Policy::check_losses_were_real() const {
+  for (const OperationRecord& operation : operations_) {
+    for (const AttemptRecord& write : operation.attempts) {
+      if (write.refuted() && write.server->took_effect())
+        fail("confirm", operation, "it took effect, but is treated as lost");
+    }
+  }
 }
 
 }  // namespace norikv::simulation

@@ -1,10 +1,9 @@
 #include <algorithm>
-#include <set>
 
 #include "simulation/policy/policy.hpp"
 #include "util/text.hpp"
 
-// Checks on the result of an operation.
+// Checks on how an operation ends: its error, whether it gave up too early, and warnings of collisions.
 namespace norikv::simulation {
 namespace {
 
@@ -26,10 +25,8 @@ std::size_t attempts_that_failed(const OperationRecord& operation) {
 
 }  // namespace
 
-void Judge::check_end(const OperationRecord& operation) const {
+void Policy::check_end(const OperationRecord& operation) const {
   if (!operation.error) {
-    if (operation.attempts.empty()) fail("wrong-end", operation, "a success without a request");
-    if (operation.looks == Looks::update) check_updated(operation);
     const wire::Method last = operation.updated && !operation.updated->stored ? wire::Method::get : operation.method;
     const bool answered =
         std::any_of(operation.attempts.begin(), operation.attempts.end(), [&](const AttemptRecord& attempt) {
@@ -37,8 +34,8 @@ void Judge::check_end(const OperationRecord& operation) const {
           return there && attempt.method == last && !attempt.refuted();
         });
     if (!answered) fail("wrong-end", operation, "a success without a successful reply");
-    if (operation.wrote() && !operation.is_vector()) return check_confirmed(operation);
-    return check_result(operation);
+    if (operation.wrote() && !operation.is_vector()) check_confirmed(operation);
+    return;
   }
   check_secrets(operation);
   check_code(operation);
@@ -48,21 +45,7 @@ void Judge::check_end(const OperationRecord& operation) const {
   check_retried(operation);
 }
 
-// The result must match a reply from a server.
-void Judge::check_result(const OperationRecord& operation) const {
-  if (operation.is_snapshot() && operation.seen != operation.shard)
-    fail("wrong-end", operation, "it returns shard " + std::to_string(operation.seen));
-  const bool told =
-      std::any_of(operation.attempts.begin(), operation.attempts.end(), [&operation](const AttemptRecord& attempt) {
-        if (!attempt.succeeded() || attempt.flag != operation.flag) return false;
-        if (operation.is_write() && !operation.is_snapshot())
-          return attempt.version.value_or(Version{}) == operation.version;
-        return attempt.value == operation.seen && attempt.version.value_or(Version{}) == operation.version;
-      });
-  if (!told) fail("wrong-end", operation, "its result matches no reply");
-}
-
-void Judge::check_code(const OperationRecord& operation) const {
+void Policy::check_code(const OperationRecord& operation) const {
   const Error& error = *operation.error;
   const TimePoint now = agenda_.now();
   const std::string code{to_string(error.code)};
@@ -72,10 +55,7 @@ void Judge::check_code(const OperationRecord& operation) const {
       });
   switch (error.code) {
     case ErrorCode::cancelled:
-      if (!operation.cancelled) fail("wrong-end", operation, "it ends with cancelled but was not cancelled");
-      return;
     case ErrorCode::closed:
-      if (!closes_at_) fail("wrong-end", operation, "it ends with closed but the client is open");
       return;
     case ErrorCode::overloaded:
       if (!operation.attempts.empty()) fail("wrong-end", operation, "overloaded after it was sent");
@@ -95,8 +75,11 @@ void Judge::check_code(const OperationRecord& operation) const {
       if (gave_up_as_dropped(operation) || (operation.loser_deposed && error.code == ErrorCode::aborted)) return;
       if (judged_by_client(operation)) return check_judged(operation);
       if (judged_by_read(operation)) return check_refuted(operation);
-      // Some node has the shard, even if the last reply was NOT_FOUND.
+      // Some node has the shard, or may have it, even if the last reply was NOT_FOUND.
       if (operation.is_snapshot() && error.code == ErrorCode::not_leader && told_by_server) return;
+      if (operation.is_snapshot() && error.code == ErrorCode::unavailable && ended_by_attempt(operation) &&
+          operation.last_answered().meaning.code == ErrorCode::not_found)
+        return;
       if (!ended_by_attempt(operation)) fail("wrong-end", operation, code + " without an answer");
       // After an inconclusive read-back, a failed write keeps its own error.
       const AttemptRecord* last = &operation.last_answered();
@@ -108,7 +91,7 @@ void Judge::check_code(const OperationRecord& operation) const {
 }
 
 // The attempts that an error lists must match real ones. Concurrent attempts are listed in order of completion.
-void Judge::check_attempts(const OperationRecord& operation) const {
+void Policy::check_attempts(const OperationRecord& operation) const {
   const Error& error = *operation.error;
   const std::size_t failed = attempts_that_failed(operation);
   if (error.attempts_made < failed)
@@ -129,7 +112,7 @@ void Judge::check_attempts(const OperationRecord& operation) const {
   }
 }
 
-void Judge::check_maybe_applied(const OperationRecord& operation) const {
+void Policy::check_maybe_applied(const OperationRecord& operation) const {
   const bool unknown = operation.outcome_unknown() || operation.lost_by;
   // The error cannot reflect a reply that arrived after the request was abandoned.
   const bool given_up = std::any_of(operation.attempts.begin(), operation.attempts.end(),
@@ -143,7 +126,7 @@ void Judge::check_maybe_applied(const OperationRecord& operation) const {
 }
 
 // A retryable failure must be retried as long as the deadline allows.
-void Judge::check_retried(const OperationRecord& operation) const {
+void Policy::check_retried(const OperationRecord& operation) const {
   if (operation.cancelled || closes_at_ || operation.loser_deposed || !ended_by_attempt(operation)) return;
   if (operation.error->code == ErrorCode::overloaded || judged_by_client(operation) || judged_by_read(operation))
     return;
@@ -156,7 +139,7 @@ void Judge::check_retried(const OperationRecord& operation) const {
       operation.error->code == ErrorCode::precondition_failed && !operation.outcome_unknown() &&
       operation.rounds.back().version && operation.rounds.size() < operation.max_rounds)
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");
-  if (operation.is_snapshot() && operation.error->code == ErrorCode::not_found) return check_not_found(operation);
+  if (operation.is_snapshot() && operation.error->code == ErrorCode::not_found) return;
   Duration longest = last.pause;
   switch (last.kind) {
     case Class::not_leader:
@@ -198,75 +181,6 @@ void Judge::check_retried(const OperationRecord& operation) const {
              util::to_text(operation.deadline - agenda_.now()) + " left to try again");
 }
 
-// A snapshot may end with not_found only if no reachable node has the shard.
-void Judge::check_not_found(const OperationRecord& operation) const {
-  for (const std::size_t node : reachable_) {
-    // Nor is a node reachable whose circuit breaker may be open.
-    if (silent_.contains(node) || has_failed_lately(static_cast<std::int32_t>(node))) continue;
-    if (std::ranges::none_of(operation.attempts, [node](const AttemptRecord& each) { return each.node == node; }))
-      fail("gave-up", operation, "it ended with not_found, and did not ask " + address_of_node(node));
-  }
-  for (const AttemptRecord& attempt : operation.attempts) {
-    if (attempt.meaning.code == ErrorCode::not_leader)
-      fail("gave-up", operation, "it ended with not_found, and " + address_of_node(attempt.node) + " has the shard");
-  }
-}
-
-// Compares the result with what the servers applied, at the end of the run.
-void Judge::check_truth(const OperationRecord& operation, const Effects& effects) const {
-  if (!operation.is_write()) return;
-  const bool replicated = scenario_.cluster.profile == testing::Profile::replicated;
-  std::set<Value> values;  // each round of an update stores a different value
-  std::uint32_t seen = 0;  // how often it was applied and visible
-  for (const AttemptRecord& attempt : operation.attempts) {
-    if (!attempt.server->took_effect()) continue;
-    ++seen;
-    values.insert(attempt.value);
-    if (attempt.refuted()) fail("applied-twice", operation, "it took effect, but is treated as lost");
-  }
-  if (values.size() > 1) fail("applied-twice", operation, "two rounds of one update were applied");
-  std::uint32_t by_key = seen;
-  if (operation.shares_key) {
-    for (const OperationRecord* other : by_key_.at(operation.idempotency_key))
-      by_key += other != &operation && other->shard == operation.shard ? other->applied() : 0;
-  }
-  if (replicated && by_key > 1 && !operation.repeatable)
-    fail("applied-twice", operation, "two writes with its key were applied");
-  if (seen > 1 && !operation.repeatable && (replicated || !operation.has_idempotency_key))
-    fail("applied-twice", operation, "it was applied " + std::to_string(seen) + " times");
-  if (operation.succeeded()) {
-    if (operation.wrote() && operation.applied() == 0 && scenario_.writes_are_safe() && !answered_by_key(operation) &&
-        !makes_no_difference(operation, effects))
-      fail("lost-write", operation, "it was acknowledged and never applied");
-    return;
-  }
-  if (seen > 0 && !operation.error->maybe_applied)
-    fail("maybe-applied", operation, "it was applied, and its error said that it was not");
-}
-
-// Whether the key would be in the same state had the lost write been applied. Also true if the server denies reads: the
-// client then cannot detect the loss, and issues a warning.
-bool Judge::makes_no_difference(const OperationRecord& operation, const Effects& effects) {
-  if (operation.unreadable()) return true;
-  const AttemptRecord* const read = operation.read_back();
-  if (read == nullptr) return false;
-  if (read->value == missing) return operation.method == wire::Method::remove || operation.ttl;
-  return effects.between(operation, operation.attempts.front().started, operation.told_at) ||
-         effects.may_come_back(operation, read->value);
-}
-
-// Whether the server deduplicated the write by its idempotency key and returned the version of the earlier write. A
-// used key matches any later write (in profile `replicated`, any of the same shard).
-bool Judge::answered_by_key(const OperationRecord& operation) const {
-  if (!operation.shares_key) return false;
-  const bool replicated = scenario_.cluster.profile == testing::Profile::replicated;
-  return std::ranges::any_of(by_key_.at(operation.idempotency_key), [&](const OperationRecord* other) {
-    if (other == &operation || other->applied() == 0 || (replicated && other->shard != operation.shard)) return false;
-    // An unanswered remove that was confirmed by a read-back has no version.
-    return !other->succeeded() || other->version == operation.version || other->version == Version{};
-  });
-}
-
 namespace {
 
 // Two writes that were both acknowledged as one version of a shard, while they overlapped.
@@ -282,7 +196,7 @@ bool collide(const OperationRecord& a, const OperationRecord& b) {
 
 }  // namespace
 
-void Judge::check_collisions() const {
+void Policy::check_collisions() const {
   const auto by_id = [this](std::uint64_t id) -> const OperationRecord* {
     for (const OperationRecord& operation : operations_) {
       if (static_cast<std::uint64_t>(operation.id) == id) return &operation;

@@ -18,7 +18,7 @@ bool not_applied(const Meaning& meaning) {
 
 }  // namespace
 
-void Judge::asked(OperationRecord& operation, const std::optional<Entry>& found) const {
+void Policy::asked(OperationRecord& operation, const std::optional<Entry>& found) const {
   if (!operation.pending()) fail("attempt-after-end", operation, "its function runs after its callback");
   if (operation.rounds.size() >= operation.max_rounds)
     fail("rounds", operation, "its function runs more often than max_rounds allows");
@@ -37,7 +37,7 @@ void Judge::asked(OperationRecord& operation, const std::optional<Entry>& found)
   operation.rounds.push_back({value_of(found), version, std::nullopt});
 }
 
-void Judge::decided(OperationRecord& operation, std::optional<Value> stored, std::optional<Duration> ttl) {
+void Policy::decided(OperationRecord& operation, std::optional<Value> stored, std::optional<Duration> ttl) {
   operation.rounds.back().stored = stored;
   if (!stored) return;
   operation.value = *stored;
@@ -45,16 +45,15 @@ void Judge::decided(OperationRecord& operation, std::optional<Value> stored, std
 }
 
 /// Whether the operation reads its key again, because the last read was inconclusive or has become stale while waiting.
-bool Judge::reads_anew(const OperationRecord& operation) const {
+bool Policy::reads_anew(const OperationRecord& operation) const {
   const AttemptRecord& last = operation.attempts.back();
   if (last.stage == Stage::confirm && last.succeeded() && is_inconclusive(operation, last)) return true;
   return operation.looks != Looks::never && !last.is_write() && last.succeeded() && agenda_.now() > *last.ended + 10ms;
 }
 
 // The key is read first, and again only if certainly nothing was written and the earlier read may be stale.
-void Judge::check_look(const OperationRecord& operation) const {
+void Policy::check_look(const OperationRecord& operation) const {
   if (operation.attempts.empty() || !operation.attempts.back().is_write()) return;
-  // After a lost retry `stage_of` calls every read a look, also the read-back that an earlier attempt still requires.
   if (operation.outcome_unknown() && !operation.written()->refuted())
     fail("look", operation, "it reads its key again although a write of it may be applied");
   const Meaning& refusal = operation.attempts.back().meaning;
@@ -66,7 +65,7 @@ void Judge::check_look(const OperationRecord& operation) const {
     fail("rounds", operation, "it reads its key again, but has reached max_rounds");
 }
 
-void Judge::check_write(const OperationRecord& operation, const ServerRequest& request) const {
+void Policy::check_write(const OperationRecord& operation, const ServerRequest& request) const {
   const AttemptRecord* const look = operation.look_answered();
   if (look == nullptr) fail("look", operation, "it writes without reading its key first");
   bool server_compares = false;
@@ -89,7 +88,7 @@ void Judge::check_write(const OperationRecord& operation, const ServerRequest& r
 }
 
 /// Whether an operation whose look has just been answered will certainly write.
-bool Judge::will_write(const OperationRecord& operation) const {
+bool Policy::will_write(const OperationRecord& operation) const {
   const AttemptRecord* const look = operation.look_answered();
   if (look == nullptr || look < &operation.attempts[operation.step]) return false;
   switch (operation.looks) {
@@ -108,14 +107,14 @@ bool Judge::will_write(const OperationRecord& operation) const {
          (operation.rounds.size() < operation.max_rounds || look->version == operation.rounds.back().version);
 }
 
-bool Judge::judged_by_client(const OperationRecord& operation) const {
+bool Policy::judged_by_client(const OperationRecord& operation) const {
   if (operation.error->code != ErrorCode::precondition_failed || operation.attempts.empty()) return false;
   if (operation.looks == Looks::never) return false;
   const AttemptRecord* const look = operation.look_answered();
   return look != nullptr && look >= &operation.attempts[operation.step];
 }
 
-void Judge::check_judged(const OperationRecord& operation) const {
+void Policy::check_judged(const OperationRecord& operation) const {
   const AttemptRecord* const look = operation.look_answered();
   const std::optional<Version> expected =
       operation.looks == Looks::update ? operation.rounds.back().version : operation.wanted;
@@ -129,20 +128,8 @@ void Judge::check_judged(const OperationRecord& operation) const {
     fail("gave-up", operation, "it ended after " + std::to_string(operation.rounds.size()) + " rounds");
 }
 
-void Judge::check_updated(const OperationRecord& operation) const {
-  const Updated& told = *operation.updated;
-  if (operation.rounds.empty()) fail("wrong-end", operation, "an update that did not call its function");
-  if (told.rounds != operation.rounds.size())
-    fail("rounds", operation,
-         "it reports " + std::to_string(told.rounds) + " rounds of " + std::to_string(operation.rounds.size()));
-  const Round& last = operation.rounds.back();
-  if (told.stored != last.stored.has_value()) fail("wrong-end", operation, "it misreports whether it stored");
-  if (!told.stored && told.version != last.version)
-    fail("wrong-end", operation, "it kept another version than its function has seen");
-}
-
 // No other write of this client may be applied to the key between a write's look and the write itself.
-void Judge::check_looked_in_time() const {
+void Policy::check_looked_in_time() const {
   for (const OperationRecord& operation : operations_) {
     const AttemptRecord* const look = operation.look_answered();
     if (look == nullptr || !operation.wrote() || operation.applied() != 1) continue;

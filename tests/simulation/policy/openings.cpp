@@ -5,12 +5,12 @@
 // The rules for a request whose shard may be closed: it is the only one, and a read has a minute and is not cancelled.
 namespace norikv::simulation {
 
-bool Judge::may_be_open(const OnWire& call) const {
+bool Policy::may_be_open(const OnWire& call) const {
   const auto node = open_.find(call.node);
   return call.shard == 0 || (node != open_.end() && node->second.shards.contains(call.shard));
 }
 
-void Judge::check_opening(OnWire& latest, const core::Call& call) const {
+void Policy::check_opening(OnWire& latest, const core::Call& call) const {
   if (wire::is_vector(call.method) || call.method == wire::Method::snapshot_shard || latest.shard == 0) return;
   latest.cold = !may_be_open(latest);
   latest.runs_on = !writes(call.method) && call.deadline == agenda_.now() + std::chrono::minutes{1};
@@ -25,13 +25,13 @@ void Judge::check_opening(OnWire& latest, const core::Call& call) const {
   }
 }
 
-void Judge::check_cancel(const OnWire& call) const {
+void Policy::check_cancel(const OnWire& call) const {
   if (call.runs_on && !may_be_open(call) && !closes_at_ && members_.contains(call.node))
     fail("opening-aborted", "the read that may be opening shard " + std::to_string(call.shard) + " is cancelled");
 }
 
 // After `attempt_timeout` an operation continues without its opening request, unless it could only wait for it.
-void Judge::timers_run(const core::ClusterState& state) {
+void Policy::timers_run(const core::ClusterState& state) {
   for (auto& [id, call] : on_wire_) {
     if (!call.runs_on || call.overdue > agenda_.now()) continue;
     call.overdue = agenda_.now() + scenario_.options.retry.attempt_timeout;
@@ -48,14 +48,14 @@ void Judge::timers_run(const core::ClusterState& state) {
   }
 }
 
-void Judge::stream_lost(std::size_t node) { open_[node] = {{}, agenda_.now(), false}; }
+void Policy::stream_lost(std::size_t node) { open_[node] = {{}, agenda_.now(), false}; }
 
-void Judge::learn_open_shards(std::size_t node, const wire::View& view) {
+void Policy::learn_open_shards(std::size_t node, const wire::View& view) {
   open_[node].streams = true;
   for (const wire::Shard& shard : view.shards) open_[node].shards.insert(shard.id);
 }
 
-void Judge::learn_open_shards(const OnWire& call, const core::Reply& reply, const Meaning& meaning) {
+void Policy::learn_open_shards(const OnWire& call, const core::Reply& reply, const Meaning& meaning) {
   OpenShards& open = open_[call.node];
   const bool from_shard = reply.status == 0 || meaning.success() || meaning.code == ErrorCode::not_leader ||
                           meaning.code == ErrorCode::precondition_failed || meaning.code == ErrorCode::server_error;

@@ -11,37 +11,39 @@
 #include "core/session.hpp"
 #include "simulation/agenda.hpp"
 #include "simulation/codec.hpp"
-#include "simulation/guarantees/effects.hpp"
 #include "simulation/policy/record.hpp"
 #include "simulation/scenario.hpp"
+#include "simulation/violation.hpp"
 
 namespace norikv::simulation {
 
-/// Observes one client from outside (API, network and servers) and throws a `Violation` at the first broken guarantee.
-/// It shares no logic with the client: the rules are implemented a second time here.
-class Judge {
+/// Checks that one client follows its own rules: where it sends requests, when it retries, how it confirms writes. The
+/// rules are implemented a second time here, may ask the client's state, and change when the client's rules change.
+/// The host reports each event to `Guarantees` first, which fills in the observed part of the records.
+class Policy {
  public:
-  Judge(const Scenario& scenario, Agenda& agenda, std::size_t client)
+  Policy(const Scenario& scenario, Agenda& agenda, std::size_t client)
       : scenario_(scenario), agenda_(agenda), client_(client) {
     for (const std::string& node : scenario.options.nodes) named_.insert(node_of_address(node).value());
   }
 
   // Users.
-  OperationRecord& submitted(OperationRecord record);
-  void told(OperationRecord& operation, std::optional<Error> error);
-  void cancelled(OperationRecord& operation) { operation.cancelled = true; }
-  /// Record the call of an update function, and its result.
+  /// Stores the record, for `Guarantees::submitted`.
+  OperationRecord& add(OperationRecord record) { return operations_.emplace_back(std::move(record)); }
+  void submitted(const OperationRecord& operation);
+  void told(const OperationRecord& operation);
+  /// Record that an update function runs, and its result.
   void asked(OperationRecord& operation, const std::optional<Entry>& found) const;
   void decided(OperationRecord& operation, std::optional<Value> stored, std::optional<Duration> ttl);
-  /// Records a call of `set_nodes`.
+  /// Records the argument of `set_nodes`.
   void named(const std::vector<std::size_t>& nodes) { named_ = std::set(nodes.begin(), nodes.end()); }
   void closing(TimePoint at) { closes_at_ = closes_at_ ? std::min(*closes_at_, at) : at; }
 
-  // The wire. `started` returns the operation that the call belongs to; null for a leader probe.
+  // The wire. `owner`: the operation that the call belongs to; null for a leader probe.
   /// `before` and `after`: the client's cluster view around the input that started the call.
   /// `state`: how sure the client is of it, which views do not show.
-  OperationRecord* started(const core::Call& call, std::size_t node, const ClusterView& before,
-                           const ClusterView& after, const core::ClusterState& state);
+  void started(const core::Call& call, OperationRecord* owner, std::size_t node, const ClusterView& before,
+               const ClusterView& after, const core::ClusterState& state);
   void given_up(core::CallId call);
   /// Before the client's timers run. `state`: as for `started`.
   void timers_run(const core::ClusterState& state);
@@ -53,8 +55,6 @@ class Judge {
   /// Check the actions `StartWatch` and `Retain`.
   void watches(std::size_t node, const ClusterView& view) const;
   void retains(std::vector<std::string> addresses, const ClusterView& view);
-  /// The record in which the server notes how it handled the request; null for a probe.
-  [[nodiscard]] std::shared_ptr<ServerRecord> server_record_of(core::CallId call) const;
   /// Returns the operation that the reply belongs to; null for a probe.
   /// `due`: when the client's next turn was due. A reply that it processes later may have arrived at that time.
   const OperationRecord* replied(const core::Reply& reply, std::optional<TimePoint> due);
@@ -68,18 +68,18 @@ class Judge {
 
   // Events from the client.
   void topology(const TopologyEvent& event);
-  void replay(const ClusterView& view);
   void warning(const WarningEvent& event);
   void view_shown(std::size_t node, bool first_of_stream, const wire::View& view, const ClusterView& before,
                   const ClusterView& after);
 
-  /// After each turn of the client's loop.
-  void after_turn(core::Session& session);
+  /// See `Guarantees::loop_idle`.
+  void loop_idle(const core::ClusterState& state);
   /// Runs the final checks of a run.
-  void at_end(const Effects& effects);
+  void at_end() const;
 
   [[nodiscard]] const std::deque<OperationRecord>& operations() const { return operations_; }
   [[nodiscard]] OperationRecord& operation(std::uint64_t number) { return operations_.at(number); }
+  [[nodiscard]] const OperationRecord& operation(std::uint64_t number) const { return operations_.at(number); }
   /// The token that the source gave last; empty if it gave none.
   [[nodiscard]] std::string latest_token() const { return tokens_.empty() ? "" : tokens_.back().text; }
   [[nodiscard]] std::size_t pending() const { return pending_.size(); }
@@ -108,7 +108,7 @@ class Judge {
     TimePoint overdue{};             // if it runs on: when another `attempt_timeout` has passed
   };
 
-  // judge_wire.cpp: checks on each request that starts
+  // policy.cpp: follows each request from its start to its reply
   struct Belief {
     std::int32_t before = -1, after = -1;
     LeaderSource source = LeaderSource::none;
@@ -119,31 +119,34 @@ class Judge {
       return (before >= 0 || after >= 0) && source != LeaderSource::hint && !doubted && !(down_before && down_after);
     }
   };
-  [[nodiscard]] static Belief belief_of(const ClusterView& before, const ClusterView& after, std::uint32_t shard);
-  OperationRecord* owner_of(const core::Call& call, const ServerRequest& request);
-  [[nodiscard]] bool holds_place(const OperationRecord& operation) const;
   void end_attempt(const OnWire& entry, const core::Reply& reply, std::optional<TimePoint> due);
-  void check_budget(const OperationRecord& operation, const core::Call& call, const OnWire& entry) const;
-  void check_repeat(const OperationRecord& operation, std::size_t node) const;
+
+  // routing.cpp: checks on the node that a request goes to
+  [[nodiscard]] static Belief belief_of(const ClusterView& before, const ClusterView& after, std::uint32_t shard);
+  [[nodiscard]] bool needs_leader(const OperationRecord& operation) const;
+  [[nodiscard]] bool repeats_where_it_was(const OperationRecord& operation, std::size_t node) const;
+  [[nodiscard]] bool follows_hint(const OperationRecord& operation, std::size_t node) const;
   void check_known_key(const OperationRecord& operation, std::size_t node, const ClusterView& view) const;
   void check_hedge(const OperationRecord& operation, std::size_t node) const;
-  void check_settled(const OperationRecord& operation) const;
-  void check_spacing(const OperationRecord& operation) const;
-  void check_lane(const OperationRecord& operation);
-  void check_order(const OperationRecord& operation) const;
   void check_route(const OperationRecord& operation, std::size_t node, const Belief& belief) const;
   void check_hops(const OperationRecord& operation, wire::Method method, std::size_t node, const Belief& belief) const;
   void check_single_search(std::uint32_t shard) const;
-  void check_room(const OperationRecord& latest) const;
-  void check_queues() const;
-  void check_moved(const core::ClusterState& state);
   [[nodiscard]] bool has_failed_lately(std::int32_t node) const;
-  void check_members(const ClusterView& view) const;
-  [[nodiscard]] bool repeats_where_it_was(const OperationRecord& operation, std::size_t node) const;
-  [[nodiscard]] bool follows_hint(const OperationRecord& operation, std::size_t node) const;
-  [[nodiscard]] bool needs_leader(const OperationRecord& operation) const;
+  void check_moved(const core::ClusterState& state);
 
-  // judge_openings.cpp: checks on requests that may open a shard
+  // queues.cpp: checks on admission, and on the order and overlap of writes
+  void check_room(const OperationRecord& latest) const;
+  void check_settled(const OperationRecord& operation) const;
+  void check_spacing(const OperationRecord& operation) const;
+  void check_lane(const OperationRecord& operation);
+  [[nodiscard]] bool holds_place(const OperationRecord& operation) const;
+  void check_order(const OperationRecord& operation) const;
+
+  // cluster_view.cpp: checks on the client's view of the cluster
+  void check_members(const ClusterView& view) const;
+  [[nodiscard]] bool claimed_elsewhere(std::size_t node, std::uint32_t shard) const;
+
+  // openings.cpp: checks on requests that may open a shard
   struct OpenShards {
     std::set<std::uint32_t> shards;  // that an answer or view has shown since ...
     TimePoint since{};               // ... the last sign of a restart
@@ -155,17 +158,15 @@ class Judge {
   void learn_open_shards(const OnWire& call, const core::Reply& reply, const Meaning& meaning);
   void learn_open_shards(std::size_t node, const wire::View& view);
 
-  // judge_look.cpp: checks on writes that read their key first
-  void check_step(const OperationRecord& operation, const core::Call& call, const ServerRequest& request) const;
+  // first_reads.cpp: checks on writes that read their key first
   void check_look(const OperationRecord& operation) const;
   void check_write(const OperationRecord& operation, const ServerRequest& request) const;
   void check_judged(const OperationRecord& operation) const;
-  void check_updated(const OperationRecord& operation) const;
   void check_looked_in_time() const;
   [[nodiscard]] bool will_write(const OperationRecord& operation) const;
   [[nodiscard]] bool judged_by_client(const OperationRecord& operation) const;
 
-  // judge_confirm.cpp: checks on write confirmation
+  // confirmation.cpp: checks on write confirmation
   [[nodiscard]] static Stage stage_of(const OperationRecord& operation, wire::Method method);
   [[nodiscard]] bool reads_anew(const OperationRecord& operation) const;
   [[nodiscard]] Confirmation doubt(const OperationRecord& operation) const;
@@ -178,16 +179,17 @@ class Judge {
                                                      const AttemptRecord& read) const;
   void confirm(OperationRecord& operation, AttemptRecord& attempt);
   void check_read(const OperationRecord& operation, Stage stage) const;
-  void check_sent(const OperationRecord& operation, const ServerRequest& request) const;
+  void check_sent(const OperationRecord& operation) const;
   void check_confirmed(const OperationRecord& operation) const;
   [[nodiscard]] bool judged_by_read(const OperationRecord& operation) const;
   void note_leaders(const ClusterView& before, const ClusterView& after);
   [[nodiscard]] std::ptrdiff_t unseen_writes(std::uint32_t shard) const;
   void check_dropped(const OperationRecord& operation) const;
   [[nodiscard]] static bool gave_up_as_dropped(const OperationRecord& operation);
+  void check_losses_were_real() const;
   void check_refuted(const OperationRecord& operation) const;
 
-  // judge_tokens.cpp
+  // tokens.cpp
   struct KnownToken {
     std::string text;
     std::optional<TimePoint> expires;
@@ -211,27 +213,23 @@ class Judge {
   // From this number of losses on, a write reports that its shard drops writes.
   static constexpr std::ptrdiff_t many_losses = 3;
 
-  // judge_end.cpp: checks on the result of an operation
+  // errors.cpp: checks on how an operation ends
   void check_end(const OperationRecord& operation) const;
-  void check_result(const OperationRecord& operation) const;
   void check_code(const OperationRecord& operation) const;
   void check_attempts(const OperationRecord& operation) const;
   void check_maybe_applied(const OperationRecord& operation) const;
   void check_retried(const OperationRecord& operation) const;
-  void check_not_found(const OperationRecord& operation) const;
-  void check_truth(const OperationRecord& operation, const Effects& effects) const;
-  [[nodiscard]] static bool makes_no_difference(const OperationRecord& operation, const Effects& effects);
-  [[nodiscard]] bool answered_by_key(const OperationRecord& operation) const;
   void check_collisions() const;
-  [[nodiscard]] bool claimed_elsewhere(std::size_t node, std::uint32_t shard) const;
 
-  // judge_retries.cpp: checks on the timing and rate of retries
+  // retries.cpp: checks on the timing and rate of retries
   // A retry with back-off takes a token from the retry budget; each success returns one.
   struct BudgetStep {
     TimePoint at{};
     const OperationRecord* retried = nullptr;  // null for a success
     std::uint64_t answered = 0;
   };
+  void check_budget(const OperationRecord& operation, const core::Call& call, const OnWire& entry) const;
+  void check_repeat(const OperationRecord& operation, std::size_t node) const;
   void check_trials(OnWire& latest, bool repeatable) const;
   void count_silence(const OnWire& call, bool answered);
   void check_back_off() const;
@@ -243,7 +241,6 @@ class Judge {
   std::size_t client_;
   std::deque<OperationRecord> operations_;
   std::vector<std::uint64_t> pending_;
-  std::map<std::string, std::vector<OperationRecord*>> by_key_;  // by the idempotency key that users chose
   std::map<core::CallId, OnWire> on_wire_;
   struct WriteOnServer {
     std::uint64_t operation = 0;
@@ -254,9 +251,6 @@ class Judge {
     TimePoint last_sent{};
   };
   std::map<std::uint32_t, Lane> lanes_;
-  std::map<std::uint32_t, std::string> leaders_;
-  std::set<std::size_t> reachable_;  // nodes that are not believed to be down
-  std::optional<std::uint64_t> generation_;
   std::map<std::string, TimePoint> removed_;      // by node: its latest removal; it may have been added again
   std::map<std::size_t, wire::View> last_views_;  // by node
   std::vector<WarningEvent> collisions_;

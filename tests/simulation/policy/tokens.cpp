@@ -18,14 +18,14 @@ bool is_useful(const Token& token, TimePoint now) {
 
 }  // namespace
 
-const Judge::KnownToken* Judge::token_at_hand() const {
+const Policy::KnownToken* Policy::token_at_hand() const {
   if (tokens_.empty() || tokens_.back().refused) return nullptr;
   const std::optional<TimePoint>& expires = tokens_.back().expires;
   return expires && *expires <= agenda_.now() ? nullptr : &tokens_.back();
 }
 
 // Only one request to the source is pending, unless it has exceeded `answer_timeout`.
-void Judge::source_needed(const core::TokenCache::Ask& ask) {
+void Policy::source_needed(const core::TokenCache::Ask& ask) {
   const TokenOptions& options = scenario_.options.tokens;
   const TimePoint now = agenda_.now();
   if (asked_source_ && now < asked_source_->since + options.answer_timeout)
@@ -47,7 +47,7 @@ void Judge::source_needed(const core::TokenCache::Ask& ask) {
     fail("token-source", "it is asked for the wrong reason: " + std::string{to_string(ask.reason)});
 }
 
-void Judge::source_answers(core::AskId id, const tl::expected<Token, std::string>& answer) {
+void Policy::source_answers(core::AskId id, const tl::expected<Token, std::string>& answer) {
   if (!asked_source_ || asked_source_->id != id) return;  // superseded by a newer request
   asked_source_.reset();
   if (answer && is_useful(*answer, agenda_.now())) {
@@ -59,7 +59,7 @@ void Judge::source_answers(core::AskId id, const tl::expected<Token, std::string
 
 // Each request and stream carries the latest token while it is valid. A token that one node rejects may stay in use if
 // another node has accepted it.
-std::size_t Judge::check_token(const core::Metadata& metadata) const {
+std::size_t Policy::check_token(const core::Metadata& metadata) const {
   const auto others = std::ranges::count_if(metadata, [](const auto& entry) { return entry.first != "traceparent"; });
   if (!scenario_.options.tokens.source) {
     if (others > 0) fail("token", "tokens are off, but a request has extra metadata");
@@ -74,7 +74,7 @@ std::size_t Judge::check_token(const core::Metadata& metadata) const {
   return tokens_.size();
 }
 
-void Judge::check_renewed(const OperationRecord& operation, std::size_t token) const {
+void Policy::check_renewed(const OperationRecord& operation, std::size_t token) const {
   for (const AttemptRecord& attempt : operation.attempts) {
     if (token > 0 && attempt.token == token && attempt.ended && !attempt.given_up &&
         attempt.meaning.code == ErrorCode::unauthenticated)
@@ -82,24 +82,24 @@ void Judge::check_renewed(const OperationRecord& operation, std::size_t token) c
   }
 }
 
-void Judge::stream_opens(const core::StartWatch& stream) {
+void Policy::stream_opens(const core::StartWatch& stream) {
   const std::size_t token = check_token(stream.metadata);
   stream_tokens_[stream.id] = {token, stream.address};
   if (token > 0 && refusing_streams_[stream.address] == token)
     fail("token", "a stream reuses the token that " + stream.address + " has refused");
 }
 
-void Judge::stream_speaks(core::WatchId id) {
+void Policy::stream_speaks(core::WatchId id) {
   if (const std::size_t token = stream_tokens_[id].token; token > 0) tokens_[token - 1].accepted = true;
 }
 
-void Judge::stream_refused(core::WatchId id) {
+void Policy::stream_refused(core::WatchId id) {
   const auto& [token, address] = stream_tokens_[id];
   refusing_streams_[address] = token;
   if (token > 0) tokens_[token - 1].refused = true;
 }
 
-void Judge::token_answered(std::size_t token, const core::Reply& reply, bool answered) {
+void Policy::token_answered(std::size_t token, const core::Reply& reply, bool answered) {
   if (token == 0) return;
   constexpr int unauthenticated = 16;
   if (reply.status == unauthenticated)
@@ -109,14 +109,14 @@ void Judge::token_answered(std::size_t token, const core::Reply& reply, bool ans
 }
 
 // Whether the source failed after the operation's last reply, when it may have been waiting for a token.
-bool Judge::source_failed(const OperationRecord& operation) const {
+bool Policy::source_failed(const OperationRecord& operation) const {
   std::uint64_t since = operation.begin;
   for (const AttemptRecord& attempt : operation.attempts) since = std::max(since, attempt.answered);
   return source_failed_ > since;
 }
 
 // Whether more than one of the operation's tokens was rejected. Concurrent requests may have carried the same one.
-bool Judge::second_token_refused(const OperationRecord& operation) const {
+bool Policy::second_token_refused(const OperationRecord& operation) const {
   std::set<std::size_t> refused;
   for (const AttemptRecord& attempt : operation.attempts) {
     if (attempt.token > 0 && attempt.ended && attempt.meaning.code == ErrorCode::unauthenticated)
@@ -126,7 +126,7 @@ bool Judge::second_token_refused(const OperationRecord& operation) const {
 }
 
 // Errors must not contain tokens, even if a server echoes them.
-void Judge::check_secrets(const OperationRecord& operation) const {
+void Policy::check_secrets(const OperationRecord& operation) const {
   std::string told = operation.error->message;
   for (const Attempt& attempt : operation.error->attempts) told += "\n" + attempt.detail;
   for (std::size_t i = tokens_.size() - std::min(tokens_.size(), remembered); i < tokens_.size(); ++i) {

@@ -1,0 +1,161 @@
+#include "simulation/guarantees/guarantees.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "wire/vectors.hpp"
+
+// Records what a host reports and runs the checks on it. Checks guarantee 1: each callback is called exactly once.
+namespace norikv::simulation {
+namespace {
+
+// Stores the content of a successful reply in the request.
+void keep_result(ObservedRequest& request, const core::Reply& reply) {
+  switch (request.method) {
+    case wire::Method::put:
+      request.version = wire::decode_put(*reply.body).value();
+      return;
+    case wire::Method::remove:
+      request.version = wire::decode_remove(*reply.body).value();
+      return;
+    case wire::Method::vector_insert: {
+      const VectorInserted inserted = wire::decode_inserted(*reply.body).value();
+      request.version = inserted.version;
+      request.flag = inserted.inserted;
+      return;
+    }
+    case wire::Method::vector_remove:
+      request.flag = wire::decode_vector_removed(*reply.body).value().removed;
+      return;
+    case wire::Method::snapshot_shard: {
+      const ShardInfo shard = wire::decode_shard(*reply.body).value();
+      request.value = shard.id;
+      request.flag = !shard.replicas.empty();
+      return;
+    }
+    case wire::Method::vector_get:
+      if (reply.status == 0) request.value = value_of(wire::decode_vector(*reply.body).value());
+      return;
+    default:
+      break;
+  }
+  if (reply.status != 0) return;  // NOT_FOUND
+  const std::optional<Entry> entry = wire::decode_get(*reply.body).value();
+  request.value = value_of(entry);
+  if (entry) request.version = entry->version;
+}
+
+}  // namespace
+
+void Guarantees::fail(std::string check, const std::string& detail) const {
+  throw Violation{Violation::Kind::guarantee, std::move(check), "client " + std::to_string(client_) + ": " + detail};
+}
+
+void Guarantees::fail(std::string check, const ObservedOperation& operation, const std::string& detail) const {
+  fail(std::move(check), "operation " + std::to_string(operation.number) + " (key " + operation.key + ", shard " +
+                             std::to_string(operation.shard) + "): " + detail);
+}
+
+void Guarantees::submitted(ObservedOperation& operation) {
+  operation.number = operations_.size();
+  operation.client = client_;
+  operation.begin = agenda_.stamp();
+  operations_.push_back(&operation);
+  pending_.push_back(&operation);
+  if (operation.refused) return;
+  if (operation.users_key) {
+    std::vector<ObservedOperation*>& same = by_key_[operation.idempotency_key];
+    same.push_back(&operation);
+    for (ObservedOperation* each : same) each->shares_key = same.size() > 1;
+  }
+  check_operations(operation);
+}
+
+void Guarantees::told(ObservedOperation& operation, std::optional<Error> error) {
+  if (++operation.told > 1) fail("callback-twice", operation, "its callback came twice");
+  std::erase(pending_, &operation);
+  operation.end = agenda_.stamp();
+  operation.told_at = agenda_.now();
+  operation.error = std::move(error);
+  if (!operation.error) return check_result(operation);
+  check_code(operation);
+  check_unknown_outcome(operation);
+  check_loss_count(operation);
+}
+
+void Guarantees::loop_idle() {
+  last_idle_ = agenda_.stamp();
+  check_queues();
+  check_not_late();
+}
+
+const ObservedOperation* Guarantees::sent(const core::Call& call, std::size_t node) {
+  const auto [entry, fresh] = on_wire_.try_emplace(call.id, OnWire{nullptr, 0, node});
+  if (!fresh) fail("call-number", "a call's number is used twice");
+  check_in_flight(node);
+  const auto content = decode_request(call.method, *call.payload + call.suffix);
+  if (!content) fail("foreign-request", "a request that does not parse");
+  ObservedOperation* const operation = owner_of(call, *content);
+  if (operation == nullptr) {
+    if (call.method != wire::Method::get) fail("foreign-request", "a request that no user asked for");
+    return nullptr;
+  }
+  ObservedRequest request;
+  request.call = call.id;
+  request.method = call.method;
+  request.node = node;
+  request.started = agenda_.now();
+  request.sent = agenda_.stamp();
+  request.server = std::make_shared<ServerRecord>();
+  check_in_time(*operation);
+  if (request.is_write()) {
+    if (!content->write.value.empty()) request.value = value_of(content->write.value);
+    request.idempotency_key = content->write.idempotency_key;
+    request.server->clock = [this] { return agenda_.stamp(); };
+    check_retry(*operation);
+    check_idempotency_key(*operation, request);
+    check_order(*operation);
+  }
+  entry->second = {operation, operation->requests.size(), node};
+  operation->requests.push_back(std::move(request));
+  return operation;
+}
+
+// All requests of an operation carry the trace context of its user.
+ObservedOperation* Guarantees::owner_of(const core::Call& call, const ServerRequest& request) const {
+  const std::optional<std::uint64_t> number = traced_in(call.metadata);
+  if (!number) return nullptr;
+  if (*number >= operations_.size()) fail("foreign-request", "a request of an operation that nobody submitted");
+  ObservedOperation& operation = *operations_[*number];
+  const bool fits = call.method == operation.method || (operation.is_write() && call.method == wire::Method::get);
+  const bool names_it = operation.is_snapshot() ? request.shard == operation.shard : request.write.key == operation.key;
+  if (!fits || !names_it) fail("foreign-request", operation, "a request that its user did not ask for");
+  return &operation;
+}
+
+void Guarantees::answered(const core::Reply& reply) {
+  const OnWire call = on_wire_.at(reply.id);
+  on_wire_.erase(reply.id);
+  if (call.operation == nullptr) return;
+  ObservedRequest& request = call.operation->requests[call.request];
+  request.ended = agenda_.now();
+  request.answered = agenda_.stamp();
+  request.meaning = meaning_of(reply, request.method);
+  if (request.meaning.success()) keep_result(request, reply);
+}
+
+std::shared_ptr<ServerRecord> Guarantees::server_record_of(core::CallId call) const {
+  const auto found = on_wire_.find(call);
+  if (found == on_wire_.end() || found->second.operation == nullptr) return nullptr;
+  return found->second.operation->requests[found->second.request].server;
+}
+
+void Guarantees::at_end(const Effects& effects) const {
+  for (const ObservedOperation* operation : operations_) {
+    if (operation->pending()) fail("callback-missing", *operation, "its callback never came");
+    check_applied(*operation);
+    check_stored(*operation, effects);
+  }
+}
+
+}  // namespace norikv::simulation

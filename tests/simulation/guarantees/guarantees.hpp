@@ -1,0 +1,112 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <norikv/cluster.hpp>
+
+#include "simulation/agenda.hpp"
+#include "simulation/codec.hpp"
+#include "simulation/guarantees/effects.hpp"
+#include "simulation/guarantees/observed.hpp"
+#include "simulation/scenario.hpp"
+#include "simulation/violation.hpp"
+
+namespace norikv::simulation {
+
+/// Checks the README's guarantees for one client, and that its results and warnings are true. A host reports only what
+/// the users and the network see, so any kind of host can use this class, with or without the checks of policy. These
+/// checks are never relaxed to make a seed pass (docs/simulation.md).
+class Guarantees {
+ public:
+  Guarantees(const Scenario& scenario, Agenda& agenda, std::size_t client)
+      : scenario_(scenario),
+        agenda_(agenda),
+        client_(client),
+        responding_(scenario.options.nodes.begin(), scenario.options.nodes.end()) {}
+
+  // What users see.
+  /// The host owns the operation and keeps it in place until the run ends. The host sets its parameters, `cancelled`
+  /// and `rounds`, and the values of a success before `told`. Operations are numbered in the order of submission.
+  void submitted(ObservedOperation& operation);
+  void told(ObservedOperation& operation, std::optional<Error> error);
+  /// `at`: the end of the grace period.
+  void closing(TimePoint at) { closes_at_ = closes_at_ ? std::min(*closes_at_, at) : at; }
+  void topology(const TopologyEvent& event);
+  void replay(const ClusterView& view);
+  void warning(const WarningEvent& event) const;
+  /// A turn of the event loop has ended, and no input or callback waits for the next one.
+  void loop_idle();
+
+  // What the network sees.
+  /// Returns the operation that the call belongs to; null for a leader probe.
+  const ObservedOperation* sent(const core::Call& call, std::size_t node);
+  void answered(const core::Reply& reply);
+  /// The record in which the server notes how it handled the call; null for a probe.
+  [[nodiscard]] std::shared_ptr<ServerRecord> server_record_of(core::CallId call) const;
+
+  /// Compares each result with what the servers applied.
+  void at_end(const Effects& effects) const;
+
+  [[nodiscard]] const std::vector<ObservedOperation*>& operations() const { return operations_; }
+  [[noreturn]] void fail(std::string check, const std::string& detail) const;
+  [[noreturn]] void fail(std::string check, const ObservedOperation& operation, const std::string& detail) const;
+
+ private:
+  struct OnWire {
+    ObservedOperation* operation = nullptr;  // null for a leader probe
+    std::size_t request = 0;
+    std::size_t node = 0;
+  };
+  [[nodiscard]] ObservedOperation* owner_of(const core::Call& call, const ServerRequest& request) const;
+
+  // timeouts.cpp
+  void check_in_time(const ObservedOperation& operation) const;
+  void check_not_late() const;
+
+  // failed_writes.cpp
+  void check_retry(const ObservedOperation& operation) const;
+  void check_idempotency_key(const ObservedOperation& operation, const ObservedRequest& write) const;
+  void check_unknown_outcome(const ObservedOperation& operation) const;
+  void check_applied(const ObservedOperation& operation) const;
+
+  // stored_writes.cpp
+  void check_order(const ObservedOperation& operation) const;
+  void check_stored(const ObservedOperation& operation, const Effects& effects) const;
+  [[nodiscard]] bool answered_by_key(const ObservedOperation& operation) const;
+
+  // limits.cpp
+  void check_operations(const ObservedOperation& latest) const;
+  void check_queues() const;
+  void check_in_flight(std::size_t node) const;
+
+  // results.cpp
+  void check_result(const ObservedOperation& operation) const;
+  void check_updated(const ObservedOperation& operation) const;
+  void check_code(const ObservedOperation& operation) const;
+  void check_not_found(const ObservedOperation& snapshot) const;
+
+  // warnings.cpp
+  [[nodiscard]] std::size_t losses_in_a_row(std::uint32_t shard, std::uint64_t since) const;
+  void check_loss_count(const ObservedOperation& operation) const;
+
+  const Scenario& scenario_;
+  Agenda& agenda_;
+  std::size_t client_;
+  std::vector<ObservedOperation*> operations_;
+  std::vector<const ObservedOperation*> pending_;
+  std::map<std::string, std::vector<ObservedOperation*>> by_key_;  // by the idempotency key that users chose
+  std::map<core::CallId, OnWire> on_wire_;
+  std::optional<TimePoint> closes_at_;
+  std::uint64_t last_idle_ = 0;  // stamp of the latest `loop_idle`
+  // The state of the latest topology event.
+  std::optional<std::uint64_t> generation_;
+  std::map<std::uint32_t, std::string> leaders_;
+  std::set<std::string> responding_;  // the addresses of the nodes that are not down
+};
+
+}  // namespace norikv::simulation

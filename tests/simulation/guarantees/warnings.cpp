@@ -1,0 +1,67 @@
+#include <algorithm>
+#include <map>
+#include <string_view>
+
+#include "simulation/guarantees/guarantees.hpp"
+
+// What the client says about a shard that does not store its writes is true.
+namespace norikv::simulation {
+namespace {
+
+// docs/server.md: the client reports a shard that drops writes after no fewer losses in a row than these.
+constexpr std::size_t many_losses = 3;
+
+// The first read of the operation that succeeded after the write was acknowledged; null if there is none.
+const ObservedRequest* read_after(const ObservedOperation& operation, const ObservedRequest& write) {
+  const ObservedRequest* read = nullptr;
+  for (const ObservedRequest& each : operation.requests) {
+    if (each.is_write() || !each.succeeded() || each.sent < write.answered) continue;
+    if (read == nullptr || each.answered < read->answered) read = &each;
+  }
+  return read;
+}
+
+}  // namespace
+
+void Guarantees::warning(const WarningEvent& event) const {
+  // The client may have raised the warning at any time since its loop was idle.
+  if (event.kind == WarningKind::writes_dropped && losses_in_a_row(event.shard, last_idle_) < many_losses)
+    fail("false-warning", event.message);
+  if (event.kind == WarningKind::writes_unconfirmed &&
+      std::ranges::none_of(operations_, &ObservedOperation::read_denied))
+    fail("false-warning", event.message);
+}
+
+void Guarantees::check_loss_count(const ObservedOperation& operation) const {
+  const std::string& message = operation.error->message;
+  const std::size_t end = message.find(" times, never stored");
+  if (end == std::string::npos) return;
+  const std::size_t count = std::stoul(message.substr(message.rfind(' ', end - 1)));
+  if (count < many_losses || count > losses_in_a_row(operation.shard, operation.begin))
+    fail("false-warning", operation, "its error has a wrong count: " + message);
+}
+
+/// The longest series of this client's writes to the shard that the servers acknowledged and did not store, among the
+/// series that had not ended at the stamp `since`. A series ends when the client reads back a value that it has stored.
+std::size_t Guarantees::losses_in_a_row(std::uint32_t shard, std::uint64_t since) const {
+  std::map<std::uint64_t, bool> stored;  // by the stamp of the write's read-back
+  for (const ObservedOperation* operation : operations_) {
+    if (operation->shard != shard) continue;
+    for (const ObservedRequest& write : operation->requests) {
+      const ObservedRequest* const read =
+          write.is_write() && write.succeeded() ? read_after(*operation, write) : nullptr;
+      if (read == nullptr) continue;
+      const bool shown = read->value == write.value && write.value != missing;
+      if (write.server->applied > 0 && shown) stored[read->answered] = true;
+      if (write.server->applied == 0) stored[read->answered] = false;
+    }
+  }
+  std::size_t series = 0, longest = 0;
+  for (const auto& [stamp, is_stored] : stored) {
+    series = is_stored ? 0 : series + 1;
+    longest = stamp < since ? series : std::max(longest, series);
+  }
+  return longest;
+}
+
+}  // namespace norikv::simulation

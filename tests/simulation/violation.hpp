@@ -1,0 +1,23 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace norikv::simulation {
+
+/// What a check throws when it fails. It ends the run.
+struct Violation {
+  enum class Kind : std::uint8_t {
+    guarantee,  ///< The client has broken a promise to its users.
+    policy,     ///< The client and the simulation's copy of one of its rules disagree.
+  };
+  Kind kind{};
+  std::string check;
+  std::string detail;
+
+  /// For example "guarantee lost-write".
+  [[nodiscard]] std::string name() const { return (kind == Kind::guarantee ? "guarantee " : "policy ") + check; }
+  [[nodiscard]] std::string describe() const { return name() + ": " + detail; }
+};
+
+}  // namespace norikv::simulation
