@@ -54,7 +54,7 @@ bool Policy::reads_anew(const OperationRecord& operation) const {
 // The key is read first, and again only if certainly nothing was written and the earlier read may be stale.
 void Policy::check_look(const OperationRecord& operation) const {
   if (operation.attempts.empty() || !operation.attempts.back().is_write()) return;
-  if (operation.outcome_unknown() && !operation.written()->refuted())
+  if (operation.outcome_unknown())
     fail("look", operation, "it reads its key again although a write of it may be applied");
   const Meaning& refusal = operation.attempts.back().meaning;
   const bool mismatch = operation.looks == Looks::update && refusal.code == ErrorCode::precondition_failed &&
