@@ -80,7 +80,6 @@ void Guarantees::told(ObservedOperation& operation, std::optional<Error> error) 
   if (!operation.error) return check_result(operation);
   check_code(operation);
   check_unknown_outcome(operation);
-  check_loss_count(operation);
 }
 
 void Guarantees::loop_idle() {
@@ -155,7 +154,9 @@ void Guarantees::at_end(const Effects& effects) const {
     if (operation->pending()) fail("callback-missing", *operation, "its callback never came");
     check_applied(*operation);
     check_stored(*operation, effects);
+    check_loss_count(*operation);
   }
+  check_drop_warnings();
 }
 
 }  // namespace norikv::simulation

@@ -38,7 +38,7 @@ class Guarantees {
   void closing(TimePoint at) { closes_at_ = closes_at_ ? std::min(*closes_at_, at) : at; }
   void topology(const TopologyEvent& event);
   void replay(const ClusterView& view);
-  void warning(const WarningEvent& event) const;
+  void warning(const WarningEvent& event);
   /// A turn of the event loop has ended, and no input or callback waits for the next one.
   void loop_idle();
 
@@ -61,6 +61,10 @@ class Guarantees {
     ObservedOperation* operation = nullptr;  // null for a leader probe
     std::size_t request = 0;
     std::size_t node = 0;
+  };
+  struct DropWarning {
+    WarningEvent event;
+    std::uint64_t since = 0, until = 0;  // the stamps between which the client has raised it
   };
   [[nodiscard]] ObservedOperation* owner_of(const core::Call& call, const ServerRequest& request) const;
 
@@ -91,7 +95,8 @@ class Guarantees {
   void check_not_found(const ObservedOperation& snapshot) const;
 
   // warnings.cpp
-  [[nodiscard]] std::size_t losses_in_a_row(std::uint32_t shard, std::uint64_t since) const;
+  [[nodiscard]] std::size_t losses_in_a_row(std::uint32_t shard, std::uint64_t since, std::uint64_t until) const;
+  void check_drop_warnings() const;
   void check_loss_count(const ObservedOperation& operation) const;
 
   const Scenario& scenario_;
@@ -101,6 +106,7 @@ class Guarantees {
   std::vector<const ObservedOperation*> pending_;
   std::map<std::string, std::vector<ObservedOperation*>> by_key_;  // by the idempotency key that users chose
   std::map<core::CallId, OnWire> on_wire_;
+  std::vector<DropWarning> drop_warnings_;
   std::optional<TimePoint> closes_at_;
   std::uint64_t last_idle_ = 0;  // stamp of the latest `loop_idle`
   // The state of the latest topology event.

@@ -23,37 +23,45 @@ const ObservedRequest* read_after(const ObservedOperation& operation, const Obse
 
 }  // namespace
 
-void Guarantees::warning(const WarningEvent& event) const {
+void Guarantees::warning(const WarningEvent& event) {
   // The client may have raised the warning at any time since its loop was idle.
-  if (event.kind == WarningKind::writes_dropped && losses_in_a_row(event.shard, last_idle_) < many_losses)
-    fail("false-warning", event.message);
+  if (event.kind == WarningKind::writes_dropped) drop_warnings_.push_back({event, last_idle_, agenda_.stamp()});
   if (event.kind == WarningKind::writes_unconfirmed &&
       std::ranges::none_of(operations_, &ObservedOperation::read_denied))
     fail("false-warning", event.message);
 }
 
+void Guarantees::check_drop_warnings() const {
+  for (const DropWarning& warning : drop_warnings_) {
+    if (losses_in_a_row(warning.event.shard, warning.since, warning.until) < many_losses)
+      fail("false-warning", warning.event.message);
+  }
+}
+
 void Guarantees::check_loss_count(const ObservedOperation& operation) const {
+  if (!operation.error) return;
   const std::string& message = operation.error->message;
   const std::size_t end = message.find(" times, never stored");
   if (end == std::string::npos) return;
   const std::size_t count = std::stoul(message.substr(message.rfind(' ', end - 1)));
-  if (count < many_losses || count > losses_in_a_row(operation.shard, operation.begin))
+  if (count < many_losses || count > losses_in_a_row(operation.shard, operation.begin, operation.end))
     fail("false-warning", operation, "its error has a wrong count: " + message);
 }
 
-/// The longest series of this client's writes to the shard that the servers acknowledged and did not store, among the
-/// series that had not ended at the stamp `since`. A series ends when the client reads back a value that it has stored.
-std::size_t Guarantees::losses_in_a_row(std::uint32_t shard, std::uint64_t since) const {
+/// The longest series of this client's writes to the shard that were acknowledged and did not take effect, at any
+/// moment between the two stamps. A series ends when the client reads back a value that it has stored.
+std::size_t Guarantees::losses_in_a_row(std::uint32_t shard, std::uint64_t since, std::uint64_t until) const {
   std::map<std::uint64_t, bool> stored;  // by the stamp of the write's read-back
   for (const ObservedOperation* operation : operations_) {
     if (operation->shard != shard) continue;
     for (const ObservedRequest& write : operation->requests) {
       const ObservedRequest* const read =
           write.is_write() && write.succeeded() ? read_after(*operation, write) : nullptr;
-      if (read == nullptr) continue;
-      const bool shown = read->value == write.value && write.value != missing;
-      if (write.server->applied > 0 && shown) stored[read->answered] = true;
-      if (write.server->applied == 0) stored[read->answered] = false;
+      if (read == nullptr || read->answered > until) continue;
+      if (!write.server->took_effect())
+        stored[read->answered] = false;
+      else if (read->value == write.value && write.value != missing)
+        stored[read->answered] = true;
     }
   }
   std::size_t series = 0, longest = 0;
