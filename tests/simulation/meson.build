@@ -21,8 +21,8 @@ simulation_dep = declare_dependency(link_with: [simulation, guarantees],
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,
   dependencies: simulation_dep)
 
-simulation_tests = executable('simulation_tests', 'guarantees/linearizability_test.cpp', 'simulation_test.cpp',
-  include_directories: tests_include, build_by_default: false, override_options: test_options,
+simulation_tests = executable('simulation_tests', 'guarantees/linearizability_test.cpp', 'seeds_test.cpp',
+  'simulation_test.cpp', include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [simulation_dep, catch_dep])
 test('simulation', nice, args: simulation_tests, timeout: 600, priority: 1)
 

@@ -1,0 +1,59 @@
+#include <cstdint>
+
+#include "simulation/world.hpp"
+#include "support/catch.hpp"
+
+// Seeds that have shown a fault of the client or of a check. A change of the client or of the scenarios can give a seed
+// another course, so these tests do not replace the unit test of a fault.
+namespace norikv::simulation_seeds_test {
+namespace {
+
+void check_seed(std::uint64_t seed) {
+  const simulation::Report report = simulation::run_seed(seed);
+  if (report.violation)
+    FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --trace");
+}
+
+}  // namespace
+
+// --- Faults of the client ---
+
+// The snapshot ended with not_found, although it had skipped a node whose circuit breaker was open.
+TEST_CASE("Seed 3156: a snapshot is not not_found while a node that may have the shard has not said so") {
+  check_seed(3156);
+}
+
+// The client kept the interim leader, and a write there failed after all faults had ended.
+TEST_CASE("Seed 52103: a leader that moves away and back between two views is found again") { check_seed(52103); }
+
+// After two quick restarts the client took its own write for that of another client, and applied an update twice. The
+// seed no longer leads to this situation.
+TEST_CASE("Seed 56490: an update is applied once across restarts of the server") { check_seed(56490); }
+
+// A former leader answered a retry from its memory of idempotency keys, and the client sent its next write there.
+TEST_CASE("Seed 93832: a node that recognises an idempotency key is not taken for the leader") { check_seed(93832); }
+
+// --- Correct behaviour that a check took for a fault ---
+
+// The error counted a write as lost that the server had applied and overwritten within one commit.
+TEST_CASE("Seed 6175: a write that was never visible counts as dropped") { check_seed(6175); }
+
+// A conditional remove was unanswered, then lost, then refused. The check took its read-back for a first read.
+TEST_CASE("Seed 45751: an unanswered write is read back after its retry was lost") { check_seed(45751); }
+
+// An overdue second request started at the moment at which an opening request was given up and replaced.
+TEST_CASE("Seed 64027: two requests may start at once after the loop was blocked") { check_seed(64027); }
+
+// The check expected a second request at the new leader while another request might still open the shard there.
+TEST_CASE("Seed 73654: a read waits for the request that opens its shard at the new leader") { check_seed(73654); }
+
+// The check expected an update to use its remaining rounds although one of its writes might have been applied.
+TEST_CASE("Seed 85029: an update starts no round after an unknown outcome") { check_seed(85029); }
+
+// A node denied the first read of an update during the leader search, and the check expected no further reads.
+TEST_CASE("Seed 93840: a denial during the leader search does not make a key unreadable") { check_seed(93840); }
+
+// A node refused the token of a request that the client had abandoned, and the check expected another token.
+TEST_CASE("Seed 98452: the refusal of an abandoned request does not renew the token") { check_seed(98452); }
+
+}  // namespace norikv::simulation_seeds_test
