@@ -70,8 +70,8 @@ struct ObservedOperation {
   std::uint64_t number = 0;  ///< Index among the operations of its client.
   std::size_t client = 0;
   wire::Method method{};
-  std::string key;  ///< For a snapshot, any key of the shard; for a vector, its id.
   std::uint32_t shard = 0;
+  std::string key;                ///< For a snapshot, any key of the shard; for a vector, its id.
   Value value = missing;          ///< Of a put.
   std::optional<Value> expected;  ///< Of a write with a precondition ...
   std::optional<Version> wanted;  ///< ... and the version of this value.
