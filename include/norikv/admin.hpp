@@ -46,7 +46,7 @@ class Admin {
  public:
   /// Asks the shard's leader to take a snapshot and compact its log. Result: the shard, with the leader's replica.
   /// Errors: `not_found` if no responding node has the shard (a server creates a shard on first use of one of its
-  /// keys).
+  /// keys); `unavailable` if a node that may have it could not be asked in time.
   ///
   /// During a snapshot the server can lose writes that are in flight or were just acknowledged. The call therefore
   /// waits for this client's writes to the shard to complete, plus `WriteOptions::lane_settle`, and holds back new ones

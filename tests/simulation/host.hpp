@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/admission.hpp"
 #include "core/session.hpp"
+#include "flow/admission.hpp"
 #include "simulation/agenda.hpp"
 #include "simulation/guarantees/guarantees.hpp"
 #include "simulation/mutation.hpp"
@@ -132,7 +132,7 @@ class Host final : private NetworkSink {
   Policy policy_;
   Mutant mutant_;
   core::Session session_;
-  core::Admission admission_;
+  flow::Admission admission_;
   Network network_;
   Servers& servers_;
   Dice source_dice_;

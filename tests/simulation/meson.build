@@ -5,7 +5,7 @@ guarantees = static_library('guarantees', 'guarantees/effects.cpp', 'guarantees/
   'guarantees/warnings.cpp', include_directories: tests_include, build_by_default: false,
   cpp_args: ['-include', meson.current_source_dir() / 'guarantees/no_client_state.hpp'],
   override_options: ['optimization=g', 'unity_size=36'],
-  dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])
+  dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
 
 # The whole session on a virtual network and clock.
 simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'host.cpp', 'host_users.cpp',
@@ -14,9 +14,9 @@ simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.c
   'policy/openings.cpp', 'policy/policy.cpp', 'policy/queues.cpp', 'policy/retries.cpp', 'policy/routing.cpp',
   'policy/tokens.cpp', include_directories: tests_include, build_by_default: false,
   override_options: ['optimization=g', 'unity_size=36'],
-  dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep])
+  dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
 simulation_dep = declare_dependency(link_with: [simulation, guarantees],
-  dependencies: [norikv_core_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
+  dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
 
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,
   dependencies: simulation_dep)

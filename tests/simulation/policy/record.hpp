@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "core/admission.hpp"
 #include "core/ids.hpp"
+#include "core/operations/ticket.hpp"
 #include "simulation/guarantees/observed.hpp"
 
 // What the checks of policy conclude about an operation by applying the client's rules to what was observed.
