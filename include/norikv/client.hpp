@@ -130,8 +130,8 @@ class Client {
   /// Reads several keys and calls back once, with one result per key in the order of `keys`. Each key is an independent
   /// `get`: the reads are not atomic, and a duplicate key is read twice. The keys are paced and given up like the
   /// entries of `put_many`, within half of `LimitOptions::operations`. A timeout or deadline in `options` covers the
-  /// whole call, the client's default timeout each key from its start. An empty list gives an empty result. The
-  /// returned handle cancels the reads still pending.
+  /// whole call; the client's default timeout applies to each key, as `BulkOptions::timeout` does. An empty list gives
+  /// an empty result. The returned handle cancels the reads still pending.
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetManyCallback callback);
 
@@ -146,10 +146,10 @@ class Client {
   /// outcome. Among the writes of other calls an entry takes its place when it starts: to write after it, wait for the
   /// callback.
   ///
-  /// Failures: an invalid entry fails alone. If an entry fails after nothing has succeeded for about one timeout, the
-  /// call stops; if that holds only for its shard, the shard's entries are skipped for one more timeout. Beyond
-  /// `LimitOptions::operations` pending bulk calls, or `LimitOptions::bytes` in their containers (each counts as at
-  /// most half of that), further calls stop with `overloaded`; `has_room` does not show this.
+  /// Failures: an invalid entry fails alone. If nothing has succeeded for about one timeout (`BulkOptions::timeout`
+  /// says when that runs), the call stops; if that holds only for one shard, the shard's entries are skipped for one
+  /// more timeout. Beyond `LimitOptions::operations` pending bulk calls, or `LimitOptions::bytes` in their containers
+  /// (each counts as at most half of that), further calls stop with `overloaded`; `has_room` does not show this.
   ///
   /// For `cancel`, scopes, `drain` and `close` the call is one operation, also while it waits for its source. For
   /// `stats` and observers each started entry is one.
@@ -211,9 +211,10 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT std::shared_ptr<const ClusterView> cluster() const;
 
   /// Whether the client has capacity for one more operation of any key: also in the longest write queue, with time to
-  /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted. An
-  /// operation can still fail with `overloaded` if another thread takes the capacity, if the server stalls or, with
-  /// several nodes, its node has reached `LimitOptions::queued_per_node`. After `overloaded`, wait with `when_room`.
+  /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted. It is
+  /// also false while bulk calls wait for capacity. An operation can still fail with `overloaded` if another thread
+  /// takes the capacity, if the server stalls or, with several nodes, its node has reached
+  /// `LimitOptions::queued_per_node`. After `overloaded`, wait with `when_room`.
   [[nodiscard]] NORIKV_EXPORT bool has_room() const noexcept;
   /// Calls back once there is capacity for `operations` more operations, capped at the limit, and `has_room`
   /// holds; then submit while it does. Waiters are served in FIFO order, as many as fit. Room that another thread

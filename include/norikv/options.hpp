@@ -92,8 +92,9 @@ struct RetryOptions {
   Backoff ambiguous{std::chrono::milliseconds{25}, std::chrono::seconds{1}};
   /// The server is out of some resource.
   Backoff throttled{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-  /// Timeout of a retryable attempt. Other attempts may run until the operation's deadline. A read that may be
-  /// opening a shard on its node is left running for a minute, or for this time if that is longer.
+  /// Timeout of a retryable attempt, not counting a slow transfer or a blocked loop. Other attempts may run until the
+  /// operation's deadline. A read that may be opening a shard on its node is left running for a minute, or for this
+  /// time if that is longer.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};

@@ -43,16 +43,14 @@ class Admission {
   /// [any thread] Reserves capacity for one operation. Reserves nothing on error.
   [[nodiscard]] tl::expected<Ticket, Full> try_admit(std::size_t bytes, std::uint32_t shard,
                                                      Effect effect = Effect::read) {
-    // Loaded first, so that a release after a failed attempt is not missed.
-    const std::uint64_t released = released_.load(std::memory_order_acquire);
-    tl::expected<Ticket, Full> ticket = try_take(bytes, shard);
-    if (ticket && effect == Effect::write) {
-      ticket->writes = true;
-      writes_.fetch_add(1, std::memory_order_relaxed);
-    }
-    if (!ticket && effect == Effect::read && try_take_spare(bytes)) return Ticket{.bytes = bytes, .spare = true};
-    if (!ticket) awaited_release_.store(released + 1, std::memory_order_relaxed);
-    return ticket;
+    // A single node may use the client's whole capacity.
+    return try_admit_for(several_nodes_.load(std::memory_order_relaxed) ? leaders_.leader(shard) : -1, bytes, effect);
+  }
+
+  /// [loop thread] For a job that a node's quota has refused: reserves capacity of the client alone. The scheduler
+  /// limits the jobs of each node itself, and a producer that keeps the quota full would otherwise starve them.
+  [[nodiscard]] tl::expected<Ticket, Full> try_admit_without_quota(std::size_t bytes, Effect effect) {
+    return try_admit_for(-1, bytes, effect);
   }
 
   /// [any thread] Counts an admitted write for `has_room`.
@@ -98,12 +96,13 @@ class Admission {
     return counted() + beyond_.load(std::memory_order_relaxed) + spare_.load(std::memory_order_relaxed);
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  /// [any thread] Whether so many operations fit after `reserved` others and after those of `reserve`, and at least one
-  /// write of any key. To require more of the write queues would let a few steady writers block a waiter for good.
+  /// [any thread] Whether so many operations fit after `reserved` others and after those of `keep_for_jobs`, and at
+  /// least one write of any key. To require more of the write queues would let a few steady writers block a waiter for
+  /// good.
   [[nodiscard]] bool has_room(std::size_t operations = 1, std::size_t reserved = 0) const {
     return has_room_without({}, operations + for_jobs(), reserved);
   }
-  /// The same if `ended` were released, and without what `reserve` keeps.
+  /// Whether there would be room if the operations in `ended` were released and nothing were kept for jobs.
   [[nodiscard]] bool has_room_without(Amount ended, std::size_t operations, std::size_t reserved) const {
     if (!backlog_.has_room(reserved)) return false;
     operations += reserved;
@@ -118,7 +117,7 @@ class Admission {
            (effect == Effect::read && has_spare(size));
   }
   /// [loop thread] Keeps so many operations out of `has_room`, for jobs that wait for capacity.
-  void reserve(std::size_t operations) { for_jobs_.store(operations, std::memory_order_relaxed); }
+  void keep_for_jobs(std::size_t operations) { for_jobs_.store(operations, std::memory_order_relaxed); }
   /// [any thread] Whether usage has fallen to three quarters of both limits, and write queues to half. The hysteresis
   /// keeps a producer at the limit from flapping.
   [[nodiscard]] bool has_recovered() const {
@@ -161,9 +160,19 @@ class Admission {
   }
   [[nodiscard]] std::size_t counted() const { return counted_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t for_jobs() const { return for_jobs_.load(std::memory_order_relaxed); }
-  [[nodiscard]] tl::expected<Ticket, Full> try_take(std::size_t bytes, std::uint32_t shard) {
-    // A single node may use the client's whole capacity.
-    const std::int32_t node = several_nodes_.load(std::memory_order_relaxed) ? leaders_.leader(shard) : -1;
+  [[nodiscard]] tl::expected<Ticket, Full> try_admit_for(std::int32_t node, std::size_t bytes, Effect effect) {
+    // Loaded first, so that a release after a failed attempt is not missed.
+    const std::uint64_t released = released_.load(std::memory_order_acquire);
+    tl::expected<Ticket, Full> ticket = try_take(bytes, node);
+    if (ticket && effect == Effect::write) {
+      ticket->writes = true;
+      writes_.fetch_add(1, std::memory_order_relaxed);
+    }
+    if (!ticket && effect == Effect::read && try_take_spare(bytes)) return Ticket{.bytes = bytes, .spare = true};
+    if (!ticket) awaited_release_.store(released + 1, std::memory_order_relaxed);
+    return ticket;
+  }
+  [[nodiscard]] tl::expected<Ticket, Full> try_take(std::size_t bytes, std::int32_t node) {
     Ticket ticket{bytes, node, false};
     if (ticket.node >= 0) {
       if (const std::optional<Full> full = try_take_quota(ticket)) return tl::make_unexpected(*full);
@@ -235,7 +244,7 @@ class Admission {
   std::atomic<std::size_t> largest_{0};            // recent maximum size; races are harmless
   std::atomic<std::uint64_t> released_{0};         // number of releases; only the loop writes it
   std::atomic<std::uint64_t> awaited_release_{0};  // the first release after the latest rejection
-  std::atomic<std::size_t> for_jobs_{0};           // see `reserve`
+  std::atomic<std::size_t> for_jobs_{0};           // see `keep_for_jobs`
   std::atomic<std::size_t> bulks_{0};
   std::array<std::atomic<std::size_t>, 2> bulk_bytes_{};  // by `Effect`
   WriteBacklog backlog_;

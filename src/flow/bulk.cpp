@@ -77,10 +77,10 @@ void Bulk::add(KeyValue entry, TimePoint now) {
     schedule(item, now);
   else if (Item& current = *known->second; !current.operation)
     supersede(current, item);
-  else if (current.follower != nullptr)
-    supersede(*current.follower, item);
+  else if (current.successor != nullptr)
+    supersede(*current.successor, item);
   else
-    current.follower = &item;
+    current.successor = &item;
   check_failures(now);
 }
 
@@ -149,7 +149,7 @@ void Bulk::on_error(Item& item, Error error, TimePoint now) {
   const bool may_go_on = may_requeue(item, error);
   if (may_go_on && !stopped_) {
     context_.scheduler.requeue(item, now);
-    if (item.follower != nullptr) supersede(item, *std::exchange(item.follower, nullptr));
+    if (item.successor != nullptr) supersede(item, *std::exchange(item.successor, nullptr));
     return;
   }
   const Stall stall = context_.scheduler.on_failure(item, error, now);
@@ -228,7 +228,7 @@ void Bulk::stop(Error why, TimePoint now) {
 template <class Predicate>
 void Bulk::skip_waiting(Predicate applies, TimePoint now) {
   for (auto next = entries_.begin(); next != entries_.end();) {
-    Item& item = *next++;  // a waiting item has no follower, so skipping it erases no other item
+    Item& item = *next++;  // a waiting item has no successor, so skipping it erases no other item
     if (!item.is_waiting() || !applies(item)) continue;
     context_.scheduler.withdraw(item, now);
     skip(item, now);
@@ -256,12 +256,12 @@ BulkTally::Indices Bulk::take_indices(Item& item) {
 
 /// Erases an item that has ended, and schedules the next write of its key.
 void Bulk::remove(Item& item, TimePoint now) {
-  Item* const follower = item.follower;
+  Item* const successor = item.successor;
   held_ -= std::max<std::size_t>(item.superseded.size(), 1);  // `take_indices` has added its own index
   held_bytes_ -= item.demand.bytes;
   if (writes()) keys_.erase(item.entry.first);
   entries_.erase(item.self);
-  if (follower != nullptr) schedule(*follower, now);
+  if (successor != nullptr) schedule(*successor, now);
   context_.request_step(order_.id);
 }
 

@@ -91,7 +91,7 @@ class Bulk final : private JobSource {
     std::vector<std::uint64_t> superseded;  // earlier entries of the key, which get this one's outcome
     std::optional<core::OpId> operation;    // while it runs
     bool maybe_applied = false;             // by an operation before it was queued again
-    Item* follower = nullptr;               // the next write of its key, which waits for this one to end
+    Item* successor = nullptr;              // the next write of its key, which waits for this one to end
     Items::iterator self;
   };
 

@@ -51,6 +51,7 @@ class Job {
   List* list_ = nullptr;
   List::iterator position_;
   core::Capacity::Usage usage_;
+  bool has_capacity_ = false;         // it counts in the windows and in the totals
   std::uint64_t answers_before_ = 0;  // the number of all answers when it started
   bool requeued_ = false;
 };

@@ -33,7 +33,8 @@ OperationQueue::Id OperationQueue::add(const detail::Queue::Work& work, detail::
 // --- starting ---
 
 bool OperationQueue::may_start(const Job& job) const {
-  return job.demand.effect == Effect::read || writes_ < most_writes;
+  return job.demand.effect == Effect::read || keys_.size() < most_keys ||
+         keys_.contains(static_cast<const Item&>(job).key);
 }
 
 void OperationQueue::start(Job& job, Duration timeout, TimePoint now) {
@@ -41,13 +42,12 @@ void OperationQueue::start(Job& job, Duration timeout, TimePoint now) {
   if (item.demand.effect == Effect::write) {
     Key& key = keys_[item.key];
     if (key.started > 0) {
-      scheduler_.release(item, now);
+      scheduler_.return_capacity(item, now);
       item.state = Item::State::behind_key;
       item.position = key.waiting.insert(key.waiting.end(), &item);
-      return start_followers(item.key, now);
+      return start_trailing(item.key, now);
     }
     key.started = 1;
-    ++writes_;
   }
   item.state = Item::State::running;
   run(item, timeout);
@@ -58,7 +58,7 @@ void OperationQueue::run(Item& item, Duration timeout) {
   std::exchange(item.start, {})(item.id, timeout);  // may call `finish`, which erases the item
 }
 
-void OperationQueue::start_followers(std::uint64_t hash, TimePoint now) {
+void OperationQueue::start_trailing(std::uint64_t hash, TimePoint now) {
   // The key is looked up in each round, because an operation can end inside `run`.
   for (auto found = keys_.find(hash); found != keys_.end(); found = keys_.find(hash)) {
     Key& key = found->second;
@@ -66,48 +66,48 @@ void OperationQueue::start_followers(std::uint64_t hash, TimePoint now) {
       keys_.erase(found);
       return;
     }
-    if (key.waiting.empty() || !may_follow(key, *key.waiting.front())) return;
+    if (key.waiting.empty() || !may_trail(key, *key.waiting.front())) return;
     Item& item = *key.waiting.front();
     key.waiting.pop_front();
     const Duration left = scheduler_.time_left(item, now);
     if (left <= Duration{0}) {
+      scheduler_.release(item, now);
       expire(item, Stall::shard, now);
       continue;
     }
-    item.state = Item::State::following;
+    item.state = Item::State::trailing;
     ++key.started;
-    ++followers_.operations;
-    followers_.bytes += item.demand.bytes;
+    ++trailing_.operations;
+    trailing_.bytes += item.demand.bytes;
     run(item, left);
   }
 }
 
-/// Followers get the quarter of the client that the scheduler leaves.
-bool OperationQueue::may_follow(const Key& key, const Item& item) const {
+/// Trailing writes get the quarter of the client that the scheduler leaves.
+bool OperationQueue::may_trail(const Key& key, const Item& item) const {
   const std::size_t most = options_.limits.operations / 4;
   return key.started == 0 ||
-         (followers_.operations < most && key.started <= most / keys_.size() &&
-          followers_.bytes < options_.limits.bytes / 4 && admission_.fits(item.demand.bytes, Effect::write));
+         (trailing_.operations < most && key.started <= most / keys_.size() &&
+          trailing_.bytes < options_.limits.bytes / 4 && admission_.fits(item.demand.bytes, Effect::write));
 }
 
 // --- ending ---
 
 void OperationQueue::finish(Id id, const Error* error, std::size_t reply_bytes, TimePoint now) {
   Item& item = items_.at(id);
-  if (item.state == Item::State::following) {
-    --followers_.operations;
-    followers_.bytes -= item.demand.bytes;
-  } else if (error == nullptr || error->code == ErrorCode::precondition_failed) {
-    scheduler_.on_answer(item, reply_bytes, now);
-  } else {
-    scheduler_.on_failure(item, *error, now);
+  if (item.state == Item::State::trailing) {
+    --trailing_.operations;
+    trailing_.bytes -= item.demand.bytes;
   }
+  if (error == nullptr || error->code == ErrorCode::precondition_failed || error->code == ErrorCode::aborted)
+    scheduler_.on_answer(item, reply_bytes, now);
+  else
+    scheduler_.on_failure(item, *error, now);
   if (item.demand.effect == Effect::read) return erase(item);
-  if (item.state == Item::State::running) --writes_;
   const std::uint64_t key = item.key;
   erase(item);
   --keys_.at(key).started;
-  start_followers(key, now);
+  start_trailing(key, now);
 }
 
 void OperationQueue::expire(Job& job, Stall /*stall*/, TimePoint now) {
@@ -121,12 +121,14 @@ bool OperationQueue::try_fail(Id id, const Error& error, TimePoint now) {
   const auto found = items_.find(id);
   if (found == items_.end()) return false;
   Item& item = found->second;
-  if (item.state == Item::State::in_scheduler)
+  if (item.state == Item::State::in_scheduler) {
     scheduler_.withdraw(item, now);
-  else if (item.state == Item::State::behind_key)
+  } else if (item.state == Item::State::behind_key) {
+    scheduler_.release(item, now);
     keys_.at(item.key).waiting.erase(item.position);
-  else
+  } else {
     return false;
+  }
   fail(item, error, now);
   return true;
 }

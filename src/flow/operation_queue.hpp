@@ -15,14 +15,15 @@ namespace norikv::flow {
 
 /// Implements `detail::Queue`: single operations that wait in the `Scheduler` before their timeout begins.
 ///
-/// A write whose key already has a started write is a *follower*. It can only wait for that write, in the session or in
-/// the `Combiner`, so it takes no room in a window. Followers have a limit of their own, which the keys divide equally.
+/// A write whose key already has a started write is a *trailing* write. It can only wait for that write, in the session
+/// or in the `Combiner`, so it takes no room in a window. Trailing writes have a limit of their own, which the keys
+/// divide equally.
 class OperationQueue final : private JobSource {
  public:
   using Id = detail::Queue::Id;
-  /// The writes that run at a time, without followers. More are not faster, and among thousands the client can't detect
+  /// The keys that are written at a time. More are not faster, and among thousands the client can't detect
   /// in time which ones NoriKV 0.1.0 has lost. Bulk calls may run more, because their writes are repeatable.
-  static constexpr std::size_t most_writes = 256;
+  static constexpr std::size_t most_keys = 256;
 
   OperationQueue(const ClientOptions& options, core::Session& session, Admission& admission, Scheduler& scheduler);
   OperationQueue(const OperationQueue&) = delete;
@@ -38,7 +39,7 @@ class OperationQueue final : private JobSource {
 
  private:
   struct Item : Job {
-    enum class State : std::uint8_t { in_scheduler, behind_key, running, following };
+    enum class State : std::uint8_t { in_scheduler, behind_key, running, trailing };
     Id id = 0;
     std::uint64_t key = 0;  // the hash; a collision only lets one write wait for another
     State state = State::in_scheduler;
@@ -49,7 +50,7 @@ class OperationQueue final : private JobSource {
   /// A key that has started writes.
   struct Key {
     std::size_t started = 0;
-    std::list<Item*> waiting;  // followers beyond the limit
+    std::list<Item*> waiting;  // trailing writes beyond the limit
   };
 
   // JobSource
@@ -58,8 +59,8 @@ class OperationQueue final : private JobSource {
   void expire(Job& job, Stall stall, TimePoint now) override;
 
   void run(Item& item, Duration timeout);
-  void start_followers(std::uint64_t hash, TimePoint now);
-  [[nodiscard]] bool may_follow(const Key& key, const Item& item) const;
+  void start_trailing(std::uint64_t hash, TimePoint now);
+  [[nodiscard]] bool may_trail(const Key& key, const Item& item) const;
   void fail(Item& item, Error error, TimePoint now);
   void erase(Item& item);
 
@@ -70,8 +71,7 @@ class OperationQueue final : private JobSource {
   util::Recycler memory_;
   std::pmr::unordered_map<Id, Item> items_{&memory_};
   std::pmr::unordered_map<std::uint64_t, Key> keys_{&memory_};
-  Admission::Amount followers_;  // those that have started
-  std::size_t writes_ = 0;       // those that have started and are no followers
+  Admission::Amount trailing_;  // those that have started
   std::size_t waiting_ = 0;
   Id last_id_ = 0;
 };

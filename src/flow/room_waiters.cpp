@@ -44,7 +44,7 @@ void RoomWaiters::on_submitted(std::optional<Reservations::Caller> thread) {
 }
 
 bool RoomWaiters::is_kept_out_only_by(Admission::Amount jobs) const {
-  // Without a running job, nothing is sure to end the wait for a release.
+  // After a rejection the waiter also needs an operation to end. A running job will end, but other operations may hang.
   return !empty() && (jobs.operations > 0 || admission_.has_released_since_rejection()) &&
          admission_.has_room_without(jobs, waiters_.front().operations, reservations_.total());
 }

@@ -28,8 +28,8 @@ Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, Admissi
 
 void Scheduler::add(Job& job, TimePoint now) {
   job.since_ = client_time(now);
-  Queue& queue = queue_of(job);
-  link(queue, job, false);
+  ShardQueue& queue = queue_of(job);
+  enqueue(queue, job, false);
   update(queue, now);
 }
 
@@ -38,8 +38,8 @@ void Scheduler::withdraw(Job& job, TimePoint now) {
     std::exchange(job.list_, nullptr)->erase(job.position_);
     return;
   }
-  Queue& queue = queue_of(job);
-  unlink(queue, job);
+  ShardQueue& queue = queue_of(job);
+  dequeue(queue, job);
   update(queue, now);
 }
 
@@ -47,66 +47,68 @@ void Scheduler::withdraw(Job& job, TimePoint now) {
 
 std::size_t Scheduler::start_jobs(TimePoint now) {
   if (waiting() > 0 && yields_to_waiter()) {
-    admission_.reserve(0);
-    silence_.reset(cluster_time(now));  // jobs that are not started on purpose must not expire
+    admission_.keep_for_jobs(0);
+    client_is_full_ = false;  // jobs that are not started on purpose must not expire
+    update_silence(now);
     is_due_ = false;
     return 0;
   }
   std::size_t started = 0;
-  client_is_full_ = false;
-  while (!rotation_.empty() && started < jobs_per_turn && !client_is_full_) {
-    Queue& queue = *rotation_.front();
+  client_is_full_ = totals_[0].is_refused = totals_[1].is_refused = false;
+  while (!rotation_.empty() && started < jobs_per_turn) {
+    ShardQueue& queue = *rotation_.front();
     rotation_.pop_front();
-    const Verdict verdict =
-        queue.sources.empty() || queue.paused ? Verdict::wait_for_shard : verdict_on(queue.next_job());
-    if (verdict == Verdict::start) {
+    const Choice choice = queue.sources.empty() || queue.paused ? Choice::wait_for_shard : choice_for(queue.next_job());
+    if (choice == Choice::start) {
       rotation_.push_back(&queue);
       start(queue, queue.next_job(), now);
       ++started;
-    } else if (verdict == Verdict::wait_for_shard) {
-      queue.listed = false;  // the end of one of its jobs lists it again
+    } else if (choice == Choice::wait_for_shard) {
+      queue.in_rotation = false;  // the end of one of its jobs brings it back
       if (queue.sources.empty() && queue.running == 0) queues_.erase(key_of(queue.shard, queue.effect));
     } else {
       passed_over_.push_back(&queue);
-      client_is_full_ = verdict == Verdict::wait_for_client;
+      if (choice == Choice::wait_for_client) client_is_full_ = total_of(queue.effect).is_refused = true;
     }
   }
   rotation_.insert(rotation_.begin(), passed_over_.begin(), passed_over_.end());
   passed_over_.clear();
   full_links_.clear();
 
-  // Without a reservation, a producer that follows `has_room` would take all capacity as soon as it is free.
-  admission_.reserve(client_is_full_ ? wanted_capacity() : 0);
+  // Otherwise a producer that follows `has_room` would take all capacity as soon as it is free.
+  admission_.keep_for_jobs(client_is_full_ ? wanted_capacity() : 0);
   if (!client_is_full_) waiters_woken_ = waiters_.woken();
   update_silence(now);
   is_due_ = started == jobs_per_turn;
   return started;
 }
 
-Scheduler::Verdict Scheduler::verdict_on(Job& job) {
+Scheduler::Choice Scheduler::choice_for(Job& job) {
   core::Capacity::Demand& demand = job.demand;
   const Total& total = total_of(demand.effect);
+  if (total.is_refused) return Choice::wait_for_client;  // smaller jobs must not overtake the refused one for ever
   if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_ || !job.source->may_start(job))
-    return Verdict::wait_for_others;
+    return Choice::wait_for_others;
   demand.node = leaders_.leader(demand.shard);
-  if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Verdict::wait_for_others;
+  if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Choice::wait_for_others;
   switch (capacity_.shortage(demand)) {
     case core::Capacity::Shortage::shard_window:
-      return Verdict::wait_for_shard;
+      return Choice::wait_for_shard;
     case core::Capacity::Shortage::link_window:
       full_links_.push_back(demand.node);  // smaller jobs must not overtake this one for ever
-      return Verdict::wait_for_others;
+      return Choice::wait_for_others;
     case core::Capacity::Shortage::node_slots:
-      return Verdict::wait_for_others;
+      return Choice::wait_for_others;
     case core::Capacity::Shortage::none:
       break;
   }
-  return admission_.fits(demand.bytes, demand.effect) ? Verdict::start : Verdict::wait_for_client;
+  return admission_.fits(demand.bytes, demand.effect) ? Choice::start : Choice::wait_for_client;
 }
 
-/// Whether the first waiter of `when_room` is next, and gets its room if no further job starts.
+/// Whether the first waiter of `when_room` is next, and gets its room soon if no further job starts.
 bool Scheduler::yields_to_waiter() const {
-  return waiters_woken_ == waiters_.woken() &&
+  const bool is_next = waiters_woken_ == waiters_.woken();
+  return is_next && !has_slow_shard_ &&
          waiters_.is_kept_out_only_by({running(), totals_[0].running_bytes + totals_[1].running_bytes});
 }
 
@@ -116,9 +118,9 @@ std::size_t Scheduler::wanted_capacity() const {
   return wanted;
 }
 
-void Scheduler::start(Queue& queue, Job& job, TimePoint now) {
+void Scheduler::start(ShardQueue& queue, Job& job, TimePoint now) {
   queue.last_source = job.source_id;
-  unlink(queue, job);
+  dequeue(queue, job);
   const Duration left = time_left(job, now);
   if (left <= Duration{0}) {
     const Stall stall = stall_of_expired(job, now);
@@ -126,7 +128,9 @@ void Scheduler::start(Queue& queue, Job& job, TimePoint now) {
     return job.source->expire(job, stall, now);
   }
   job.usage_ = capacity_.occupy(job.demand, client_time(now));
+  job.has_capacity_ = true;
   job.answers_before_ = answers_;
+  if (queue.running == 0) queue.progress = client_time(now);
   Total& total = total_of(queue.effect);
   ++total.running;
   total.running_bytes += job.demand.bytes;
@@ -138,8 +142,9 @@ void Scheduler::start(Queue& queue, Job& job, TimePoint now) {
 // --- 3. end ---
 
 void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
-  Queue& queue = queue_of(job);
-  capacity_.on_answer(job.demand, job.usage_, reply_bytes, client_time(now));
+  ShardQueue& queue = queue_of(job);
+  queue.progress = client_time(now);
+  if (job.has_capacity_) capacity_.on_answer(job.demand, job.usage_, reply_bytes, client_time(now));
   if (queue.silence.at(shard_time(queue, now)) >= margin_of(job.demand.timeout)) queue.recovered = client_time(now);
   queue.answers_before = ++answers_;
   queue.silence.reset(shard_time(queue, now));
@@ -149,12 +154,13 @@ void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
 }
 
 Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
-  Queue& queue = queue_of(job);
-  if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
+  ShardQueue& queue = queue_of(job);
+  if (job.has_capacity_ && error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
   const bool has_stalled =
       queue.silence.at(shard_time(queue, now)) >= job.demand.timeout - margin_of(job.demand.timeout);
-  // The other shards are also quiet once the jobs of a dead one have filled a source's read-ahead. But then they have
-  // answered during the silence of this shard, or during this job.
+  // A silence of all shards does not prove that the cluster is dead: the entries of one dead shard can fill the
+  // read-ahead of a source, which leaves the other shards without work. Then those have answered since this shard fell
+  // silent, or since this job started.
   const bool others_answer = queue.answers_before != answers_ || job.answers_before_ != answers_;
   vacate(queue, job, now);
   update(queue, now);
@@ -163,7 +169,7 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
 }
 
 void Scheduler::release(Job& job, TimePoint now) {
-  Queue& queue = queue_of(job);
+  ShardQueue& queue = queue_of(job);
   vacate(queue, job, now);
   update(queue, now);
 }
@@ -173,19 +179,24 @@ bool Scheduler::deserves_new_timeout(const Job& job) {
 }
 
 void Scheduler::requeue(Job& job, TimePoint now) {
-  Queue& queue = queue_of(job);
+  ShardQueue& queue = queue_of(job);
   job.requeued_ = true;
   vacate(queue, job, now);
-  link(queue, job, true);
+  enqueue(queue, job, true);
   queue.paused = true;
   update(queue, now);
 }
 
-void Scheduler::vacate(Queue& queue, Job& job, TimePoint now) {
+void Scheduler::return_capacity(Job& job, TimePoint now) {
+  if (!std::exchange(job.has_capacity_, false)) return;
   capacity_.release(job.demand, job.usage_, client_time(now));
-  Total& total = total_of(queue.effect);
+  Total& total = total_of(job.demand.effect);
   --total.running;
   total.running_bytes -= job.demand.bytes;
+}
+
+void Scheduler::vacate(ShardQueue& queue, Job& job, TimePoint now) {
+  return_capacity(job, now);
   --queue.running;
   queue.paused = false;
 }
@@ -208,14 +219,17 @@ void Scheduler::check(TimePoint now) {
     withdraw(job, now);
     job.source->expire(job, stall_of_expired(job, now), now);
   }
+  has_slow_shard_ = false;
   for (auto next = queues_.begin(); next != queues_.end();) {
-    Queue& queue = (next++)->second;  // `update` may erase it
+    ShardQueue& queue = (next++)->second;  // `update` may erase it
+    if (queue.running > 0 && client_time(now) - queue.progress > 2 * core::BaseLatency::longest_queueing)
+      has_slow_shard_ = true;
     queue.paused = false;
     update(queue, now);
   }
 }
 
-void Scheduler::collect_expired(Queue& queue, TimePoint now) {
+void Scheduler::collect_expired(ShardQueue& queue, TimePoint now) {
   if (std::max(silence_.at(cluster_time(now)), queue.silence.at(shard_time(queue, now))) < queue.shortest) return;
   queue.shortest = Duration::max();
   std::vector<Job*> found;
@@ -228,7 +242,7 @@ void Scheduler::collect_expired(Queue& queue, TimePoint now) {
     }
   }
   for (Job* const job : found) {
-    unlink(queue, *job);
+    dequeue(queue, *job);
     job->list_ = &expired_;
     job->position_ = expired_.insert(expired_.end(), job);
   }
@@ -243,7 +257,7 @@ Stall Scheduler::stall_of_expired(const Job& job, TimePoint now) const {
 
 // --- the queues ---
 
-Job& Scheduler::Queue::next_job() {
+Job& Scheduler::ShardQueue::next_job() {
   const auto first_after = [this](std::uint64_t source) -> Job& {
     const auto next = sources.upper_bound(source);
     return *(next == sources.end() ? sources.begin() : next)->second.front();
@@ -252,7 +266,7 @@ Job& Scheduler::Queue::next_job() {
   return job.source->may_start(job) ? job : first_after(job.source_id);
 }
 
-void Scheduler::link(Queue& queue, Job& job, bool at_front) {
+void Scheduler::enqueue(ShardQueue& queue, Job& job, bool at_front) {
   Job::List& jobs = queue.sources[job.source_id];
   job.list_ = &jobs;
   job.position_ = jobs.insert(at_front ? jobs.begin() : jobs.end(), &job);
@@ -260,7 +274,7 @@ void Scheduler::link(Queue& queue, Job& job, bool at_front) {
   ++total_of(queue.effect).waiting;
 }
 
-void Scheduler::unlink(Queue& queue, Job& job) {
+void Scheduler::dequeue(ShardQueue& queue, Job& job) {
   Job::List& jobs = *std::exchange(job.list_, nullptr);
   jobs.erase(job.position_);
   if (jobs.empty()) queue.sources.erase(job.source_id);
@@ -268,7 +282,7 @@ void Scheduler::unlink(Queue& queue, Job& job) {
 }
 
 /// Brings the stopwatches and the rotation up to date after a change of the queue, and erases it if it is empty.
-void Scheduler::update(Queue& queue, TimePoint now) {
+void Scheduler::update(ShardQueue& queue, TimePoint now) {
   update_silence(now);
   const bool has_waiting = !queue.sources.empty();
   // The time for which a shard gets no job says nothing about the shard.
@@ -279,8 +293,8 @@ void Scheduler::update(Queue& queue, TimePoint now) {
   else
     queue.silence = {};
 
-  if (has_waiting && !std::exchange(queue.listed, true)) rotation_.push_back(&queue);
-  if (!queue.listed && queue.running == 0) queues_.erase(key_of(queue.shard, queue.effect));
+  if (has_waiting && !std::exchange(queue.in_rotation, true)) rotation_.push_back(&queue);
+  if (!queue.in_rotation && queue.running == 0) queues_.erase(key_of(queue.shard, queue.effect));
   is_due_ = true;
 }
 
@@ -297,8 +311,8 @@ std::uint64_t Scheduler::key_of(std::uint32_t shard, Effect effect) {
   return std::uint64_t{shard} * 2 + static_cast<std::uint64_t>(effect);
 }
 
-Scheduler::Queue& Scheduler::queue_of(const Job& job) {
-  Queue& queue = queues_.try_emplace(key_of(job.demand.shard, job.demand.effect), &memory_).first->second;
+Scheduler::ShardQueue& Scheduler::queue_of(const Job& job) {
+  ShardQueue& queue = queues_.try_emplace(key_of(job.demand.shard, job.demand.effect), &memory_).first->second;
   queue.shard = job.demand.shard;
   queue.effect = job.demand.effect;
   return queue;

@@ -43,6 +43,8 @@ class Scheduler {
   void on_answer(Job& job, std::size_t reply_bytes, TimePoint now);
   /// A started job has failed. Returns whether that shows a stall.
   Stall on_failure(Job& job, const Error& error, TimePoint now);
+  /// A started job only waits for another one, so it needs no room in the windows. Its end must still be reported.
+  void return_capacity(Job& job, TimePoint now);
   /// A started job ends in a way that says nothing about its shard.
   void release(Job& job, TimePoint now);
   /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
@@ -66,8 +68,8 @@ class Scheduler {
 
  private:
   /// The reads or the writes of one shard.
-  struct Queue {
-    explicit Queue(std::pmr::memory_resource* memory) : sources(memory) {}
+  struct ShardQueue {
+    explicit ShardQueue(std::pmr::memory_resource* memory) : sources(memory) {}
 
     std::uint32_t shard = 0;
     core::Effect effect{};
@@ -78,8 +80,9 @@ class Scheduler {
     Silence silence;                      // runs while jobs are running or being refused
     std::uint64_t answers_before = 0;     // the number of all answers when the silence began
     TimePoint recovered{};                // when an answer last ended a long silence, on the client's stall clock
-    bool listed = false;                  // in `rotation_`
-    bool paused = false;                  // see `requeue`
+    TimePoint progress{};                 // its last answer, or the start of its first running job; on the same clock
+    bool in_rotation = false;
+    bool paused = false;  // see `requeue`
 
     [[nodiscard]] Job& next_job();
   };
@@ -89,30 +92,31 @@ class Scheduler {
     std::size_t waiting = 0;
     std::size_t running = 0;
     std::size_t running_bytes = 0;
+    bool is_refused = false;  // during `start_jobs`: one of its jobs does not fit into the client
   };
-  enum class Verdict : std::uint8_t { start, wait_for_shard, wait_for_others, wait_for_client };
+  enum class Choice : std::uint8_t { start, wait_for_shard, wait_for_others, wait_for_client };
 
-  [[nodiscard]] Verdict verdict_on(Job& job);
+  [[nodiscard]] Choice choice_for(Job& job);
   [[nodiscard]] bool yields_to_waiter() const;
   [[nodiscard]] std::size_t wanted_capacity() const;
-  void start(Queue& queue, Job& job, TimePoint now);
-  void link(Queue& queue, Job& job, bool at_front);
-  void unlink(Queue& queue, Job& job);
-  void vacate(Queue& queue, Job& job, TimePoint now);
-  void update(Queue& queue, TimePoint now);
+  void start(ShardQueue& queue, Job& job, TimePoint now);
+  void enqueue(ShardQueue& queue, Job& job, bool at_front);
+  void dequeue(ShardQueue& queue, Job& job);
+  void vacate(ShardQueue& queue, Job& job, TimePoint now);
+  void update(ShardQueue& queue, TimePoint now);
   void update_silence(TimePoint now);
-  void collect_expired(Queue& queue, TimePoint now);
+  void collect_expired(ShardQueue& queue, TimePoint now);
   [[nodiscard]] Stall stall_of_expired(const Job& job, TimePoint now) const;
 
   [[nodiscard]] static std::uint64_t key_of(std::uint32_t shard, core::Effect effect);
-  [[nodiscard]] Queue& queue_of(const Job& job);
+  [[nodiscard]] ShardQueue& queue_of(const Job& job);
   [[nodiscard]] Total& total_of(core::Effect effect) { return totals_[static_cast<std::size_t>(effect)]; }
   [[nodiscard]] std::size_t waiting() const { return totals_[0].waiting + totals_[1].waiting; }
   [[nodiscard]] std::size_t running() const { return totals_[0].running + totals_[1].running; }
   // Readings of the stall clock.
   [[nodiscard]] TimePoint client_time(TimePoint now) const { return now - clock_.stopped_for_client(now); }
   [[nodiscard]] TimePoint cluster_time(TimePoint now) const { return now - clock_.stopped_for_cluster(now); }
-  [[nodiscard]] TimePoint shard_time(const Queue& queue, TimePoint now) const {
+  [[nodiscard]] TimePoint shard_time(const ShardQueue& queue, TimePoint now) const {
     return now - clock_.stopped_for_shard(queue.shard, now);
   }
 
@@ -124,15 +128,17 @@ class Scheduler {
   const std::size_t most_running_bytes_;
 
   util::Recycler memory_;
-  std::pmr::unordered_map<std::uint64_t, Queue> queues_{&memory_};  // those that have jobs, or are listed
-  std::pmr::deque<Queue*> rotation_{&memory_};                      // those that may be able to start a job
-  Job::List expired_{&memory_};                                     // until their sources are told
-  std::array<Total, 2> totals_;                                     // by `Effect`
-  Silence silence_;                                                 // of the cluster; as that of a `Queue`
+  std::pmr::unordered_map<std::uint64_t, ShardQueue> queues_{&memory_};  // those that have jobs, or are in the rotation
+  std::pmr::deque<ShardQueue*> rotation_{&memory_};                      // those that may be able to start a job
+  Job::List expired_{&memory_};                                          // until their sources are told
+  std::array<Total, 2> totals_;                                          // by `Effect`
+  Silence silence_;                                                      // of the cluster; as that of a `ShardQueue`
   std::uint64_t answers_ = 0;
-  std::uint64_t waiters_woken_ = 0;  // `RoomWaiters::woken` when the jobs last had all the capacity that they wanted
+  // `RoomWaiters::woken` at the last `start_jobs` that lacked no capacity. If it has grown since, the jobs are next.
+  std::uint64_t waiters_woken_ = 0;
+  bool has_slow_shard_ = false;           // at the last `check`, so that running jobs may not end soon
   std::vector<std::int32_t> full_links_;  // during `start_jobs`
-  std::vector<Queue*> passed_over_;       // during `start_jobs`
+  std::vector<ShardQueue*> passed_over_;  // during `start_jobs`
   bool client_is_full_ = false;           // a job waits for `Admission`
   bool is_due_ = false;
 };

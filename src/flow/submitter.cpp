@@ -12,7 +12,9 @@ Submitter::Submitter(const WriteOptions& options, core::Session& session, Admiss
 }
 
 tl::expected<void, Admission::Full> Submitter::admit(core::Request& request) {
-  const auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, request.effect());
+  auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, request.effect());
+  if (!ticket && ticket.error() != Admission::Full::client && request.origin == Origin::bulk)
+    ticket = admission_.try_admit_without_quota(request.ticket.bytes, request.effect());
   if (!ticket) return tl::make_unexpected(ticket.error());
   request.ticket = *ticket;
   // The entries of a bulk call keep the shards' queues short by themselves, and must not turn `has_room` false.

@@ -3,6 +3,7 @@
 
 #include <norikv/blocking.hpp>
 #include <norikv/coro.hpp>
+#include <norikv/testing/proxy.hpp>
 
 #include "client/guest.hpp"
 
@@ -121,7 +122,39 @@ TEST_CASE_METHOD(Loading, "An endless source of invalid keys is read over many t
   };
   guest->remove_many(source, {.max_failures = 1000}, outcome.callback());
   CHECK(result().failed.size() == 1000);
-  CHECK(in_first_turn == 256);
+  CHECK(in_first_turn <= 256);  // fewer if the time of a step runs out; tests/flow checks the exact number
+  CHECK(in_first_turn > 0);
+}
+
+TEST_CASE_METHOD(Loading, "A plain source can report an error") {
+  const auto source = [asked = 0]() mutable -> Result<std::optional<std::string>> {
+    if (++asked < 3) return "key-" + std::to_string(asked);
+    Error error;
+    error.code = ErrorCode::data_loss;
+    return tl::make_unexpected(error);
+  };
+  guest->remove_many(source, outcome.callback());
+  const BulkResult got = result();
+  CHECK((got.succeeded == 2 && stopped(got) == "data_loss"));
+}
+
+TEST_CASE_METHOD(Loading, "A get_many over a narrow link sends each value once, although one outlasts an attempt") {
+  // Real time and sockets: the transports must report the bytes that move, and postpone their timeouts.
+  constexpr std::size_t size = 100'000;
+  REQUIRE(ended(guest.put("large", std::string(size, 'v'))) == "ok");
+  auto proxy = testing::Proxy::start(cluster.addresses()[0]).value();
+  Guest narrow{{.nodes = {proxy.address()}, .total_shards = 4, .retry = {.attempt_timeout = 500ms}}};
+  REQUIRE(ended(narrow.get("large")) == "ok");
+  const auto slow = proxy.throttle(2 * size);
+  std::optional<std::size_t> found;
+  narrow->get_many({"large", "large", "large"}, [&](const auto& results) {
+    found = std::ranges::count_if(results, [](const auto& it) { return it.has_value(); });
+  });
+  REQUIRE(narrow.loop().run_until([&] { return found.has_value(); }, 60s));
+  CHECK(found == 3);
+#ifdef __linux__  // elsewhere the kernel does not report the bytes
+  CHECK(proxy.counters().to_client < 5 * size);
+#endif
 }
 
 TEST_CASE_METHOD(Loading, "A source may answer later and from another thread, and a drain waits for it") {

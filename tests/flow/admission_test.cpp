@@ -242,6 +242,16 @@ TEST_CASE("At close all waiters are called, with or without room") {
   CHECK(waiting.failed == std::vector<std::size_t>{2, 1});
 }
 
+TEST_CASE("A job that a node's quota refuses is admitted within the client's limit") {
+  LeaderTable leaders{1};
+  leaders.set(0, 0);
+  Admission admission{{.operations = 2, .in_flight_per_node = 1, .queued_per_node = 0}, leaders, 2};
+  REQUIRE(admission.try_admit(1, 0));
+  REQUIRE_FALSE(admission.try_admit(1, 0));
+  CHECK(admission.try_admit_without_quota(1, Effect::write));
+  CHECK_FALSE(admission.try_admit_without_quota(1, Effect::write));
+}
+
 TEST_CASE("Competing threads never exceed the capacity") {
   Admission admission{limits(3, 1000), nobody, 1};
   std::atomic<int> held{0};

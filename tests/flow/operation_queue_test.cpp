@@ -95,7 +95,7 @@ TEST_CASE("A busy key takes one place, and its writes start in order") {
   queue.add({"b1", "c1"});
   CHECK(queue.started() == "a1 a2 a3 b1");
   queue.end("a2", 1ms);
-  CHECK(queue.started() == "a1 a3 b1");  // two keys divide the followers now
+  CHECK(queue.started() == "a1 a3 b1");  // two keys divide the trailing writes now
   queue.end("b1", 2ms);
   queue.end("c1", 3ms);
   queue.end("a1", 4ms);
@@ -103,11 +103,20 @@ TEST_CASE("A busy key takes one place, and its writes start in order") {
   CHECK(queue.started() == "a4 a5");
 }
 
-TEST_CASE("The followers of a busy key leave bytes to other keys") {
+TEST_CASE("The trailing writes of a busy key leave bytes to other keys") {
   Queued queue{{.bytes = 400}};
   queue.add({"a1", "a2", "a3", "a4", "a5", "a6"}, 1s, 39);
   queue.add({"b1"}, 1s, 39);
   CHECK(queue.started() == "a1 a2 a3 a4 b1");
+}
+
+TEST_CASE("In an outage all writes of a busy key end after one timeout") {
+  Queued queue;
+  queue.add({"a1", "a2", "a3", "a4"});
+  queue.end("a1", 1s, ErrorCode::deadline_exceeded);
+  queue.end("a2", 1s, ErrorCode::deadline_exceeded);
+  CHECK(queue.started().empty());
+  CHECK(queue.failed.size() == 2);
 }
 
 TEST_CASE("A queued operation can be cancelled wherever it waits, and a close fails the others") {

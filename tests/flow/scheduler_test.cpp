@@ -144,6 +144,27 @@ TEST_CASE("A waiter for the whole client is woken beside an endless bulk call, w
   CHECK(world.admission.operations() > 0);
 }
 
+TEST_CASE("A waiter for the whole client does not stop a bulk call while a job hangs") {
+  World world;
+  world.serve = [](const Seen& seen) { return seen.shard == 0 ? Service{std::nullopt} : Service{100ms}; };
+  world.start(world.order(Effect::write, 3000));
+  world.run_for(10ms);
+  world.flow.waiters().add(SIZE_MAX, std::nullopt, [](Result<void>) {});
+  world.run_for(3s);
+  CHECK(world.stored.size() > 500);
+}
+
+TEST_CASE("A bulk read goes on while a bulk write waits in a client that is full of writes") {
+  ClientOptions options = one_node();
+  options.limits.operations = 16;
+  World world{options};
+  world.serve = [](const Seen& seen) { return seen.method == wire::Method::put ? Service{std::nullopt} : Service{}; };
+  for (int i = 0; i < 16; ++i) world.submit(Effect::write, {std::to_string(i), ""}, 60s, [](const Error*) {});
+  world.start(world.order(Effect::write, 3));
+  CHECK(world.run(world.order(Effect::read, 100)));
+  CHECK(world.elapsed() < 1s);
+}
+
 TEST_CASE("A source that computes leaves the loop responsive") {
   World world;
   flow::BulkOrder order = world.order(Effect::write, 1000);

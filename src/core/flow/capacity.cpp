@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/server_assumptions.hpp"
-#include "core/transport.hpp"
 
 namespace norikv::core {
 namespace {
@@ -67,12 +66,12 @@ void Capacity::on_answer(const Demand& demand, const Usage& usage, std::size_t r
   adapt(limit.window, limit.latency, 1, usage.shard_load);
   Link& link = link_of(demand);
   adapt(link.window, link.latency[index_of(demand.effect)], usage.link_bytes, usage.link_load);
-  if (demand.effect == Effect::read) link.value_size = (link.value_size.value_or(reply_bytes) * 7 + reply_bytes) / 8;
+  if (demand.effect == Effect::read) link.value_size = (link.value_size * 7 + reply_bytes) / 8;
 }
 
+/// The window of the link stays, because the shard alone may have failed.
 void Capacity::on_timeout(const Demand& demand, const Usage& usage) {
   limit_of(demand).window.adapt(1, usage.shard_load, 0);
-  link_of(demand).window.adapt(usage.link_bytes, usage.link_load, 0);
 }
 
 void Capacity::release(const Demand& demand, const Usage& usage, TimePoint now) {
@@ -95,12 +94,13 @@ Capacity::Link& Capacity::link_of(const Demand& demand) {
 
 /// A write crosses the link twice, because it is read back.
 std::size_t Capacity::Link::bytes_of(const Demand& demand) const {
-  if (demand.effect == Effect::write) return framing_bytes + 2 * demand.bytes;
-  return value_size ? framing_bytes + demand.bytes + *value_size : initial_bytes / 4;
+  return framing_bytes + demand.bytes + (demand.effect == Effect::write ? demand.bytes : value_size);
 }
 
 bool Capacity::Link::is_overdue(TimePoint now) const {
-  const double windows = std::max(static_cast<double>(window.load()) / std::max(window.limit(), 1.0), 1.0);
+  // The limit can be far below the size of one operation, and then says nothing about its duration.
+  const double windows =
+      std::max(static_cast<double>(window.load()) / std::max(window.limit(), double{initial_bytes}), 1.0);
   return window.load() > 0 && now - progress > 2 * windows * acceptable;
 }
 

@@ -11,6 +11,7 @@
 
 #include "core/flow/window.hpp"
 #include "core/operations/status_policy.hpp"
+#include "core/transport.hpp"
 
 namespace norikv::core {
 
@@ -71,8 +72,7 @@ class Capacity {
  private:
   /// TCP's initial window (RFC 6928), in operations.
   static constexpr std::size_t initial_operations = 10;
-  /// The largest entry of NoriKV 0.1.0. Until the first reply shows the size of values, a read counts as a quarter of
-  /// it.
+  /// The largest entry of NoriKV 0.1.0. A read counts as a quarter of it, until replies show the size of values.
   static constexpr std::size_t initial_bytes = std::size_t{128} * 1024;
 
   struct Limit {
@@ -86,12 +86,12 @@ class Capacity {
   };
   struct Link {
     Window window{initial_bytes};
-    std::array<BaseLatency, 2> latency{};   // by `Effect`
-    std::array<std::size_t, 2> running{};   // by `Effect`
-    std::optional<std::size_t> value_size;  // a moving average over the replies to reads
-    std::uint64_t epoch = 0;                // counts how often the window was cleared
-    TimePoint progress{};                   // when an operation last ended, or started on the empty link
-    Duration acceptable{};                  // the acceptable latency of the last operation that has started
+    std::array<BaseLatency, 2> latency{};                        // by `Effect`
+    std::array<std::size_t, 2> running{};                        // by `Effect`
+    std::size_t value_size = initial_bytes / 4 - framing_bytes;  // a moving average over the replies to reads
+    std::uint64_t epoch = 0;                                     // counts how often the window was cleared
+    TimePoint progress{};   // when an operation last ended, or started on the empty link
+    Duration acceptable{};  // the acceptable latency of the last operation that has started
 
     [[nodiscard]] std::size_t bytes_of(const Demand& demand) const;
     [[nodiscard]] bool is_overdue(TimePoint now) const;

@@ -58,11 +58,11 @@ class BaseLatency {
     return std::min(2 * base + std::min(timeout / 10, longest_queueing), base / 2 + timeout / 2);
   }
 
- private:
   /// About three commits of NoriKV 0.1.0, which keeps a shard busy. It is half of the default `attempt_timeout`, so
   /// other operations that wait in the same queue are not repeated.
   static constexpr Duration longest_queueing = std::chrono::milliseconds{500};
 
+ private:
   std::optional<Duration> base_;
 };
 

@@ -26,7 +26,8 @@ bool Confirmer::is_reliable(std::optional<std::size_t> leader) const {
 
 std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional<std::size_t> leader,
                                            std::uint32_t contention, TimePoint now) const {
-  // The same for the winner, which would otherwise compete for every commit until the others have no round left.
+  // The client that has won the last conflict backs off as far as the losers. Otherwise it would compete for every
+  // commit, until the other clients have no round left.
   if (request.origin == Request::Origin::group && contention > 0) contention = most_commits_for_a_group;
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
   if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))

@@ -71,7 +71,8 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   const std::uint32_t lane = request_.place().lane;
   // A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown.
   const Duration left = request_.deadline - context.now;
-  const bool has_waited = left < context.now - request_.submitted;
+  // That can't be predicted for a write whose timeout does not run while a slow link carries it.
+  const bool has_waited = !request_.clock_stopped && left < context.now - request_.submitted;
   if (has_waited && !may_be_applied() && context.pipeline.is_too_late(lane, left)) return {request_.deadline};
 
   // The write requests of a shard are sent an interval apart. A write that has spent its interval on reading the key
