@@ -369,7 +369,7 @@ constexpr Mutation all[] = {
        if (answer.reply.sent == Sent::not_sent && answer.operation.shard != 0) answer.reply.sent = Sent::refused_unprocessed;
      }},
     {"an error does not say that its shard drops writes", "dropped writes",
-     [](Error& error) { error.message.clear(); }},
+     [](Error& error) { error.cause = ErrorCause::none; }},
     {"a shard is said to drop writes after three losses that were not in a row", "dropped writes",
      [](core::Completion&, Mutant& mutant) {
        std::ptrdiff_t losses = 0;

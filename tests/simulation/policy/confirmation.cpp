@@ -269,8 +269,7 @@ std::ptrdiff_t Policy::unseen_writes(std::uint32_t shard) const {
 }
 
 void Policy::check_dropped(const OperationRecord& operation) const {
-  const std::string& message = operation.error->message;
-  const bool says = message.find(" times, never stored") != std::string::npos;
+  const bool says = operation.error->cause == ErrorCause::writes_dropped;
   const auto stored = last_stored_.find(operation.shard);
   const bool in_a_row = stored == last_stored_.end() || stored->second < operation.begin;
   if (!says && in_a_row && operation.losses() >= many_losses)
