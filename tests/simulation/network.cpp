@@ -65,7 +65,7 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
   // The deadline may expire first on either the client or the server.
   if (dice_.chance(0.3)) server_call.deadline -= dice_.up_to(2ms);
   server_call.answer = [this, id](core::Reply reply) { answered(id, std::move(reply)); };
-  agenda_.at(call.deadline, [this, id] { end(id, deadline_exceeded, "Deadline Exceeded"); });
+  agenda_.at(call.deadline, [this, id] { time_out(id); });
 
   Link& link = links_[node];
   if (!servers_.running(node)) return end_later(id, latency(), unavailable, "connection refused", Sent::not_sent);
@@ -93,8 +93,11 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
       end_later(id, latency() + dice_.up_to(200ms), unavailable, "connection reset");
     }
   }
-  agenda_.after(latency(), [this, id, node] { deliver(node, [this, id] { arrive(id); }); });
+  agenda_.after(transfer(link.out, server_call.bytes.size()) + latency(),
+                [this, id, node] { deliver(node, [this, id] { arrive(id); }); });
 }
+
+void Network::time_out(core::CallId id) { end(id, deadline_exceeded, "Deadline Exceeded"); }
 
 // Traffic on a cut link waits until the link is healed.
 void Network::deliver(std::size_t node, Step step) {
@@ -119,7 +122,8 @@ void Network::answered(core::CallId id, core::Reply reply) {
   if (flight.reply_breaks) return end_later(id, latency(), unavailable, "connection reset");
   if (flight.replacement) reply = *flight.replacement;
   reply.id = id;
-  agenda_.after(latency(), [this, id, node = flight.node, reply = std::move(reply)]() mutable {
+  const Duration delay = transfer(links_[flight.node].in, reply.body ? reply.body->size() : 0) + latency();
+  agenda_.after(delay, [this, id, node = flight.node, reply = std::move(reply)]() mutable {
     deliver(node, [this, id, reply = std::move(reply)]() mutable { end(id, std::move(reply)); });
   });
 }
@@ -271,6 +275,26 @@ void Network::cancel(core::WatchId id) {
 
 // -- Links -----------------------------------------------------------------------------------------------------------
 
+Duration Network::transfer(Direction& direction, std::size_t bytes) {
+  if (scenario_.bytes_per_second == 0) return 0s;
+  bytes += core::framing_bytes / 2;
+  direction.bytes += bytes;
+  direction.free = std::max(direction.free, agenda_.now()) + Duration{1s} * static_cast<Duration::rep>(bytes) /
+                                                                 static_cast<Duration::rep>(scenario_.bytes_per_second);
+  return direction.free - agenda_.now();
+}
+
+std::uint64_t Network::carried(const Direction& direction) const {
+  const Duration backlog = std::max(direction.free, agenda_.now()) - agenda_.now();
+  return direction.bytes -
+         static_cast<std::uint64_t>(backlog * static_cast<Duration::rep>(scenario_.bytes_per_second) / 1s);
+}
+
+core::LinkTraffic Network::traffic(std::size_t node) const {
+  const Link& link = links_[node];
+  return {carried(link.in), carried(link.out), link.out.free > agenda_.now()};
+}
+
 void Network::cut(std::size_t node) {
   trace_("client {}: nothing gets through to node {}", client_, node);
   links_[node].cut = true;
@@ -286,6 +310,7 @@ void Network::reset(std::size_t node) {
   trace_("client {}: connections to node {} break", client_, node);
   links_[node].connected = false;
   links_[node].waiting.clear();
+  links_[node].out = links_[node].in = {};
   std::vector<core::CallId> ids;
   for (const auto& [id, flight] : flights_) {
     if (flight.node == node) ids.push_back(id);

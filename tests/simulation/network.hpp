@@ -37,6 +37,11 @@ class Network {
   void watch(core::WatchId id, std::size_t node, const std::string& token);
   void cancel(core::CallId id);
   void cancel(core::WatchId id);
+  /// Ends a call before the deadline that its server was told.
+  void time_out(core::CallId id);
+  [[nodiscard]] bool is_open(core::CallId id) const { return flights_.contains(id); }
+  /// The byte counters of a link; all zero unless its bandwidth is limited.
+  [[nodiscard]] core::LinkTraffic traffic(std::size_t node) const;
 
   // Faults of the connections to one node.
   void cut(std::size_t node);    ///< Holds back all traffic.
@@ -73,12 +78,21 @@ class Network {
     TimePoint last_arrival{};
     wire::View last;
   };
+  /// One direction of a link. It carries requests or replies one after another, also those of abandoned calls.
+  struct Direction {
+    std::uint64_t bytes = 0;  ///< Carried, or still waiting.
+    TimePoint free{};         ///< When all of them will have been carried.
+  };
   struct Link {
+    Direction out, in;
     bool cut = false;
     bool connected = false;
     std::vector<Step> waiting;  ///< What arrives when the link is healed.
   };
 
+  /// Returns the time until a message that is sent now has been carried.
+  [[nodiscard]] Duration transfer(Direction& direction, std::size_t bytes);
+  [[nodiscard]] std::uint64_t carried(const Direction& direction) const;
   void deliver(std::size_t node, Step step);
   void arrive(core::CallId id);
   void answered(core::CallId id, core::Reply reply);

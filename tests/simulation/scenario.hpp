@@ -94,10 +94,11 @@ struct Scenario {
   TokenBehaviour tokens;  ///< In use if the options have a source.
   std::size_t clients = 1;
   std::size_t keys = 4;
-  Duration latency{0};  ///< Minimum one-way network latency.
-  Duration jitter{0};   ///< Maximum additional random latency.
-  Duration think{0};    ///< Mean pause between user actions.
-  Duration chaos{0};    ///< How long faults happen.
+  Duration latency{0};               ///< Minimum one-way network latency.
+  Duration jitter{0};                ///< Maximum additional random latency.
+  std::size_t bytes_per_second = 0;  ///< Of each direction of each link; 0 = unlimited.
+  Duration think{0};                 ///< Mean pause between user actions.
+  Duration chaos{0};                 ///< How long faults happen.
   Duration typical_timeout{0};
   std::uint32_t translated = 0;  ///< Bit mask of the nodes that `address_translator` resolves.
   bool conditions = true;        ///< Whether users write with preconditions.
