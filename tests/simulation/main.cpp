@@ -1,6 +1,8 @@
 #include <cstdint>
 #include <cstdio>
 #include <mutex>
+#include <utility>
+#include <vector>
 
 #include "simulation/program.hpp"
 #include "simulation/world.hpp"
@@ -16,17 +18,36 @@ struct Arguments {
   std::uint64_t seed = 0;  // run only this seed
   std::uint64_t jobs = processors();
   bool trace = false;
+  bool session = false, flow = false;  // the scenarios to run
 };
 
-int run_one(std::uint64_t seed, bool trace) {
-  const Report report = run_seed(seed, trace ? Tracing::on : Tracing::off);
+/// The reports of a seed's scenarios, each with the option that selects it.
+using Reports = std::vector<std::pair<const char*, Report>>;
+
+Reports run_scenarios(std::uint64_t seed, const Arguments& arguments, Tracing tracing) {
+  Reports reports;
+  if (arguments.session) reports.emplace_back("--session", run_seed(seed, tracing));
+  if (arguments.flow) reports.emplace_back("--flow", run_flow_seed(seed, tracing));
+  return reports;
+}
+
+void print(std::uint64_t seed, const Report& report) {
   std::fputs(report.trace.c_str(), stdout);
   std::printf("seed %llu: %s\n%zu operations, %zu succeeded, %zu requests, %llu steps\n",
               static_cast<unsigned long long>(seed), report.scenario.c_str(), report.operations, report.succeeded,
               report.requests, static_cast<unsigned long long>(report.steps));
   if (report.violation) std::printf("%s\n", report.violation->describe().c_str());
-  std::printf("%d passed, %d failed\n", report.violation ? 0 : 1, report.violation ? 1 : 0);
-  return report.violation ? 1 : 0;
+}
+
+int run_one(const Arguments& arguments) {
+  int failed = 0;
+  for (const auto& [option, report] :
+       run_scenarios(arguments.seed, arguments, arguments.trace ? Tracing::on : Tracing::off)) {
+    print(arguments.seed, report);
+    if (report.violation) failed = 1;
+  }
+  std::printf("%d passed, %d failed\n", 1 - failed, failed);
+  return failed;
 }
 
 class Runner {
@@ -35,7 +56,7 @@ class Runner {
 
   int run() {
     on_threads(arguments_.jobs, arguments_.first, arguments_.first + arguments_.seeds,
-               [this](std::uint64_t seed) { record(seed, run_seed(seed)); });
+               [this](std::uint64_t seed) { record(seed, run_scenarios(seed, arguments_, Tracing::off)); });
     std::printf("%llu operations, %llu succeeded, %llu requests\n", static_cast<unsigned long long>(operations_),
                 static_cast<unsigned long long>(succeeded_), static_cast<unsigned long long>(requests_));
     std::printf("%llu passed, %llu failed\n", static_cast<unsigned long long>(arguments_.seeds - failed_),
@@ -44,16 +65,20 @@ class Runner {
   }
 
  private:
-  void record(std::uint64_t seed, const Report& report) {
+  void record(std::uint64_t seed, const Reports& reports) {
     const std::lock_guard lock{mutex_};
-    operations_ += report.operations;
-    succeeded_ += report.succeeded;
-    requests_ += report.requests;
-    if (report.violation && ++failed_ <= 20) {
-      std::printf("seed %llu FAILED (%s)\n  %s\n  replay: ./dev simulate --seed %llu --trace\n",
+    bool has_failed = false;
+    for (const auto& [option, report] : reports) {
+      operations_ += report.operations;
+      succeeded_ += report.succeeded;
+      requests_ += report.requests;
+      has_failed = has_failed || report.violation;
+      if (!report.violation || failed_ >= 20) continue;
+      std::printf("seed %llu FAILED (%s)\n  %s\n  replay: ./dev simulate --seed %llu %s --trace\n",
                   static_cast<unsigned long long>(seed), report.scenario.c_str(), report.violation->describe().c_str(),
-                  static_cast<unsigned long long>(seed));
+                  static_cast<unsigned long long>(seed), option);
     }
+    if (has_failed) ++failed_;
     const std::uint64_t step = std::max<std::uint64_t>(1, arguments_.seeds / 10);
     if (++done_ % step == 0)
       std::printf("%llu of %llu seeds\n", static_cast<unsigned long long>(done_),
@@ -70,15 +95,18 @@ class Runner {
 
 int main(int count, char** words) {
   Arguments arguments;
-  if (!read_arguments(count, words,
-                      {{"--seeds", &arguments.seeds},
-                       {"--first", &arguments.first},
-                       {"--seed", &arguments.seed},
-                       {"--jobs", &arguments.jobs}},
-                      {{"--trace", &arguments.trace}})) {
-    std::fputs("usage: simulate [--seeds N] [--first SEED] [--jobs N] | --seed SEED [--trace]\n", stderr);
+  if (!read_arguments(
+          count, words,
+          {{"--seeds", &arguments.seeds},
+           {"--first", &arguments.first},
+           {"--seed", &arguments.seed},
+           {"--jobs", &arguments.jobs}},
+          {{"--trace", &arguments.trace}, {"--session", &arguments.session}, {"--flow", &arguments.flow}})) {
+    std::fputs("usage: simulate [--session | --flow] [--seeds N] [--first SEED] [--jobs N] | --seed SEED [--trace]\n",
+               stderr);
     return 2;
   }
-  if (arguments.seed != 0) return run_one(arguments.seed, arguments.trace);
+  if (!arguments.session && !arguments.flow) arguments.session = arguments.flow = true;
+  if (arguments.seed != 0) return run_one(arguments);
   return Runner{arguments}.run();
 }

@@ -1,8 +1,9 @@
 # A library of its own, so that no unit of compilation mixes these checks with code that knows the client's state.
 guarantees = static_library('guarantees', 'guarantees/effects.cpp', 'guarantees/failed_writes.cpp',
-  'guarantees/guarantees.cpp', 'guarantees/history.cpp', 'guarantees/limits.cpp', 'guarantees/linearizability.cpp',
-  'guarantees/results.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp', 'guarantees/topology_events.cpp',
-  'guarantees/warnings.cpp', include_directories: tests_include, build_by_default: false,
+  'guarantees/flow_guarantees.cpp', 'guarantees/guarantees.cpp', 'guarantees/history.cpp', 'guarantees/limits.cpp',
+  'guarantees/linearizability.cpp', 'guarantees/results.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp',
+  'guarantees/topology_events.cpp', 'guarantees/warnings.cpp', include_directories: tests_include,
+  build_by_default: false,
   cpp_args: ['-include', meson.current_source_dir() / 'guarantees/no_client_state.hpp'],
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
@@ -15,7 +16,13 @@ simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.c
   'policy/tokens.cpp', include_directories: tests_include, build_by_default: false,
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
-simulation_dep = declare_dependency(link_with: [simulation, guarantees],
+
+# The flow scenario.
+flow_simulation = static_library('flow_simulation', 'flow/host.cpp', 'flow/mutations.cpp', 'flow/scenario.cpp',
+  'flow/users.cpp', 'flow/world.cpp', include_directories: tests_include, build_by_default: false,
+  override_options: ['optimization=g', 'unity_size=36'],
+  dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
+simulation_dep = declare_dependency(link_with: [flow_simulation, simulation, guarantees],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
 
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,

@@ -46,6 +46,20 @@ TEST_CASE("With profile electing no seed violates a guarantee or a policy") {
   run_seeds([](const Scenario& scenario) { return scenario.cluster.profile == Profile::electing; });
 }
 
+TEST_CASE("No flow scenario violates a guarantee, and most of their operations succeed") {
+  std::size_t operations = 0;
+  std::size_t succeeded = 0;
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+    const Report report = run_flow_seed(seed);
+    operations += report.operations;
+    succeeded += report.succeeded;
+    if (report.violation)
+      FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --flow --trace");
+  }
+  CHECK(succeeded > operations / 3);
+  CHECK(succeeded < operations);
+}
+
 TEST_CASE("A seed replays exactly") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     INFO("seed " << seed);
@@ -53,6 +67,7 @@ TEST_CASE("A seed replays exactly") {
     CHECK(first.trace == run_seed(seed, Tracing::on).trace);
     CHECK(first.steps == run_seed(seed).steps);
     CHECK(first.trace != run_seed(seed + 1, Tracing::on).trace);
+    CHECK(run_flow_seed(seed, Tracing::on).trace == run_flow_seed(seed, Tracing::on).trace);
   }
 }
 

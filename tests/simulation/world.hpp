@@ -20,9 +20,13 @@ struct Report {
 
 enum class Tracing : std::uint8_t { off, on };
 struct Mutation;
+struct FlowMutation;
 
 /// One simulated run of a cluster and its clients, from one seed: users and faults, then recovery, then the close, and
 /// every check. The same seed gives the same run. With a mutation all clients have its defect. [any thread]
 [[nodiscard]] Report run_seed(std::uint64_t seed, Tracing tracing = Tracing::off, const Mutation* mutation = nullptr);
+/// The seed's second, independent run: bulk calls, combined writes and producers, through `flow::Flow`. [any thread]
+[[nodiscard]] Report run_flow_seed(std::uint64_t seed, Tracing tracing = Tracing::off,
+                                   const FlowMutation* mutation = nullptr);
 
 }  // namespace norikv::simulation

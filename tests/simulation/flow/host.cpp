@@ -1,0 +1,238 @@
+#include "simulation/flow/host.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <norikv/routing.hpp>
+
+#include "flow/errors.hpp"
+#include "simulation/codec.hpp"
+#include "util/text.hpp"
+
+namespace norikv::simulation {
+
+FlowHost::FlowHost(const FlowScenario& scenario, Agenda& agenda, Trace& trace, Servers& servers,
+                   FlowGuarantees& guarantees, const FlowMutation* mutation)
+    : scenario_(scenario),
+      agenda_(agenda),
+      trace_(trace),
+      guarantees_(guarantees),
+      mutation_(mutation),
+      network_(scenario, 0, agenda, trace, servers, *this),
+      session_(scenario.options, scenario.seed),
+      admission_(scenario.options.limits, session_.leader_table(), scenario.options.nodes.size()),
+      flow_(
+          scenario.options, session_, admission_, [&agenda] { return agenda.now(); },
+          [this](const std::string& node) { return mutated(network_.traffic(node_of_address(node).value())); }) {
+  post([this] { session_.start(agenda_.now()); });
+}
+
+// --- what users call ---
+
+core::Request FlowHost::request_of(std::uint64_t number, const std::string& value) {
+  const Asked& asked = guarantees_.asked()[number];
+  core::Request request;
+  request.id = core::OpId{next_id_++};
+  request.shard = shard_of(asked.key, scenario_.options.total_shards);
+  request.key = key_hash(asked.key);
+  request.ticket.bytes = asked.key.size() + value.size();
+  request.trace = std::make_shared<const TraceContext>(TraceContext{trace_of(number), {}});
+  request.may_apply_twice = asked.repeatable && asked.kind != OperationKind::get;
+  request.ordered_by_key = asked.bulk && asked.kind != OperationKind::get;
+  request.method = wire::Method::put;
+  std::string payload;
+  if (asked.kind == OperationKind::get) {
+    request.method = wire::Method::get;
+    payload = wire::encode_get(asked.key);
+  } else if (asked.kind == OperationKind::remove) {
+    request.method = wire::Method::remove;
+    payload = wire::encode(wire::RemoveRequest{asked.key, {}, {}});
+  } else if (asked.kind == OperationKind::put) {
+    payload = wire::encode(wire::PutRequest{asked.key, value, 0, {}, {}});
+  } else {
+    request.conditional = core::Conditional{core::Conditional::Kind::update, asked.key, {}};
+    request.conditional->max_rounds = UpdateOptions{}.max_rounds;
+  }
+  request.payload = std::make_shared<const std::string>(std::move(payload));
+  return request;
+}
+
+std::uint64_t FlowHost::submit(std::uint64_t number, const std::string& value, Duration timeout,
+                               core::Callback callback, UpdateFunction update) {
+  core::Request request = request_of(number, value);
+  const auto id = static_cast<std::uint64_t>(request.id);
+  request.submitted = agenda_.now();
+  request.deadline = agenda_.now() + timeout;
+  if (request.conditional) request.conditional->update = std::move(update);
+  if (const auto admitted = flow_.submitter().admit(request); admitted)
+    flow_.submitter().submit(mutated(std::move(request)), std::move(callback), agenda_.now());
+  else
+    session_.refuse(std::move(callback), flow::error_of(admitted.error()), request.kind(), agenda_.now());
+  return id;
+}
+
+flow::BulkOrder FlowHost::order_of(std::uint64_t first) {
+  flow::BulkOrder order;
+  order.id = next_id_++;
+  order.kind = guarantees_.asked()[first].kind;
+  order.effect = order.kind == OperationKind::get ? core::Effect::read : core::Effect::write;
+  order.repeatable = guarantees_.asked()[first].repeatable;
+  order.timeout = scenario_.options.timeout;
+  order.check = [this](const KeyValue& entry) -> Result<std::uint32_t> {
+    if (entry.second == "invalid") return tl::make_unexpected(flow::error_of(ErrorCode::invalid_argument, "invalid"));
+    return shard_of(entry.first, scenario_.options.total_shards);
+  };
+  order.encode = [this, first](const KeyValue& entry, std::uint64_t index) {
+    return request_of(first + index, entry.second);
+  };
+  return order;
+}
+
+void FlowHost::start(flow::BulkOrder order) {
+  for (const KeyValue& entry : order.entries) order.admitted_bytes += entry.first.size() + entry.second.size();
+  if (!admission_.try_admit_bulk(order.effect, order.admitted_bytes))
+    order.refusal = flow::error_of(flow::Admission::Full::client);
+  order.callback = [this, callback = std::move(order.callback)](BulkResult result) mutable {
+    callback(mutated(std::move(result)));
+  };
+  flow_.bulks().add(mutated(std::move(order)), agenda_.now());
+}
+
+void FlowHost::close(Duration grace) {
+  trace_("the client is closed, with a grace of {}", util::to_text(grace));
+  flow_.close(grace, agenda_.now());
+}
+
+void FlowHost::check_released() {
+  const core::Session::Held held = session_.held();
+  if (network_.open() > 0) guarantees_.fail("left-open", "calls or streams are left after the close");
+  if (!session_.closed() || flow_.busy() || held.operations + held.calls + held.searches + held.timers > 0 ||
+      admission_.operations() + admission_.bytes() > 0)
+    throw Violation{Violation::Kind::policy, "left-behind", "the client holds something after the close"};
+}
+
+// --- the loop ---
+
+void FlowHost::on_reply(core::Reply reply) {
+  guarantees_.on_reply(reply);
+  post([this, reply = std::move(reply)]() mutable {
+    trace_("call {} is answered: status {} {}", number(reply.id), reply.status, reply.message);
+    session_.on_reply(std::move(reply), agenda_.now());
+  });
+}
+
+void FlowHost::on_view(core::WatchId id, wire::View view) {
+  post([this, id, view = std::move(view)] { session_.on_view(id, view, agenda_.now()); });
+}
+
+void FlowHost::on_stream_end(core::StreamEnd end) {
+  post([this, end = std::move(end)] { session_.on_stream_end(end, agenda_.now()); });
+}
+
+void FlowHost::post(Step step) {
+  inbox_.push_back(std::move(step));
+  wake(agenda_.now());
+}
+
+void FlowHost::pause(Duration time) {
+  trace_("the client pauses for {}", util::to_text(time));
+  paused_until_ = std::max(paused_until_, agenda_.now() + time);
+}
+
+void FlowHost::compute(Duration time) {
+  for (const TimePoint end = agenda_.now() + time; agenda_.advance(end);) continue;
+}
+
+void FlowHost::wake(TimePoint at) {
+  at = std::max(at, agenda_.now());
+  if (in_turn_ || (turn_at_ && *turn_at_ <= at)) return;
+  turn_at_ = at;
+  agenda_.at(at, [this, at] {
+    if (turn_at_ != at) return;
+    turn_at_.reset();
+    agenda_.now() < paused_until_ ? wake(paused_until_) : turn();
+  });
+}
+
+// Replies are read before timers fire, which `loop::CatchUp` ensures on a real loop.
+void FlowHost::turn() {
+  in_turn_ = true;
+  for (const Step& step : std::exchange(inbox_, {})) step();
+  const TimePoint timers_fired = agenda_.now();
+  flow_.advance_to(timers_fired);
+  for (const core::CallId id : std::exchange(overdue_, {})) time_out(id);
+  carry_out();
+  auto& deliveries = session_.deliveries();
+  for (std::size_t count = 0; count < scenario_.options.limits.callbacks_per_turn && !deliveries.empty(); ++count) {
+    core::Delivery delivery = std::move(deliveries.front());
+    deliveries.pop_front();
+    deliver(std::move(delivery));
+  }
+  flow_.run(agenda_.now());
+  carry_out();
+  if (flow_.needs_stall_clock()) session_.start_stall_clock(agenda_.now());
+  in_turn_ = false;
+  if (flow_.is_due() || !inbox_.empty() || !overdue_.empty() || agenda_.now() != timers_fired)
+    return wake(agenda_.now());
+  guarantees_.on_idle();
+  if (const std::optional<TimePoint> next = flow_.next_deadline()) wake(*next);
+}
+
+void FlowHost::deliver(core::Delivery delivery) {
+  if (auto* const completion = std::get_if<core::Completion>(&delivery)) {
+    if (completion->ticket) flow_.submitter().release(*completion->ticket);
+    flow_.waiters().wake();
+    core::invoke_callback(completion->callback, mutated(std::move(completion->outcome)));
+  } else if (auto* const decide = std::get_if<core::Decide>(&delivery)) {
+    flow_.submitter().decide(*decide, {[](core::Decide& it) -> Result<Change> { return it.update(it.found); }, {}});
+  } else if (auto* const ready = std::get_if<core::ReadyResult>(&delivery)) {
+    ready->callback(std::move(ready->result));
+  } else if (auto* const deferred = std::get_if<core::Deferred>(&delivery)) {
+    deferred->task();
+  }
+}
+
+void FlowHost::carry_out() {
+  for (core::Action& action : session_.take_actions()) {
+    if (auto* const call = std::get_if<core::Call>(&action)) send(std::move(*call));
+    if (const auto* watch = std::get_if<core::StartWatch>(&action))
+      network_.watch(watch->id, node_of_address(watch->address).value(), {});
+    if (const auto* given_up = std::get_if<core::CancelCall>(&action)) network_.cancel(given_up->id);
+    if (const auto* ended = std::get_if<core::CancelWatch>(&action)) network_.cancel(ended->id);
+  }
+}
+
+// --- calls ---
+
+void FlowHost::send(core::Call call) {
+  const std::size_t node = node_of_address(call.address).value();
+  if (trace_.on()) {
+    const std::optional<std::uint64_t> operation = traced_in(call.metadata);
+    trace_("call {} to node {}: {} {}", number(call.id), node, wire::path(call.method),
+           operation ? fmt::format("for operation {}", *operation) : "as a probe");
+  }
+  call.deadline = std::min(call.deadline + (agenda_.now() - call.decided), call.latest);
+  time_out_at(call.id, call.deadline);
+  call.deadline = call.server_deadline();
+  std::shared_ptr<ServerRecord> record = guarantees_.on_call(call);
+  network_.start(std::move(call), node, std::move(record));
+  if (network_.calls_to(node) > scenario_.options.limits.in_flight_per_node)
+    guarantees_.fail("limit", "too many requests are in flight to " + address_of_node(node));
+}
+
+void FlowHost::time_out_at(core::CallId id, TimePoint deadline) {
+  agenda_.at(deadline, [this, id] {
+    if (!network_.is_open(id)) return;
+    overdue_.push_back(id);
+    wake(agenda_.now());
+  });
+}
+
+void FlowHost::time_out(core::CallId id) {
+  if (!network_.is_open(id)) return;
+  const std::optional<TimePoint> later = mutated(session_.postpone_timeout(id, agenda_.now()));
+  later ? time_out_at(id, *later) : network_.time_out(id);
+}
+
+}  // namespace norikv::simulation

@@ -1,0 +1,88 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "flow/flow.hpp"
+#include "simulation/flow/mutation.hpp"
+#include "simulation/guarantees/flow_guarantees.hpp"
+#include "simulation/network.hpp"
+
+namespace norikv::simulation {
+
+/// One client with its `flow::Flow`, which it drives as `ClientCore` does. Users may use it only inside a step that
+/// they have given to `post`, and inside callbacks.
+class FlowHost final : private NetworkSink {
+ public:
+  FlowHost(const FlowScenario& scenario, Agenda& agenda, Trace& trace, Servers& servers, FlowGuarantees& guarantees,
+           const FlowMutation* mutation);
+  FlowHost(const FlowHost&) = delete;
+  FlowHost& operator=(const FlowHost&) = delete;
+
+  /// Runs the step in the next turn.
+  void post(Step step);
+  /// The process does not run for this time.
+  void pause(Duration time);
+  /// User code keeps the loop's thread for this time, while the servers and the network continue.
+  void compute(Duration time);
+
+  /// Starts the operation with this number in `FlowGuarantees`, and returns its id for `Flow::cancel`.
+  std::uint64_t submit(std::uint64_t number, const std::string& value, Duration timeout, core::Callback callback,
+                       UpdateFunction update = {});
+  /// A bulk call whose entries have the numbers from `first` on. The user adds the source and the callback.
+  [[nodiscard]] flow::BulkOrder order_of(std::uint64_t first);
+  void start(flow::BulkOrder order);
+  void close(Duration grace);
+
+  /// For the end of a run.
+  void check_released();
+  [[nodiscard]] bool closing() const { return session_.is_closing(); }
+  [[nodiscard]] bool has_room() const { return admission_.has_room(); }
+  [[nodiscard]] flow::Flow& flow() { return flow_; }
+  [[nodiscard]] Network& network() { return network_; }
+
+ private:
+  // NetworkSink
+  void on_reply(core::Reply reply) override;
+  void on_view(core::WatchId id, wire::View view) override;
+  void on_stream_end(core::StreamEnd end) override;
+
+  [[nodiscard]] core::Request request_of(std::uint64_t number, const std::string& value);
+  void wake(TimePoint at);
+  void turn();
+  void deliver(core::Delivery delivery);
+  void carry_out();
+  void send(core::Call call);
+  void time_out_at(core::CallId id, TimePoint deadline);
+  void time_out(core::CallId id);
+  template <class What>
+  What mutated(What what) const {
+    const auto* const change = mutation_ == nullptr ? nullptr : std::get_if<void (*)(What&)>(&mutation_->change);
+    if (change != nullptr) (*change)(what);
+    return what;
+  }
+
+  const FlowScenario& scenario_;
+  Agenda& agenda_;
+  Trace& trace_;
+  FlowGuarantees& guarantees_;
+  const FlowMutation* mutation_;
+  Network network_;
+  core::Session session_;
+  flow::Admission admission_;
+  flow::Flow flow_;
+
+  std::deque<Step> inbox_;
+  std::vector<core::CallId> overdue_;
+  std::optional<TimePoint> turn_at_;
+  TimePoint paused_until_{};
+  bool in_turn_ = false;
+  std::uint64_t next_id_ = 1;
+};
+
+}  // namespace norikv::simulation

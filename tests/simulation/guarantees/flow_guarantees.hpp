@@ -1,0 +1,121 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <norikv/bulk.hpp>
+
+#include "core/transport.hpp"
+#include "simulation/agenda.hpp"
+#include "simulation/flow/scenario.hpp"
+#include "simulation/guarantees/observed.hpp"
+#include "simulation/violation.hpp"
+
+namespace norikv::simulation {
+
+/// The operations that have made a value: a put, if any, and the updates after it. Empty for a missing key.
+using Authors = std::vector<std::uint64_t>;
+/// A value lists the numbers of its authors, each followed by a comma. Dots may follow, to make it large.
+[[nodiscard]] Authors authors_of(std::string_view value);
+
+/// The error of a source that fails. No server of a healthy cluster causes it.
+inline constexpr ErrorCode source_failure = ErrorCode::permission_denied;
+
+/// What the user has asked for and was told: a single operation, or an entry of a bulk call.
+struct Asked {
+  enum class Outcome : std::uint8_t { pending, succeeded, maybe_applied, not_applied };
+
+  OperationKind kind{};
+  std::string key;
+  bool repeatable = false;
+  bool valid = true;
+  std::optional<std::size_t> bulk{};  ///< The number of its bulk call.
+  TimePoint submitted{}, told{};
+  Outcome outcome = Outcome::pending;
+  Authors found{};  ///< By a get.
+};
+
+/// The guarantees of the flow scenario, from what users and servers saw. Operations are numbered in the order in which
+/// they were asked for. A key is written either by single operations, or by one bulk call at a time.
+///
+/// Most checks run inside the client's callbacks, which must not throw. So the first violation is stored.
+class FlowGuarantees {
+ public:
+  FlowGuarantees(const FlowScenario& scenario, Agenda& agenda) : scenario_(scenario), agenda_(agenda) {}
+
+  // --- what users see ---
+
+  std::uint64_t on_single(Asked asked, Duration timeout);
+  void on_result(std::uint64_t number, const Error* error, Authors found = {});
+
+  struct Bulk {
+    std::uint64_t first = 0, count = 0;  ///< The numbers of its entries.
+    std::size_t max_failures = 0;
+    std::uint64_t supplied = 0;     ///< The entries that the source has handed over.
+    std::set<ErrorCode> excuses{};  ///< Why the user expects it to stop early.
+    BulkProgress progress{};
+    bool ended = false;
+  };
+  std::size_t on_bulk(std::vector<Asked> entries, std::size_t max_failures);
+  /// A source that is a function has handed over further entries.
+  void on_supplied(std::size_t bulk, std::uint64_t entries);
+  void on_progress(std::size_t bulk, BulkProgress progress);
+  /// The user has given the bulk call a reason to stop with `code`, and if there is a time, to end by then.
+  void expect_stop(std::size_t bulk, ErrorCode code, std::optional<TimePoint> by);
+  void on_result(std::size_t bulk, const BulkResult& result, const std::vector<Result<std::optional<Entry>>>& found);
+  /// The loop has nothing left to do at this time.
+  void on_idle();
+
+  // --- what the network and the servers see ---
+
+  /// Returns the record that the server fills in; null unless the call writes.
+  std::shared_ptr<ServerRecord> on_call(const core::Call& call);
+  void on_reply(const core::Reply& reply);
+
+  void at_end();
+  void fail(std::string check, std::string detail);
+
+  [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
+  [[nodiscard]] const std::deque<Asked>& asked() const { return asked_; }
+  [[nodiscard]] const std::deque<Bulk>& bulks() const { return bulks_; }
+  [[nodiscard]] std::size_t requests() const { return requests_; }
+
+ private:
+  struct Write {
+    std::uint64_t number = 0;  // of the operation that its trace context names
+    Authors value;
+    std::shared_ptr<ServerRecord> record;
+  };
+  using Writes = std::vector<Write>;
+
+  void fail(std::string check, std::uint64_t number, const std::string& detail);
+  void check_lists(const Bulk& bulk, const BulkResult& result);
+  void check_success(std::size_t number, const BulkResult& result);
+  void check_applied(const Writes& applied);
+  void check_stored(std::uint64_t number, const Writes& applied);
+  [[nodiscard]] bool may_replace(std::uint64_t later, std::uint64_t number) const;
+
+  const FlowScenario& scenario_;
+  Agenda& agenda_;
+  std::optional<Violation> violation_;
+  std::size_t requests_ = 0;
+  std::deque<Asked> asked_;
+  std::deque<Bulk> bulks_;
+  std::map<std::uint64_t, TimePoint> single_deadlines_;  // of the pending ones
+  std::map<std::size_t, TimePoint> bulk_deadlines_;
+  std::map<std::string, Writes> writes_;                              // by key
+  std::map<core::CallId, std::pair<std::uint64_t, bool>> in_flight_;  // its operation, and whether the call writes
+  std::map<std::size_t, std::size_t> abandoned_;          // by bulk call: its calls with a value that were given up
+  std::multimap<std::string, std::uint64_t> unreadable_;  // by key: the operations whose read a server has denied
+};
+
+}  // namespace norikv::simulation
