@@ -14,9 +14,23 @@ void check_seed(std::uint64_t seed) {
     FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --trace");
 }
 
+void check_flow_seed(std::uint64_t seed) {
+  const simulation::Report report = simulation::run_flow_seed(seed);
+  if (report.violation)
+    FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --flow --trace");
+}
+
 }  // namespace
 
 // --- Faults of the client ---
+
+// Each time that the jobs yielded to a waiter of `when_room`, the silence of the cluster began again.
+TEST_CASE("Seed 2562: a bulk call beside a producer ends after about one timeout on a dead cluster") {
+  check_flow_seed(2562);
+}
+
+// The time of the first read on the link counted as waiting, so the write seemed too late and was never sent.
+TEST_CASE("Seed 6591: an entry is written although a narrow link has delayed its first read") { check_flow_seed(6591); }
 
 // The snapshot ended with not_found, although it had skipped a node whose circuit breaker was open.
 TEST_CASE("Seed 3156: a snapshot is not not_found while a node that may have the shard has not said so") {
@@ -37,6 +51,9 @@ TEST_CASE("Seed 93832: a node that recognises an idempotency key is not taken fo
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.
 TEST_CASE("Seed 6175: a write that was never visible counts as dropped") { check_seed(6175); }
+
+// The server denied the first read of an entry, and then lost its write.
+TEST_CASE("Seed 32491: the loss of a write whose key must not be read is not noticed") { check_flow_seed(32491); }
 
 // A conditional remove was unanswered, then lost, then refused. The check took its read-back for a first read.
 TEST_CASE("Seed 45751: an unanswered write is read back after its retry was lost") { check_seed(45751); }
