@@ -170,9 +170,9 @@ void FlowGuarantees::check_success(std::size_t number, const BulkResult& result)
                             std::ranges::any_of(writes_[entry.key], was_lost));
   };
   if (static_cast<std::size_t>(std::ranges::count_if(result.failed, must_fail)) >= bulk.max_failures) return;
-  if (is_healthy && bulk.excuses.empty() && abandoned_[number] > 1 + bulk.count / 8) {
+  if (is_healthy && bulk.excuses.empty() && sent_again_[number] > 1 + bulk.count / 8) {
     fail("sent-again",
-         fmt::format("bulk call {} of {} entries has given up {} calls", number, bulk.count, abandoned_[number]));
+         fmt::format("bulk call {} of {} entries has sent {} values again", number, bulk.count, sent_again_[number]));
   }
   const auto unexpected = [&](const Error& error) {
     if (!bulk.excuses.contains(error.code))
@@ -195,6 +195,8 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
   const std::optional<std::uint64_t> number = traced_in(call.metadata);
   const bool writes = call.method != wire::Method::get;
   if (number) in_flight_[call.id] = {*number, writes};
+  const bool carries_value = number && (writes || asked_.at(*number).kind == OperationKind::get);
+  if (carries_value && given_up_.erase(*number) > 0) ++sent_again_[*asked_[*number].bulk];
   if (!writes) return nullptr;
   const testing::Write write = decode_request(call.method, *call.payload + call.suffix).value().write;
   Authors value = authors_of(write.value);
@@ -221,7 +223,7 @@ void FlowGuarantees::on_reply(const core::Reply& reply) {
   const bool carries_value = writes || asked.kind == OperationKind::get;
   if (asked.bulk && carries_value &&
       (reply.status == core::grpc_status::deadline_exceeded || reply.status == core::grpc_status::cancelled))
-    ++abandoned_[*asked.bulk];
+    given_up_.insert(number);
 }
 
 void FlowGuarantees::at_end() {

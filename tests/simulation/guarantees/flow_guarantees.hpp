@@ -114,7 +114,8 @@ class FlowGuarantees {
   std::map<std::size_t, TimePoint> bulk_deadlines_;
   std::map<std::string, Writes> writes_;                              // by key
   std::map<core::CallId, std::pair<std::uint64_t, bool>> in_flight_;  // its operation, and whether the call writes
-  std::map<std::size_t, std::size_t> abandoned_;          // by bulk call: its calls with a value that were given up
+  std::set<std::uint64_t> given_up_;                      // the entries whose call with a value the client has given up
+  std::map<std::size_t, std::size_t> sent_again_;         // by bulk call: how often such a value was then sent again
   std::multimap<std::string, std::uint64_t> unreadable_;  // by key: the operations whose read a server has denied
 };
 
