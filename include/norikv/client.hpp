@@ -28,9 +28,6 @@ namespace norikv {
 class Admin;
 class Client;
 class Vectors;
-namespace detail {
-class Queue;
-}
 
 using PutCallback = UniqueFunction<void(Result<Written>)>;
 using GetCallback = UniqueFunction<void(Result<std::optional<Entry>>)>;
@@ -262,7 +259,6 @@ class Client {
   NORIKV_EXPORT void close(Task callback = {});
 
  private:
-  friend class detail::Queue;
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;

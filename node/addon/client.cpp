@@ -43,9 +43,6 @@ napi_value NativeClient::define(napi_env env) {
     return napi_property_descriptor{name, nullptr, function, nullptr, nullptr, nullptr, napi_default_method, nullptr};
   };
   const napi_property_descriptor methods[] = {
-      method("enqueue", call<&NativeClient::enqueue>),
-      method("flush", call<&NativeClient::flush>),
-      method("queued", call<&NativeClient::queued>),
       method("get", call<&NativeClient::get>),
       method("put", call<&NativeClient::put>),
       method("remove", call<&NativeClient::remove>),
@@ -60,7 +57,6 @@ napi_value NativeClient::define(napi_env env) {
       method("subscribe", call<&NativeClient::subscribe>),
       method("unsubscribe", call<&NativeClient::unsubscribe>),
       method("hold", call<&NativeClient::hold>),
-      method("drain", call<&NativeClient::drain>),
       method("close", call<&NativeClient::close>),
   };
   napi_value result = nullptr;
@@ -81,7 +77,7 @@ napi_value NativeClient::construct(napi_env env, napi_callback_info info) {
     check(env, napi_throw(env, to_js(env, client.error())));
     return nullptr;
   }
-  self->queue_.emplace(self->client_.emplace(std::move(*client)));
+  self->client_.emplace(std::move(*client));
   NativeClient* const created = self.release();
   if (check(env, napi_wrap(env, arguments.self(), created, on_collected, nullptr, nullptr))) return arguments.self();
   on_collected(env, created, nullptr);
@@ -120,32 +116,6 @@ void NativeClient::close(Task callback) {
 }
 
 // --- the methods ---
-
-napi_value NativeClient::enqueue(const Arguments& arguments) {
-  const Bytes key{env_, arguments[0]};
-  const std::uint32_t id = whole(env_, arguments[4]);
-  const detail::Queue::Work work{key.view(), static_cast<std::size_t>(number(env_, arguments[1])),
-                                 truth(env_, arguments[2]), milliseconds(env_, arguments[3]).value_or(max_duration)};
-  const detail::Queue::Id job =
-      queue_->add(work, [this, id, start = Function{env_, arguments[5]}](detail::Queue::Id own, Result<Duration> left) {
-        if (id != 0) waiting_.erase(id);
-        starting_ = left ? own : 0;
-        if (!environment_.ends()) start({left ? to_js(env_, *left) : to_js(env_, left.error())});
-        if (std::exchange(starting_, 0) == 0) return;
-        Error not_made;  // JavaScript has thrown, or can't run any more
-        not_made.code = ErrorCode::cancelled;
-        queue_->finish(own, &not_made, 0);
-      });
-  if (id != 0 && job != 0) waiting_.emplace(id, job);
-  return nullptr;
-}
-
-napi_value NativeClient::flush(const Arguments&) {
-  if (queue_->waiting() > 0) queue_->flush();
-  return nullptr;
-}
-
-napi_value NativeClient::queued(const Arguments&) { return to_js(env_, static_cast<double>(queue_->waiting())); }
 
 napi_value NativeClient::get(const Arguments& arguments) {
   const auto convert = [form = whole(env_, arguments[3])](napi_env env, const std::optional<Entry>& found) {
@@ -220,9 +190,8 @@ napi_value NativeClient::ready(const Arguments& arguments) {
 }
 
 napi_value NativeClient::cancel(const Arguments& arguments) {
-  const std::uint32_t id = whole(env_, arguments[0]);
-  if (const auto found = waiting_.find(id); found != waiting_.end()) queue_->cancel(found->second);
-  if (const auto found = cancellable_.find(id); found != cancellable_.end()) found->second.cancel();
+  if (const auto found = cancellable_.find(whole(env_, arguments[0])); found != cancellable_.end())
+    found->second.cancel();
   return nullptr;
 }
 
@@ -262,16 +231,6 @@ napi_value NativeClient::hold(const Arguments& arguments) {
     client_->unref();
   }
   return nullptr;
-}
-
-napi_value NativeClient::drain(const Arguments&) {
-  napi_value promise = nullptr;
-  const Promise pending{env_, promise};
-  if (promise == nullptr) return nullptr;
-  client_->drain([this, pending] {
-    if (!environment_.ends()) pending.resolve(null(env_));
-  });
-  return promise;
 }
 
 napi_value NativeClient::close(const Arguments&) {

@@ -6,11 +6,9 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
-#include <utility>
 
 #include <node_api.h>
 
-#include <norikv/detail/queue.hpp>
 #include <norikv/norikv.hpp>
 
 #include "calls.hpp"
@@ -41,9 +39,6 @@ class NativeClient {
   [[nodiscard]] static napi_value call(napi_env env, napi_callback_info info);
   static void on_collected(napi_env env, void* self, void* hint);
 
-  napi_value enqueue(const Arguments& arguments);
-  napi_value flush(const Arguments& arguments);
-  napi_value queued(const Arguments& arguments);
   napi_value get(const Arguments& arguments);
   napi_value put(const Arguments& arguments);
   napi_value remove(const Arguments& arguments);
@@ -58,7 +53,6 @@ class NativeClient {
   napi_value subscribe(const Arguments& arguments);
   napi_value unsubscribe(const Arguments& arguments);
   napi_value hold(const Arguments& arguments);
-  napi_value drain(const Arguments& arguments);
   napi_value close(const Arguments& arguments);
 
   /// Calls `submit(callback)`, and returns a promise of `convert(env, T)`. Registers the operation for `cancel` under
@@ -76,20 +70,9 @@ class NativeClient {
   bool closed_ = false;
   bool collected_ = false;
   std::optional<Client> client_;
-  std::optional<detail::Queue> queue_;
-  detail::Queue::Id starting_ = 0;  ///< The queued call that JavaScript is making; 0 = none.
-  // By the ids that JavaScript has given to calls with a signal.
-  std::unordered_map<std::uint32_t, detail::Queue::Id> waiting_;
   std::unordered_map<std::uint32_t, Operation> cancellable_;
   std::map<std::string, Subscription, std::less<>> subscriptions_;
 };
-
-/// The size of the value that a read has brought.
-inline std::size_t value_size(const std::optional<Entry>& found) { return found ? found->value.size() : 0; }
-template <class T>
-std::size_t value_size(const T&) {
-  return 0;
-}
 
 template <class T, class Convert, class Submit>
 napi_value NativeClient::start(napi_value call_id, Convert convert, const Submit& submit) {
@@ -97,10 +80,8 @@ napi_value NativeClient::start(napi_value call_id, Convert convert, const Submit
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
   const std::uint32_t id = whole(env_, call_id);
-  const detail::Queue::Id job = std::exchange(starting_, 0);
-  const Operation operation = submit([this, pending, id, job, convert](const Result<T>& result) {
+  const Operation operation = submit([this, pending, id, convert](const Result<T>& result) {
     if (id != 0) cancellable_.erase(id);
-    if (job != 0) queue_->finish(job, result ? nullptr : &result.error(), result ? value_size(*result) : 0);
     if (environment_.ends()) return;
     if (result) {
       pending.resolve(convert(env_, *result));

@@ -73,11 +73,10 @@ ClientOptions client_options(napi_env env, napi_value given) {
   options.connection.transport = TransportKind::h2;
   options.writes.repeatable = truth(env, property(env, given, "repeatable"));
   options.writes.combine = truth(env, property(env, given, "combineWrites"));
-  // Calls wait in a `detail::Queue` for room within these limits. Reads, writes, and the writes that wait for a busy
-  // key each get a quarter of the bytes; the last ones also a quarter of the operations, which bounds how many are
-  // combined.
+  // src/calls.ts limits calls and bytes and queues the excess, so the client itself must not reject any. It lets 12,288
+  // calls through at most, and bulk writes take up to a quarter of the limit.
   options.limits.operations = options.limits.queued_per_node = 16'384;
-  options.limits.bytes = std::size_t{256} << 20;
+  options.limits.bytes = std::size_t{1} << 40;
   assign(env, property(env, given, "totalShards"), options.total_shards);
   assign(env, property(env, given, "timeout"), options.timeout);
   assign(env, property(env, given, "retry"), options.retry);

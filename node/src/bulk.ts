@@ -44,7 +44,7 @@ export class Bulk {
     const { ttl, repeatable, maxFailures } = this.options;
     const ask = bound((supply: Supply) => void this.#answer(supply));
     const progress = this.options.progress && bound((numbers: BulkProgress) => this.#report(numbers));
-    const ended = await calls.run(this.options, (timeout, id) =>
+    const ended = await calls.run(calls.unlimited, '', 0, this.options, (timeout, id) =>
       calls.native[this.method](ask, { timeout, ttl, repeatable, maxFailures, progress }, id),
     ).catch((stopped): NativeBulkResult => ({ succeeded: 0, failed: [], notTried: [], taken: 0, stopped }));
     // Not awaited: an async generator returns only after its pending `next`, which may take for ever.

@@ -1,26 +1,39 @@
+import { Clock } from './clock';
 import type { Stats } from './cluster';
 import { detached } from './context';
 import { cancelled, closed, toError } from './errors';
+import { Call, Gate, type Host, type Start } from './gate';
 import { addon } from './load';
 import type { NativeClient, NativeOptions } from './native';
 import type { Bytes, CallOptions } from './options';
 import { withWeakToken } from './settings';
 import { onAbort } from './signals';
-import { microtask } from './timers';
 
-/** Passes a call to the add-on, with the time that it has left and its id for `cancel`. */
-export type Start<T> = (timeout: number, id: number) => Promise<T>;
+// addon/options.cpp sets the limits of the C++ client above these.
+const bytes = 64 * 1024 * 1024;
+const maxReads = 4096;
+// A higher limit is not faster, and with thousands in flight the client can't detect in time which writes NoriKV 0.1.0
+// has lost.
+const maxWrites = 256;
+// Only writes that have reached the add-on can be combined.
+const maxCombinedWrites = 4096;
 
-/** Owns the add-on's client, and takes each call through its queue, its signal and the closing of the client. */
-export class Calls {
+/** Owns the add-on's client, and takes each call through its gate, its signal and the closing of the client. */
+export class Calls implements Host {
   readonly native: NativeClient;
+  readonly reads = new Gate({ calls: maxReads, bytes }, this);
+  readonly writes: Gate;
+  /** For calls that pace themselves. */
+  readonly unlimited = new Gate({ calls: Number.POSITIVE_INFINITY, bytes }, this);
+  readonly clock = new Clock();
   readonly #options: NativeOptions;
   #lastId = 0;
   #closing = false;
-  #flushes = false;
 
   constructor(options: NativeOptions) {
     this.#options = options;
+    const followers = options.combineWrites ? maxCombinedWrites : maxWrites;
+    this.writes = new Gate({ calls: maxWrites, followers, bytes }, this);
     try {
       this.native = detached(() => new addon.NativeClient(withWeakToken(options)));
     } catch (error) {
@@ -30,47 +43,29 @@ export class Calls {
 
   stats(): Stats {
     const stats = this.native.stats();
-    const queued = this.native.queued();
-    return { ...stats, pending: stats.pending + queued, queued };
+    const queued = this.reads.queued + this.writes.queued;
+    const failed = stats.failed + this.reads.failedUnsent + this.writes.failedUnsent;
+    return { ...stats, failed, pending: stats.pending + queued, queued };
   }
 
   shardOf(key: Bytes): number {
     return addon.shardOf(key, this.#options.totalShards);
   }
 
-  /** Runs a call when the library's flow control has room for it. `size` is that of its data besides the key. */
-  enqueue<T>(access: 'read' | 'write', key: Bytes, size: number, options: CallOptions, start: Start<T>): Promise<T> {
-    return this.run(options, (timeout, id) => new Promise<T>((resolve, reject) => {
-      this.native.enqueue(key, size, access === 'write', timeout, id, (left) => {
-        try {
-          if (typeof left === 'number') start(left, id).then(resolve, reject);
-          else reject(left);
-        } catch (error) {
-          reject(error);
-        }
-      });
-      // A call never starts synchronously, or its timeout would run while the program is still making a long series.
-      if (!this.#flushes) microtask(this.#flush);
-      this.#flushes = true;
-    }));
-  }
-
-  readonly #flush = (): void => {
-    this.#flushes = false;
-    this.native.flush();
-  };
-
-  /** Runs a call at once. */
-  async run<T>(options: CallOptions, start: Start<T>): Promise<T> {
+  /** Runs a call. `size` is that of its data besides the key. */
+  async run<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>): Promise<T> {
     const { signal, timeout = this.#options.timeout } = options;
     let forget: (() => void) | undefined;
     try {
       if (this.#closing) throw closed;
-      if (signal === undefined) return await start(timeout, 0);
-      if (signal.aborted) throw cancelled;
-      const id = this.#nextId();
-      forget = onAbort(signal, () => this.native.cancel(id));
-      return await start(timeout, id);
+      if (signal?.aborted) throw cancelled;
+      return await new Promise<T>((resolve, reject) => {
+        const id = signal === undefined ? 0 : this.#nextId();
+        const call = new Call(key, key.length + size, timeout, id, start, resolve, reject);
+        if (signal !== undefined)
+          forget = onAbort(signal, () => (call.queue ? gate.withdraw(call, cancelled) : this.native.cancel(id)));
+        gate.add(call);
+      });
     } catch (error) {
       throw toError(error, signal);  // created here, so that its stack names the caller
     } finally {
@@ -81,13 +76,18 @@ export class Calls {
   /** Refuses further calls, and closes after the pending ones. */
   async close(): Promise<void> {
     this.#closing = true;
-    await this.native.drain();
+    await Promise.all(this.#gates().map((gate) => gate.idle()));
     await this.native.close();
   }
 
   /** Fails the calls that `close` waits for. */
   abandon(): void {
+    for (const gate of this.#gates()) gate.withdrawAll(closed);
     void this.native.close();
+  }
+
+  #gates(): Gate[] {
+    return [this.reads, this.writes, this.unlimited];
   }
 
   #nextId(): number {

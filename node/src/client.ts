@@ -110,7 +110,7 @@ export class Client extends EventEmitter {
     const stored = this.#keys.stored(key);
     const bytes = encode('value', value, options.encoding);
     const calls = this.#calls;
-    return await traced(this, 'put', key, () => calls.enqueue('write', stored, bytes.length, options, (timeout, id) =>
+    return await traced(this, 'put', key, () => calls.run(calls.writes, stored, bytes.length, options, (timeout, id) =>
       calls.native.put(stored, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable)));
   }
 
@@ -120,7 +120,7 @@ export class Client extends EventEmitter {
     const { idempotencyKey, repeatable } = options;
     const stored = this.#keys.stored(key);
     const calls = this.#calls;
-    await traced(this, 'remove', key, () => calls.enqueue('write', stored, 0, options, (timeout, id) =>
+    await traced(this, 'remove', key, () => calls.run(calls.writes, stored, 0, options, (timeout, id) =>
       calls.native.remove(stored, timeout, id, idempotencyKey, repeatable)));
   }
 
@@ -238,7 +238,7 @@ export class Client extends EventEmitter {
   #get(key: Bytes, options: AnyEncoding<GetOptions>, form: number): Promise<unknown> {
     const { consistency, encoding } = options;
     const calls = this.#calls;
-    const found = calls.enqueue('read', key, 0, options, (timeout, id) =>
+    const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
       calls.native.get(key, timeout, id, encoding === undefined ? form : form + asText, consistency));
     return encoding === 'json' ? parsed(found as Promise<string | Entry<string> | null>) : found;
   }

@@ -48,15 +48,6 @@ type IdempotencyKey = string | boolean | undefined;
  * 0 = not cancellable.
  */
 export interface NativeClient {
-  /**
-   * Queues a call. `start` gets the milliseconds that the call has left, and must then make it with one of the methods
-   * below; or it gets the error with which the call has ended in the queue.
-   */
-  enqueue(key: Bytes, size: number, writes: boolean, timeout: number, call: number,
-          start: (left: number | NativeError) => void): void;
-  /** Starts the queued calls that have room. */
-  flush(): void;
-  queued(): number;
   get(key: Bytes, timeout: number, call: number, form: number, consistency: GetOptions['consistency']): Promise<unknown>;
   /** `condition`: a version, null if the key has to be missing, or undefined. */
   put(key: Bytes, value: Bytes, timeout: number, call: number, ttl: number | undefined,
@@ -79,8 +70,6 @@ export interface NativeClient {
   unsubscribe(id: string): void;
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;
-  /** Resolves when all calls so far have ended. */
-  drain(): Promise<unknown>;
   close(): Promise<unknown>;
 }
 

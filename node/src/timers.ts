@@ -4,7 +4,7 @@ import * as timers from 'node:timers';
 // Test frameworks replace the global timers, clocks, `queueMicrotask` and `process.nextTick`. The add-on runs in real
 // time regardless, so this package uses only the functions below.
 
-export const { setTimeout, clearTimeout, setImmediate } = timers;
+export const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = timers;
 
 /** A monotonic clock, in milliseconds. */
 export const now: () => number = performance.now.bind(performance);

@@ -25,7 +25,7 @@ export async function update(calls: Calls, key: Bytes, change: (value: never) =>
       return undefined;
     }
   });
-  const version = await calls.enqueue('write', key, 0, options, (timeout, id) =>
+  const version = await calls.run(calls.writes, key, 0, options, (timeout, id) =>
     calls.native.update(key, step, timeout, id, ttl, idempotencyKey));
   if (failure !== undefined) throw failure.error;
   return version === null || latest === null ? null : { value: decode(latest, encoding), version };

@@ -63,9 +63,9 @@ export class Vectors {
     checkOptions(operation, options);
     const request = { ...options, ...fields, method, name: checkString('name', name) };
     const calls = this.#calls;
-    const access = method === 'search' || method === 'get' ? 'read' : 'write';
+    const gate = method === 'search' || method === 'get' ? calls.reads : calls.writes;
     return traced(this.#client, operation, name, () =>
-      calls.enqueue(access, `${name}\0${fields.id ?? ''}`, fields.vector?.byteLength ?? 0, options, (timeout, id) =>
+      calls.run(gate, `${name}\0${fields.id ?? ''}`, fields.vector?.byteLength ?? 0, options, (timeout, id) =>
         calls.native.vectors(request, timeout, id) as Promise<T>));
   }
 }

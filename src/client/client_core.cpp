@@ -112,11 +112,8 @@ void ClientCore::after_input() {
 
 void ClientCore::start_waiting_work() {
   if (forked()) return;  // a callback of this turn has forked
-  const auto run = [this] {
-    if (flow_.run(now()) > 0 && !admission_.has_room()) filled_up();
-    if (admission_.try_mark_recovered()) report_load();
-  };
-  flow_.queue().waiting() > 0 ? run_user_code(run) : run();  // only a `Queue` starts its operations in user code
+  if (flow_.run(now()) > 0 && !admission_.has_room()) filled_up();
+  if (admission_.try_mark_recovered()) report_load();
 }
 
 void ClientCore::advance_to(TimePoint time) {

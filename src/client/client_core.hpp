@@ -83,16 +83,6 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   /// Whether this is a child of the process that made the client.
   [[nodiscard]] bool forked() const noexcept { return process_.forked(); }
 
-  // [loop thread] For `Queue`.
-  [[nodiscard]] bool is_closing() const { return shutdown_.begun(); }
-  [[nodiscard]] std::size_t queued() { return flow_.queue().waiting(); }
-  template <class Use>
-  auto with_flow(Use use) {
-    const auto result = use(flow_);
-    after_input();
-    return result;
-  }
-
  private:
   ClientCore(ClientOptions options, LoopKind kind);
 

@@ -11,7 +11,7 @@ if h2_enabled
 endif
 
 norikv_client = static_library('norikv_client',
-  files('client_core_bulk.cpp', 'queue.cpp',
+  files('client_core_bulk.cpp',
         'client.cpp', 'client_core.cpp', 'client_core_control.cpp', 'client_core_operations.cpp', 'client_core_room.cpp', 'draft.cpp',
         'events.cpp', 'observer_link.cpp', 'scope.cpp', 'service_validation.cpp', 'services.cpp', 'shared_view.cpp',
         'stream_mover.cpp', 'tls.cpp', 'tls_files.cpp', 'token_reply.cpp', 'transports.cpp', 'validation.cpp'),

@@ -15,8 +15,7 @@ Flow::Flow(const ClientOptions& options, core::Session& session, Admission& admi
       submitter_(options.writes, session, admission, clock_),
       waiters_(options.limits, session, admission, clock_),
       scheduler_(options.limits, session, admission, waiters_),
-      bulks_(session, admission, scheduler_, submitter_, clock_),
-      queue_(options, session, admission, scheduler_) {}
+      bulks_(session, admission, scheduler_, submitter_, clock_) {}
 
 void Flow::cancel(std::uint64_t id, TimePoint now) {
   if (!bulks_.try_cancel(id, now)) submitter_.cancel(core::OpId{id}, now);
@@ -24,7 +23,6 @@ void Flow::cancel(std::uint64_t id, TimePoint now) {
 
 void Flow::close(Duration grace, TimePoint now) {
   waiters_.close(was_closed());
-  queue_.fail_all(was_closed(), now);
   session_.close(grace, now);
   bulks_.close(now + grace, now);
 }

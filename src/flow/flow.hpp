@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "flow/bulk_table.hpp"
-#include "flow/operation_queue.hpp"
 #include "flow/room_waiters.hpp"
 #include "flow/scheduler.hpp"
 #include "flow/submitter.hpp"
@@ -22,7 +21,6 @@ class Flow {
   [[nodiscard]] Submitter& submitter() { return submitter_; }
   [[nodiscard]] RoomWaiters& waiters() { return waiters_; }
   [[nodiscard]] BulkTable& bulks() { return bulks_; }
-  [[nodiscard]] OperationQueue& queue() { return queue_; }
 
   /// Cancels an operation or a bulk call.
   void cancel(std::uint64_t id, TimePoint now);
@@ -52,7 +50,6 @@ class Flow {
   RoomWaiters waiters_;
   Scheduler scheduler_;
   BulkTable bulks_;
-  OperationQueue queue_;
 };
 
 }  // namespace norikv::flow

@@ -19,11 +19,9 @@ enum class Stall : std::uint8_t {
 
 class Job;
 
-/// Has jobs in the `Scheduler`: a bulk call, or the `OperationQueue`.
+/// Has jobs in the `Scheduler`, as a bulk call does.
 class JobSource {
  public:
-  /// False while the source has reached a limit of its own. It must report the end of a job when that changes.
-  [[nodiscard]] virtual bool may_start(const Job& /*job*/) const { return true; }
   /// The job must start now, with the `timeout` that it has left. The source reports its end to the scheduler.
   virtual void start(Job& job, Duration timeout, TimePoint now) = 0;
   /// The job has left the scheduler without having started.
@@ -51,7 +49,6 @@ class Job {
   List* list_ = nullptr;
   List::iterator position_;
   core::Capacity::Usage usage_;
-  bool has_capacity_ = false;         // it counts in the windows and in the totals
   std::uint64_t answers_before_ = 0;  // the number of all answers when it started
   bool requeued_ = false;
 };

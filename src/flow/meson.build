@@ -1,5 +1,5 @@
 norikv_flow = static_library('norikv_flow',
-  files('bulk.cpp', 'bulk_table.cpp', 'bulk_tally.cpp', 'combiner.cpp', 'flow.cpp', 'operation_queue.cpp', 'room_waiters.cpp',
+  files('bulk.cpp', 'bulk_table.cpp', 'bulk_tally.cpp', 'combiner.cpp', 'flow.cpp', 'room_waiters.cpp',
         'scheduler.cpp', 'submitter.cpp'),
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,
   dependencies: [norikv_core_dep], override_options: layer_options)

@@ -87,8 +87,7 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
   core::Capacity::Demand& demand = job.demand;
   const Total& total = total_of(demand.effect);
   if (total.is_refused) return Choice::wait_for_client;  // smaller jobs must not overtake the refused one for ever
-  if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_ || !job.source->may_start(job))
-    return Choice::wait_for_others;
+  if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_) return Choice::wait_for_others;
   demand.node = leaders_.leader(demand.shard);
   if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Choice::wait_for_others;
   switch (capacity_.shortage(demand)) {
@@ -128,7 +127,6 @@ void Scheduler::start(ShardQueue& queue, Job& job, TimePoint now) {
     return job.source->expire(job, stall, now);
   }
   job.usage_ = capacity_.occupy(job.demand, client_time(now));
-  job.has_capacity_ = true;
   job.answers_before_ = answers_;
   if (queue.running == 0) queue.progress = client_time(now);
   Total& total = total_of(queue.effect);
@@ -144,7 +142,7 @@ void Scheduler::start(ShardQueue& queue, Job& job, TimePoint now) {
 void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
   ShardQueue& queue = queue_of(job);
   queue.progress = client_time(now);
-  if (job.has_capacity_) capacity_.on_answer(job.demand, job.usage_, reply_bytes, client_time(now));
+  capacity_.on_answer(job.demand, job.usage_, reply_bytes, client_time(now));
   if (queue.silence.at(shard_time(queue, now)) >= margin_of(job.demand.timeout)) queue.recovered = client_time(now);
   queue.answers_before = ++answers_;
   queue.silence.reset(shard_time(queue, now));
@@ -155,7 +153,7 @@ void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
 
 Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   ShardQueue& queue = queue_of(job);
-  if (job.has_capacity_ && error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
+  if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
   const bool has_stalled =
       queue.silence.at(shard_time(queue, now)) >= job.demand.timeout - margin_of(job.demand.timeout);
   // A silence of all shards does not prove that the cluster is dead: the entries of one dead shard can fill the
@@ -166,12 +164,6 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   update(queue, now);
   if (!has_stalled) return Stall::none;
   return others_answer ? Stall::shard : Stall::cluster;
-}
-
-void Scheduler::release(Job& job, TimePoint now) {
-  ShardQueue& queue = queue_of(job);
-  vacate(queue, job, now);
-  update(queue, now);
 }
 
 bool Scheduler::deserves_new_timeout(const Job& job) {
@@ -187,16 +179,11 @@ void Scheduler::requeue(Job& job, TimePoint now) {
   update(queue, now);
 }
 
-void Scheduler::return_capacity(Job& job, TimePoint now) {
-  if (!std::exchange(job.has_capacity_, false)) return;
+void Scheduler::vacate(ShardQueue& queue, Job& job, TimePoint now) {
   capacity_.release(job.demand, job.usage_, client_time(now));
-  Total& total = total_of(job.demand.effect);
+  Total& total = total_of(queue.effect);
   --total.running;
   total.running_bytes -= job.demand.bytes;
-}
-
-void Scheduler::vacate(ShardQueue& queue, Job& job, TimePoint now) {
-  return_capacity(job, now);
   --queue.running;
   queue.paused = false;
 }
@@ -258,12 +245,8 @@ Stall Scheduler::stall_of_expired(const Job& job, TimePoint now) const {
 // --- the queues ---
 
 Job& Scheduler::ShardQueue::next_job() {
-  const auto first_after = [this](std::uint64_t source) -> Job& {
-    const auto next = sources.upper_bound(source);
-    return *(next == sources.end() ? sources.begin() : next)->second.front();
-  };
-  Job& job = first_after(last_source);
-  return job.source->may_start(job) ? job : first_after(job.source_id);
+  const auto next = sources.upper_bound(last_source);
+  return *(next == sources.end() ? sources.begin() : next)->second.front();
 }
 
 void Scheduler::enqueue(ShardQueue& queue, Job& job, bool at_front) {

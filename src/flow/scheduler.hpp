@@ -43,18 +43,12 @@ class Scheduler {
   void on_answer(Job& job, std::size_t reply_bytes, TimePoint now);
   /// A started job has failed. Returns whether that shows a stall.
   Stall on_failure(Job& job, const Error& error, TimePoint now);
-  /// A started job only waits for another one, so it needs no room in the windows. Its end must still be reported.
-  void return_capacity(Job& job, TimePoint now);
-  /// A started job ends in a way that says nothing about its shard.
-  void release(Job& job, TimePoint now);
   /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
   /// for a job, so that one which hangs ends nevertheless.
   [[nodiscard]] bool deserves_new_timeout(const Job& job);
   /// Queues a started job again. Its shard gets no job until another one has ended, or until the next `check`, so that
   /// a job which is refused does not spin.
   void requeue(Job& job, TimePoint now);
-  /// What is left of the timeout of a job that has been added before. It may be negative.
-  [[nodiscard]] Duration time_left(const Job& job, TimePoint now) const;
 
   // --- for the driver ---
 
@@ -105,6 +99,7 @@ class Scheduler {
   void vacate(ShardQueue& queue, Job& job, TimePoint now);
   void update(ShardQueue& queue, TimePoint now);
   void update_silence(TimePoint now);
+  [[nodiscard]] Duration time_left(const Job& job, TimePoint now) const;
   void collect_expired(ShardQueue& queue, TimePoint now);
   [[nodiscard]] Stall stall_of_expired(const Job& job, TimePoint now) const;
 

@@ -76,7 +76,6 @@ unit_test_files = files(
   '../flow/admission_test.cpp',
   '../flow/bulk_test.cpp',
   '../flow/combiner_test.cpp',
-  '../flow/operation_queue_test.cpp',
   '../flow/scheduler_test.cpp',
 )
 

@@ -15,8 +15,10 @@ double gradient_of(Duration acceptable, Duration latency) {
 
 }  // namespace
 
-// An eighth of a node's slots is left free, because a read-back that waits for a slot comes too late to prove a loss.
-Capacity::Capacity(const LimitOptions& limits) : slots_(limits.in_flight_per_node - limits.in_flight_per_node / 8) {}
+// Writes leave an eighth of a node's slots free, because a read-back that waits for a slot comes too late to prove a
+// loss. Reads may queue for the slots, which keeps the node busy while the client runs callbacks.
+Capacity::Capacity(const LimitOptions& limits)
+    : write_slots_(limits.in_flight_per_node - limits.in_flight_per_node / 8) {}
 
 // --- the duration of a write ---
 
@@ -42,7 +44,7 @@ std::optional<Duration> Capacity::write_duration(std::uint32_t shard) const {
 
 Capacity::Shortage Capacity::shortage(const Demand& demand) {
   const Link& link = link_of(demand);
-  if (link.running[index_of(demand.effect)] >= slots_) return Shortage::node_slots;
+  if (demand.effect == Effect::write && link.writes >= write_slots_) return Shortage::node_slots;
   if (!limit_of(demand).window.fits(1)) return Shortage::shard_window;
   return link.window.fits(link.bytes_of(demand)) ? Shortage::none : Shortage::link_window;
 }
@@ -51,7 +53,7 @@ Capacity::Usage Capacity::occupy(const Demand& demand, TimePoint now) {
   Link& link = link_of(demand);
   if (link.window.load() == 0) link.progress = now;
   link.acceptable = link.latency[index_of(demand.effect)].acceptable(demand.timeout);
-  ++link.running[index_of(demand.effect)];
+  if (demand.effect == Effect::write) ++link.writes;
   const std::size_t bytes = link.bytes_of(demand);
   return {limit_of(demand).window.add(1), link.window.add(bytes), bytes, link.epoch, now};
 }
@@ -77,7 +79,7 @@ void Capacity::on_timeout(const Demand& demand, const Usage& usage) {
 void Capacity::release(const Demand& demand, const Usage& usage, TimePoint now) {
   limit_of(demand).window.remove(1);
   Link& link = link_of(demand);
-  --link.running[index_of(demand.effect)];
+  if (demand.effect == Effect::write) --link.writes;
   link.progress = now;
   if (usage.link_epoch == link.epoch) link.window.remove(usage.link_bytes);
 }

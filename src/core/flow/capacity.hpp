@@ -87,7 +87,7 @@ class Capacity {
   struct Link {
     Window window{initial_bytes};
     std::array<BaseLatency, 2> latency{};                        // by `Effect`
-    std::array<std::size_t, 2> running{};                        // by `Effect`
+    std::size_t writes = 0;                                      // those that are running
     std::size_t value_size = initial_bytes / 4 - framing_bytes;  // a moving average over the replies to reads
     std::uint64_t epoch = 0;                                     // counts how often the window was cleared
     TimePoint progress{};   // when an operation last ended, or started on the empty link
@@ -101,7 +101,7 @@ class Capacity {
   [[nodiscard]] Limit& limit_of(const Demand& demand);
   [[nodiscard]] Link& link_of(const Demand& demand);
 
-  const std::size_t slots_;
+  const std::size_t write_slots_;
   std::unordered_map<std::uint32_t, Shard> shards_;
   std::vector<Link> links_;  // by node index + 1
 };
