@@ -132,6 +132,17 @@ TEST_CASE("A producer that follows has_room and a bulk call both make progress")
   CHECK(world.elapsed() < (options.limits.operations == 1 ? 7s : 1s));
 }
 
+TEST_CASE("Bulk writes do not time out behind reads that queue for the slots of a node") {
+  ClientOptions options = one_node();
+  options.limits.in_flight_per_node = 8;
+  World world{options};
+  world.serve = [](const Seen&) { return Service{100ms}; };
+  for (int i = 0; i < 800; ++i) world.submit(Effect::read, {"0", ""}, 60s, [](const Error*) {});
+  world.run_for(500ms);
+  CHECK(world.run(world.order({{"0", ""}, {"4", ""}, {"8", ""}})));
+  CHECK(world.elapsed() < 1500ms);
+}
+
 TEST_CASE("A waiter for the whole client is woken beside an endless bulk call, which then goes on") {
   World world;
   world.serve = at_rate(world, 100);

@@ -136,6 +136,12 @@ void Calls::enqueue(std::size_t node, OpId operation, std::uint32_t shard) {
   mark_changed(node);
 }
 
+void Calls::enqueue_first(std::size_t node, OpId operation, std::uint32_t shard) {
+  nodes_[node].queue.push_front({operation, shard});
+  update_queue_gauge(node);
+  mark_changed(node);
+}
+
 void Calls::leave_queue(std::size_t node, OpId operation) {
   erase_waiter(nodes_[node].queue, operation, &Node::Queued::id);
   update_queue_gauge(node);

@@ -103,6 +103,8 @@ class Calls {
   [[nodiscard]] bool has_slot(std::size_t node, TimePoint now) const;
   [[nodiscard]] bool has_queue(std::size_t node) const { return !nodes_[node].queue.empty(); }
   void enqueue(std::size_t node, OpId operation, std::uint32_t shard);
+  /// The same, but ahead of all others.
+  void enqueue_first(std::size_t node, OpId operation, std::uint32_t shard);
   void leave_queue(std::size_t node, OpId operation);
   /// Removes and returns the operations in the node's queue, in order.
   [[nodiscard]] std::vector<OpId> take_queue(std::size_t node);
