@@ -76,7 +76,8 @@ TEST_CASE("Bulk calls use a quarter of the client, and read their sources only a
     return next();
   };
   order.progress = [&](const BulkProgress& progress) { ended = progress.succeeded; };
-  CHECK(world.run(std::move(order)));
+  const BulkResult result = world.run(std::move(order));
+  CHECK(result);
   CHECK(world.most_in_flight <= 100);
   const std::size_t ahead = std::min(flow::Bulk::entries_ahead, flow::Bulk::bytes_ahead / size + 1);
   CHECK(most_ahead >= ahead);
@@ -124,7 +125,7 @@ TEST_CASE("A producer that follows has_room and a bulk call both make progress")
   std::function<void()> fill = [&] {
     while (world.admission.has_room()) world.submit(Effect::read, {"0", ""}, 5s, [&](const Error*) { ++read, fill(); });
     if (std::exchange(waits, true)) return;
-    world.flow.waiters().add(wanted, std::nullopt, [&](Result<void>) { waits = false, fill(); });
+    world.flow.waiters().add(wanted, std::nullopt, [&](const Result<void>&) { waits = false, fill(); });
   };
   fill();
   CHECK(world.run(world.order(Effect::write, 200)));
@@ -149,7 +150,8 @@ TEST_CASE("A waiter for the whole client is woken beside an endless bulk call, w
   world.start(world.order(Effect::write, UINT64_MAX));
   world.run_for(1s);
   bool woken = false;
-  world.flow.waiters().add(SIZE_MAX, std::nullopt, [&](Result<void>) { woken = world.admission.operations() == 0; });
+  world.flow.waiters().add(SIZE_MAX, std::nullopt,
+                           [&](const Result<void>&) { woken = world.admission.operations() == 0; });
   world.run_for(1500ms);
   CHECK(woken);
   CHECK(world.admission.operations() > 0);
@@ -160,7 +162,7 @@ TEST_CASE("A waiter for the whole client does not stop a bulk call while a job h
   world.serve = [](const Seen& seen) { return seen.shard == 0 ? Service{std::nullopt} : Service{100ms}; };
   world.start(world.order(Effect::write, 3000));
   world.run_for(10ms);
-  world.flow.waiters().add(SIZE_MAX, std::nullopt, [](Result<void>) {});
+  world.flow.waiters().add(SIZE_MAX, std::nullopt, [](const Result<void>&) {});
   world.run_for(3s);
   CHECK(world.stored.size() > 500);
 }
@@ -180,7 +182,8 @@ TEST_CASE("A source that computes leaves the loop responsive") {
   World world;
   flow::BulkOrder order = world.order(Effect::write, 1000);
   order.next = [&, next = std::move(order.next)]() mutable { return world.now += 10ms, next(); };
-  CHECK(world.run(std::move(order)));
+  const BulkResult result = world.run(std::move(order));
+  CHECK(result);
   CHECK(world.longest_turn <= 20ms);
   CHECK(world.elapsed() < 10500ms);
 }
@@ -203,6 +206,7 @@ TEST_CASE("Bulk calls end about one timeout after the cluster has died") {
   world.serve = [&](const Seen&) { return world.elapsed() + 150ms < dies ? Service{150ms} : Service{std::nullopt}; };
   const Outcome endless = world.start(world.order(GENERATE(Effect::read, Effect::write), 100'000));
   std::vector<Outcome> small;
+  small.reserve(100);
   world.run_for(dies);
   for (int call = 0; call < 100; ++call) small.push_back(world.start(world.order({{std::to_string(call), ""}})));
   const BulkResult result = world.finish(endless);
