@@ -6,6 +6,7 @@
 #include <norikv/testing/proxy.hpp>
 
 #include "client/guest.hpp"
+#include "flow/bulk_table.hpp"
 
 namespace norikv::bulk_test {
 
@@ -116,14 +117,16 @@ TEST_CASE_METHOD(Loading, "An endless put_many ends if the cluster is dead") {
 
 TEST_CASE_METHOD(Loading, "An endless source of invalid keys is read over many turns, up to max_failures") {
   int pulled = 0, in_first_turn = 0;
+  const TimePoint began = std::chrono::steady_clock::now();
+  Duration took{};
   const auto source = [&] {
-    if (++pulled == 1) guest->post([&] { in_first_turn = pulled; });
+    if (++pulled == 1) guest->post([&] { in_first_turn = pulled, took = std::chrono::steady_clock::now() - began; });
     return std::string(2000, 'k');
   };
   guest->remove_many(source, {.max_failures = 1000}, outcome.callback());
   CHECK(result().failed.size() == 1000);
-  CHECK(in_first_turn <= 256);  // fewer if the time of a step runs out; tests/flow checks the exact number
-  CHECK(in_first_turn > 0);
+  // A step also ends when its time is up, which a busy machine can cause.
+  CHECK((in_first_turn == 256 || (in_first_turn < 256 && took >= flow::BulkTable::longest_step)));
 }
 
 TEST_CASE_METHOD(Loading, "A plain source can report an error") {
