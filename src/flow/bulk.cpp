@@ -166,11 +166,11 @@ void Bulk::on_error(Item& item, Error error, TimePoint now) {
 }
 
 /// Whether the failure is neither the entry's fault nor a sign of a stall, and the entry is safe to start again.
-bool Bulk::may_requeue(const Item& item, const Error& error) const {
+bool Bulk::may_requeue(Item& item, const Error& error) const {
   if (error.maybe_applied && !order_.repeatable) return false;
   if (error.code == ErrorCode::overloaded) return true;
   return error.code == ErrorCode::deadline_exceeded &&
-         (error.phase == Phase::queued || context_.scheduler.deserves_new_timeout(item));
+         (error.phase == Phase::queued || context_.scheduler.try_grant_new_timeout(item));
 }
 
 // --- 4. give up ---

@@ -109,7 +109,7 @@ class Bulk final : private JobSource {
   [[nodiscard]] core::Callback callback_of(Item& item);
   void on_success(Item& item, std::size_t reply_bytes, TimePoint now);
   void on_error(Item& item, Error error, TimePoint now);
-  [[nodiscard]] bool may_requeue(const Item& item, const Error& error) const;
+  [[nodiscard]] bool may_requeue(Item& item, const Error& error) const;
   void on_stall(Stall stall, std::uint32_t shard, Error error, TimePoint now);
   [[nodiscard]] Error explain_stall(std::uint32_t shard) const;
   template <class Predicate>

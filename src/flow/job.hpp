@@ -50,7 +50,8 @@ class Job {
   List::iterator position_;
   core::Capacity::Usage usage_;
   std::uint64_t answers_before_ = 0;  // the number of all answers when it started
-  bool requeued_ = false;
+  bool has_new_timeout_ = false;
+  Stall stall_ = Stall::none;  // why it has expired
 };
 
 }  // namespace norikv::flow

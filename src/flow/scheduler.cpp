@@ -166,13 +166,12 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   return others_answer ? Stall::shard : Stall::cluster;
 }
 
-bool Scheduler::deserves_new_timeout(const Job& job) {
-  return !job.requeued_ && queue_of(job).recovered > job.usage_.started;
+bool Scheduler::try_grant_new_timeout(Job& job) {
+  return queue_of(job).recovered > job.usage_.started && !std::exchange(job.has_new_timeout_, true);
 }
 
 void Scheduler::requeue(Job& job, TimePoint now) {
   ShardQueue& queue = queue_of(job);
-  job.requeued_ = true;
   vacate(queue, job, now);
   enqueue(queue, job, true);
   queue.paused = true;
@@ -204,7 +203,7 @@ void Scheduler::check(TimePoint now) {
   while (!expired_.empty()) {
     Job& job = *expired_.front();
     withdraw(job, now);
-    job.source->expire(job, stall_of_expired(job, now), now);
+    job.source->expire(job, job.stall_, now);
   }
   has_slow_shard_ = false;
   for (auto next = queues_.begin(); next != queues_.end();) {
@@ -229,6 +228,7 @@ void Scheduler::collect_expired(ShardQueue& queue, TimePoint now) {
     }
   }
   for (Job* const job : found) {
+    job->stall_ = stall_of_expired(*job, now);  // now, because the sources change the queues when they are told
     dequeue(queue, *job);
     job->list_ = &expired_;
     job->position_ = expired_.insert(expired_.end(), job);

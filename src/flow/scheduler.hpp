@@ -45,7 +45,7 @@ class Scheduler {
   Stall on_failure(Job& job, const Error& error, TimePoint now);
   /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
   /// for a job, so that one which hangs ends nevertheless.
-  [[nodiscard]] bool deserves_new_timeout(const Job& job);
+  [[nodiscard]] bool try_grant_new_timeout(Job& job);
   /// Queues a started job again. Its shard gets no job until another one has ended, or until the next `check`, so that
   /// a job which is refused does not spin.
   void requeue(Job& job, TimePoint now);
