@@ -87,6 +87,10 @@ class Client {
   /// `unavailable` if the loop, a handle or the thread can't be created.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(ClientOptions options);
 
+  /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp.
+  [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(uv_loop_s* loop, std::string_view url);
+  [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(std::string_view url);
+
   /// `find_total_shards`, then `create` with that number in the place of `ClientOptions::total_shards`.
   static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,
                                     ConnectCallback callback);

@@ -185,11 +185,20 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
   return "unknown";
 }
 
+/// What `ClientOptions::total_shards` means. Without `ConnectionOptions::watch_topology` the number never changes.
+enum class ShardCount : std::uint8_t {
+  /// The client corrects a number that the server proves too large. It takes 1,024, the default, as an upper bound and
+  /// trusts any other number. One that is too small stays, with a warning.
+  automatic,
+  pinned,   ///< The client never changes the number.
+  unknown,  ///< The client finds any number as it works; `total_shards` is only its first assumption.
+};
+
 /// The options of a client. Only `nodes` has no default.
 struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
   std::vector<std::string> nodes{};
-  /// The server's number of shards, 1 to 1,048,576. `Client::connect` finds it. A wrong number sends requests to the
+  /// The server's number of shards, 1 to 1,048,576; see `shard_count`. A wrong number that stays sends requests to the
   /// wrong nodes and breaks the order and the confirmation of writes.
   std::uint32_t total_shards = 1024;
   /// Default timeout of an operation, including all attempts and queueing.
@@ -220,6 +229,10 @@ struct ClientOptions {
   /// nodes discovered through them, list it. Called often, on the loop's thread: it should be fast and must not call
   /// the client.
   std::function<std::optional<std::string>(std::string_view id, std::string_view address)> address_translator{};
+  ShardCount shard_count = ShardCount::automatic;
+  /// Sent in front of every key, so that applications can share a server. It counts towards the limits on sizes.
+  /// Results and errors name keys without it. Vectors are not affected.
+  std::string key_prefix{};
 };
 
 /// Options of one `put`.

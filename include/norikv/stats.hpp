@@ -97,6 +97,10 @@ struct Stats {
   std::vector<NodeStats> nodes;              ///< One per node of `cluster()`, in the same order.
   std::uint64_t confirmations = 0;           ///< Part of `attempts`: confirmation reads (AttemptReason::confirm).
   std::uint64_t lost_writes_repeated = 0;    ///< Times an acknowledged write was found missing and rewritten.
+  /// Times a put or remove was sent again because another write had replaced it within its commit.
+  std::uint64_t replaced_writes_repeated = 0;
+  /// Puts and removes that succeeded although they were still found replaced: another client's update may undo them.
+  std::uint64_t replaced_writes_given_up = 0;
 };
 
 }  // namespace norikv
