@@ -185,15 +185,6 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
   return "unknown";
 }
 
-/// What `ClientOptions::total_shards` means. Without `ConnectionOptions::watch_topology` the number never changes.
-enum class ShardCount : std::uint8_t {
-  /// The client corrects a number that the server proves too large. It takes 1,024, the default, as an upper bound and
-  /// trusts any other number. One that is too small stays, with a warning.
-  automatic,
-  pinned,   ///< The client never changes the number.
-  unknown,  ///< The client finds any number as it works; `total_shards` is only its first assumption.
-};
-
 /// The options of a client. Only `nodes` has no default.
 struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.

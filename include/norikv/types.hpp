@@ -86,6 +86,15 @@ struct Precondition {
 /// written in between.
 inline constexpr Precondition absent{std::nullopt, true};
 
+/// What `ClientOptions::total_shards` means. Without `ConnectionOptions::watch_topology` the number never changes.
+enum class ShardCount : std::uint8_t {
+  /// The client corrects a number that the server proves too large. It takes 1,024, the default, as an upper bound and
+  /// trusts any other number. One that is too small stays, with a warning.
+  automatic,
+  pinned,   ///< The client never changes the number.
+  unknown,  ///< The client finds any number as it works; `total_shards` is only its first assumption.
+};
+
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
 /// verify that the write was stored. Servers whose versions have a nonzero term do not lose acknowledged writes.
 enum class Confirm : std::uint8_t {
