@@ -28,6 +28,10 @@ namespace norikv {
 class Admin;
 class Client;
 class Vectors;
+struct KeyEvent;
+struct WatchOptions;
+template <>
+class Observable<KeyEvent>;
 
 using PutCallback = UniqueFunction<void(Result<Written>)>;
 using GetCallback = UniqueFunction<void(Result<std::optional<Entry>>)>;
@@ -202,6 +206,10 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT Observable<LoadEvent> load() const;
   /// Lost writes and misconfiguration. No replay.
   [[nodiscard]] NORIKV_EXPORT Observable<WarningEvent> warnings() const;
+  /// The state of `key`, and then its changes: include `norikv/watch.hpp`, which has the rules. The client polls, so it
+  /// can miss a value that is replaced within one interval.
+  [[nodiscard]] NORIKV_EXPORT Observable<KeyEvent> watch(std::string_view key, const WatchOptions& options) const;
+  [[nodiscard]] NORIKV_EXPORT Observable<KeyEvent> watch(std::string_view key) const;
 
   /// Replaces ClientOptions::nodes. The client connects to new nodes, and lets requests in flight to removed nodes
   /// finish. Errors: `invalid_argument`, naming the entry (nothing is changed); `closed` in a forked child. On a
