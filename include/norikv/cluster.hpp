@@ -82,8 +82,14 @@ struct ShardView {
 struct ClusterView {
   std::uint64_t generation = 0;               ///< Grows by one with every `TopologyEvent`.
   PersistentVector<NodeView, 1> nodes;        ///< Unique; in `ClientOptions::nodes` order until the node set changes.
-  PersistentVector<ShardView, 512> shards;    ///< Indexed by shard id; `ClientOptions::total_shards` of them.
+  PersistentVector<ShardView, 512> shards;    ///< Indexed by shard id; see `total_shards`.
   PersistentVector<MemberView, 1> members{};  ///< Sorted by id, without those that have left. See `Client::members`.
+  /// The number of shards that the client works with, and the one to pass to `shard_of`: `ClientOptions::total_shards`
+  /// until the server proves another (see `ShardCount`), which raises a `TopologyEvent`. `shards` never shrinks: it has
+  /// at least this many entries and at least the configured number. Those from `total_shards` on have no leader.
+  std::uint32_t total_shards = 0;
+  /// Whether the client still considers other numbers. A change of this field alone raises no event.
+  bool total_shards_in_doubt = false;
 
   /// The leader of a shard, or null if none is known. Lives as long as the view.
   [[nodiscard]] const NodeView* leader_of(std::uint32_t shard) const noexcept {
@@ -187,8 +193,9 @@ struct NORIKV_EXPORT LoadEvent {
 enum class WarningKind : std::uint8_t {
   /// Two acknowledged writes to one shard got the same version: one of them is lost and was not rewritten.
   write_collision,
-  shard_count_mismatch,  ///< The server does not have `ClientOptions::total_shards` shards.
-  writes_unconfirmed,    ///< The client lacks read permission, so it can't confirm writes. Reported once.
+  /// The server does not have the number of shards that the client assumed. One warning if the client corrects it.
+  shard_count_mismatch,
+  writes_unconfirmed,  ///< The client lacks read permission, so it can't confirm writes. Reported once.
   /// A shard keeps acknowledging a write without storing it. Reported once, until the shard stores a write again.
   writes_dropped,
   /// Two nodes have both claimed to lead a shard for 3 s: they are probably separate stores, and a read can miss a

@@ -291,7 +291,7 @@ struct ReadyOptions {
 
 /// Options of `Client::connect` and `Client::find_total_shards`.
 struct ConnectOptions {
-  /// For the whole search. Positive. The first topology view must arrive within `ClientOptions::timeout`.
+  /// For the whole search, including the wait for a server that is not running yet. Positive.
   Duration timeout = std::chrono::seconds{60};
   ScopeRef scope{};  ///< Ending this scope cancels the search.
 };

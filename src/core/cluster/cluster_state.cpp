@@ -13,6 +13,7 @@ ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint3
     nodes_[index].configured = true;
     add(index, first);
   }
+  snapshots_.set_total_shards(total_shards, false);
   publish(first);
 }
 
