@@ -83,6 +83,7 @@ flow::BulkOrder ClientCore::order_of(Options each, std::uint64_t ids) {
                : std::is_same_v<Options, PutOptions> ? OperationKind::put
                                                      : OperationKind::remove;
   order.timeout = std::min(each.timeout.value_or(options_.timeout), max_duration);
+  order.prefix_bytes = options_.key_prefix.size();
   // `flow::Bulk` sets the times of the request, so the drafts need no clock.
   const client::Drafts untimed{options_, TimePoint{}};
   order.check = [untimed, each](const KeyValue& entry) -> Result<std::uint32_t> {

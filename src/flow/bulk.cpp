@@ -66,7 +66,7 @@ void Bulk::add(KeyValue entry, TimePoint now) {
   item.self = std::prev(entries_.end());
   item.source = this;
   item.source_id = order_.id;
-  item.demand = {*shard, order_.effect, entry.first.size() + entry.second.size(), order_.timeout};
+  item.demand = {*shard, order_.effect, order_.prefix_bytes + entry.first.size() + entry.second.size(), order_.timeout};
   item.entry = std::move(entry);
   item.index = index;
   ++held_;

@@ -26,6 +26,7 @@ struct BulkOrder {
   bool repeatable = true;
   std::size_t max_failures = SIZE_MAX;
   std::size_t admitted_bytes = 0;  ///< What `Admission` counts for the container.
+  std::size_t prefix_bytes = 0;    ///< What `encode` puts in front of each key.
   std::optional<Error> refusal;    ///< Why the call ends before its first entry.
 
   // The source: first `entries`, then one of the two functions.
