@@ -66,8 +66,8 @@ struct Encoder {
 
 std::string Draft::encode() const {
   const bool is_automatic = request.has_idempotency_key && !request.user_idempotency_key;
-  const std::string key = is_automatic ? util::random_token() : std::string{};
-  return std::visit(Encoder{key}, message);
+  const std::string automatic_key = is_automatic ? util::random_token() : std::string{};
+  return std::visit(Encoder{automatic_key}, message);
 }
 
 template <class Options>
@@ -99,16 +99,21 @@ void Drafts::set_repeatable(Draft& draft, std::string_view field, std::optional<
 // --- keys ---
 
 Draft Drafts::of_key(wire::Method method, std::string_view key) const {
-  const std::uint64_t hash = key_hash(key);
-  Draft draft = of_shard(method, jump_hash(hash, client_.total_shards), key.size());
+  const std::string& prefix = client_.key_prefix;
+  auto prefixed = prefix.empty() ? nullptr : std::make_unique<const std::string>(std::string{prefix}.append(key));
+  const std::string_view stored = prefixed ? *prefixed : key;
+  const std::uint64_t hash = key_hash(stored);
+  Draft draft = of_shard(method, jump_hash(hash, client_.total_shards), stored.size());
   draft.request.key = hash;
-  draft.check(check_key(key));
+  draft.key = stored;
+  draft.prefixed_key = std::move(prefixed);
+  draft.check(check_key(key, prefix));
   return draft;
 }
 
 Draft Drafts::get(std::string_view key, const GetOptions& options) const {
   Draft draft = of_key(wire::Method::get, key);
-  draft.message = Draft::Get{key};
+  draft.message = Draft::Get{draft.key};
   set_consistency(draft, "GetOptions::consistency_text", options);
   finish(draft, options);
   return draft;
@@ -120,17 +125,17 @@ Draft Drafts::put(std::string_view key, std::string_view value, const PutOptions
   draft.request.ticket.bytes += value.size();
   draft.request.expected = precondition.version;
   draft.check(check_value(value));
-  draft.check(check_entry(key.size(), value.size(), client_.limits.entry_bytes));
+  draft.check(check_entry(draft.key.size(), value.size(), client_.limits.entry_bytes));
   draft.check(check_ttl("PutOptions::ttl", options.ttl));
   if (options.precondition) draft.check(check_precondition("PutOptions::precondition", precondition));
   set_idempotency(draft, "PutOptions::idempotency_key", options.idempotency_key);
   finish(draft, options);
   if (draft.invalid) return draft;
-  if (precondition.is_absent) draft.request.conditional = read_first(core::Conditional::Kind::absent, key);
+  if (precondition.is_absent) draft.request.conditional = read_first(core::Conditional::Kind::absent, draft.key);
   set_repeatable(draft, "PutOptions::repeatable", options.repeatable);
   draft.request.ordered_by_key = options.ordered_by_key;
-  draft.message = wire::PutRequest{key, value, wire::ttl_in_milliseconds(options.ttl), options.idempotency_key.text(),
-                                   precondition.version};
+  draft.message = wire::PutRequest{draft.key, value, wire::ttl_in_milliseconds(options.ttl),
+                                   options.idempotency_key.text(), precondition.version};
   return draft;
 }
 
@@ -140,11 +145,11 @@ Draft Drafts::remove(std::string_view key, const RemoveOptions& options) const {
   if (options.precondition) {
     draft.check(check_remove_precondition(*options.precondition, options.unenforced));
     draft.request.expected = options.precondition->version;
-    if (!draft.invalid) draft.request.conditional = read_first(core::Conditional::Kind::unchanged, key);
+    if (!draft.invalid) draft.request.conditional = read_first(core::Conditional::Kind::unchanged, draft.key);
   }
   set_repeatable(draft, "RemoveOptions::repeatable", options.repeatable);
   draft.request.ordered_by_key = options.ordered_by_key;
-  draft.message = wire::RemoveRequest{key, options.idempotency_key.text(), draft.request.expected};
+  draft.message = wire::RemoveRequest{draft.key, options.idempotency_key.text(), draft.request.expected};
   finish(draft, options);
   return draft;
 }
@@ -153,7 +158,7 @@ Draft Drafts::update(std::string_view key, const UpdateOptions& options, const U
   Draft draft = of_key(wire::Method::put, key);
   draft.check(check_update(options, static_cast<bool>(function)));
   set_idempotency(draft, "UpdateOptions::idempotency_key", options.idempotency_key);
-  draft.request.conditional = read_first(core::Conditional::Kind::update, key);
+  draft.request.conditional = read_first(core::Conditional::Kind::update, draft.key);
   draft.request.conditional->max_rounds = options.max_rounds;
   finish(draft, options);
   return draft;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -31,6 +32,9 @@ struct Draft {
   Message message;
   ScopeRef scope;
   std::optional<Error> invalid;
+  std::string_view key;  ///< As the server stores it, with `ClientOptions::key_prefix`.
+  /// Holds `key` if there is a prefix. It is on the heap so that views of it survive a move of the draft.
+  std::unique_ptr<const std::string> prefixed_key;
 
   /// Keeps the first error.
   void check(std::optional<Error>&& error) {

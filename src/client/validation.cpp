@@ -15,8 +15,6 @@
 namespace norikv::client {
 namespace {
 
-// Clusters use at most 65,536 shards in practice; each shard costs a few bytes per node.
-constexpr std::uint32_t max_total_shards = 1u << 20;
 constexpr std::uint32_t max_connections_per_node = 64;
 constexpr std::size_t max_entry_size = max_key_size + max_value_size;
 
@@ -125,6 +123,7 @@ std::optional<Error> check(const ClientOptions& options) {
   Checker checker;
   check_nodes(options.nodes, checker);
   checker.range("ClientOptions::total_shards", options.total_shards, 1, max_total_shards);
+  checker.range("the size of ClientOptions::key_prefix", options.key_prefix.size(), 0, max_key_size);
   checker.positive("ClientOptions::timeout", options.timeout);
   checker.not_negative("WriteOptions::spacing", options.writes.spacing);
   checker.at_least("WriteOptions::queued_per_shard", options.writes.queued_per_shard, 1);
@@ -161,9 +160,11 @@ void trim(std::vector<std::string>& nodes) {
   for (std::string& node : nodes) node = util::trimmed(node);
 }
 
-std::optional<Error> check_key(std::string_view key) {
-  if (key.size() <= max_key_size) return std::nullopt;
-  return invalid("the key has " + std::to_string(key.size()) + " bytes; the server takes at most 1024");
+std::optional<Error> check_key(std::string_view key, std::string_view prefix) {
+  const std::size_t size = prefix.size() + key.size();
+  if (size <= max_key_size) return std::nullopt;
+  return invalid("the key has " + std::to_string(size) + (prefix.empty() ? " bytes" : " bytes with its prefix") +
+                 "; the server takes at most 1024");
 }
 
 std::optional<Error> check_value(std::string_view value) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,9 @@
 // Pure validation of user input. An error is `invalid_argument` and names the field.
 namespace norikv::client {
 
+/// Clusters use at most 65,536 shards in practice; each shard costs a few bytes per node.
+inline constexpr std::uint32_t max_total_shards = 1u << 20;
+
 /// A time-out or cap of `Duration::max()` is no limit: it becomes `max_duration`.
 void cap_unlimited_durations(ClientOptions& options);
 [[nodiscard]] std::optional<Error> check(const ClientOptions& options);
@@ -20,7 +24,7 @@ void cap_unlimited_durations(ClientOptions& options);
 [[nodiscard]] std::optional<Error> check_nodes(const std::vector<std::string>& nodes);
 /// Strips white space around node addresses; the checks ignore it.
 void trim(std::vector<std::string>& nodes);
-[[nodiscard]] std::optional<Error> check_key(std::string_view key);
+[[nodiscard]] std::optional<Error> check_key(std::string_view key, std::string_view prefix = {});
 [[nodiscard]] std::optional<Error> check_value(std::string_view value);
 /// Key and value of one write together, against `LimitOptions::entry_bytes`.
 [[nodiscard]] std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, std::size_t limit);
