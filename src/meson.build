@@ -20,6 +20,7 @@ if h2_enabled
 endif
 subdir('client')
 subdir('connect')
+subdir('url')
 if testing_enabled
   subdir('testing')
 endif

@@ -92,13 +92,10 @@ class Client {
  public:
   /// Creates and owns a client that runs its own loop thread. Errors: as `norikv::Client::create`.
   [[nodiscard]] static Result<Client> create(ClientOptions options) {
-    Result<norikv::Client> made = norikv::Client::create(std::move(options));
-    if (!made) return tl::make_unexpected(std::move(made.error()));
-    Client client;
-    client.owned_ = std::make_unique<norikv::Client>(std::move(*made));
-    client.client_ = client.owned_.get();
-    return client;
+    return owning(norikv::Client::create(std::move(options)));
   }
+  /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp.
+  [[nodiscard]] static Result<Client> from_url(std::string_view url) { return owning(norikv::Client::from_url(url)); }
   /// `create` with the number of shards that `norikv::Client::find_total_shards` finds.
   [[nodiscard]] static Result<Client> connect(ClientOptions options, const ConnectOptions& how = {}) {
     Result<std::uint32_t> shards = norikv::Client::find_total_shards(options, how);
@@ -156,6 +153,14 @@ class Client {
 
  private:
   Client() noexcept = default;
+  static Result<Client> owning(Result<norikv::Client> made) {
+    if (!made) return tl::make_unexpected(std::move(made.error()));
+    Client client;
+    client.owned_ = std::make_unique<norikv::Client>(std::move(*made));
+    client.client_ = client.owned_.get();
+    return client;
+  }
+
   std::unique_ptr<norikv::Client> owned_;
   norikv::Client* client_ = nullptr;
 };

@@ -14,8 +14,10 @@
 #include <norikv/scope.hpp>
 #include <norikv/security.hpp>
 #include <norikv/stats.hpp>
+#include <norikv/token_file.hpp>
 #include <norikv/types.hpp>
 #include <norikv/unique_function.hpp>
 #include <norikv/update.hpp>
+#include <norikv/url.hpp>
 #include <norikv/vectors.hpp>
 #include <norikv/version.hpp>

@@ -1,6 +1,6 @@
 client_tests = executable('client_tests',
   files('admin_test.cpp', 'blocked_loop_test.cpp', 'close_test.cpp', 'conditional_test.cpp', 'crud_test.cpp', 'cycles_test.cpp', 'destroy_test.cpp', 'failure_test.cpp',
-        'get_many_test.cpp', 'host_test.cpp', 'lanes_test.cpp', 'leaders_test.cpp', 'log_test.cpp', 'members_test.cpp', 'memory_test.cpp',
+        'get_many_test.cpp', 'host_test.cpp', 'key_prefix_test.cpp', 'lanes_test.cpp', 'leaders_test.cpp', 'log_test.cpp', 'members_test.cpp', 'memory_test.cpp',
         'observer_test.cpp', 'options_test.cpp', 'order_test.cpp', 'phases_test.cpp', 'process.cpp', 'scenario_test.cpp',
         'scope_test.cpp', 'silence_test.cpp',
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
@@ -11,9 +11,10 @@ test('client at length', client_tests, args: '[slow]', suite: ['client', 'long']
 
 # TLS and tokens, with certificates that the command `openssl` makes.
 security_tests = executable('security_tests',
-  files('security_options_test.cpp', 'tls_test.cpp', 'tokens_test.cpp', '../support/certificates.cpp'),
+  files('security_options_test.cpp', 'tls_test.cpp', 'tokens_test.cpp', '../url/client_test.cpp', '../url/parse_test.cpp',
+        '../support/certificates.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
-  dependencies: [norikv_client_dep, norikv_tls_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
+  dependencies: [norikv_url_dep, norikv_tls_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('security', security_tests, suite: 'client', timeout: 180)
 
 # On their own: small and quickly built.

@@ -9,6 +9,7 @@ fuzz_targets = {
   'status': norikv_core_dep,
   'token_file': [norikv_public_dep, fmt_dep],
   'trace_context': norikv_util_dep,
+  'url': norikv_util_dep,
   'view': [norikv_wire_dep, proto_dep],
 }
 if h2_enabled
@@ -17,6 +18,7 @@ endif
 
 # Only the command's parsers, which need neither CLI11 nor the test cluster.
 fuzz_sources = {'command_line': files('../../src/cli/arguments/parse.cpp'), 'token_file': files('../../src/cli/arguments/parse.cpp')}
+fuzz_sources += {'url': url_parser_sources}
 
 # Runs a target without libFuzzer.
 fuzz_replay = static_library('fuzz_replay', 'replay.cpp', build_by_default: false,

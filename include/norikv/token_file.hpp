@@ -1,0 +1,26 @@
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include <norikv/error.hpp>
+#include <norikv/export.hpp>
+#include <norikv/security.hpp>
+
+namespace norikv {
+
+/// Options of `token_from_file`. Fields are only ever appended.
+struct TokenFileOptions {
+  Duration wait = std::chrono::seconds{5};  ///< How long to wait for the writer of a pipe.
+  std::string name = "the token file";      ///< Begins each error message. The path is not part of any.
+};
+
+/// A source for `TokenOptions::source`. The token is the first line of the file that is not blank. [any thread]
+///
+/// The file is read during this call. A regular file is read again, on a separate thread, whenever the client needs a
+/// token, so a renewed token is used as soon as a server rejects the old one.
+/// Errors: `invalid_argument` if the file can't be read or holds no valid token; `deadline_exceeded` after `wait`.
+[[nodiscard]] NORIKV_EXPORT Result<TokenSource> token_from_file(const std::string& path,
+                                                                const TokenFileOptions& options = {});
+
+}  // namespace norikv

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "url/parse.hpp"
+
+namespace norikv::url {
+
+/// What is wrong, without the text that is wrong; nothing if all is well.
+using Problem = std::optional<std::string>;
+
+/// One parameter of a URL.
+struct Parameter {
+  std::string_view name;
+  /// Applies a value, which is decoded and not empty.
+  Problem (*apply)(Settings& settings, const std::string& value);
+};
+
+[[nodiscard]] std::span<const Parameter> parameters();
+
+/// The settings of a URL without parameters, before its nodes are added.
+[[nodiscard]] Settings defaults();
+
+/// Checks the parameters that depend on each other. The problem is a whole message.
+[[nodiscard]] Problem check_together(const Settings& settings);
+
+}  // namespace norikv::url

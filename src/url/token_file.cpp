@@ -1,0 +1,147 @@
+#include <norikv/token_file.hpp>
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <limits>
+#include <memory>
+#include <mutex>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "client/validation.hpp"
+#include "loop/thread.hpp"
+#include "url/token_lines.hpp"
+#include "util/text.hpp"
+
+namespace norikv {
+namespace {
+
+/// Far above the client's token limit. Needed because a device file may be endless.
+constexpr std::size_t most_bytes = std::size_t{64} * 1024;
+
+/// Whether the text contains a complete line that is not blank.
+bool has_line(std::string_view text) {
+  const std::string_view rest = util::trimmed(text);
+  return !rest.empty() &&
+         text.find('\n', static_cast<std::size_t>(rest.data() - text.data())) != std::string_view::npos;
+}
+
+int milliseconds_until(TimePoint end) {
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - TimePoint::clock::now()).count();
+  return static_cast<int>(std::clamp<std::int64_t>(left, 0, std::numeric_limits<int>::max()));
+}
+
+/// An open token file.
+class TokenFile {
+ public:
+  // Without O_NONBLOCK, opening a named pipe would wait for a writer with no timeout.
+  explicit TokenFile(const std::string& path)
+      : descriptor_(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)), open_error_(errno) {}
+  TokenFile(const TokenFile&) = delete;
+  TokenFile& operator=(const TokenFile&) = delete;
+  ~TokenFile() {
+    if (descriptor_ >= 0) ::close(descriptor_);
+  }
+
+  /// Unlike a pipe or a terminal, a regular file can be read again.
+  [[nodiscard]] bool is_regular() const {
+    struct stat status {};
+    return ::fstat(descriptor_, &status) == 0 && S_ISREG(status.st_mode);
+  }
+
+  [[nodiscard]] Result<url::TokenLines> read(Duration wait) const {
+    const Result<std::string> text = read_line(wait);
+    if (!text) return tl::make_unexpected(text.error());
+    return url::parse_token_lines(*text).map_error(client::invalid);
+  }
+
+ private:
+  static tl::unexpected<Error> unreadable(int error) {
+    return tl::make_unexpected(client::invalid("can't read the file: " + std::generic_category().message(error)));
+  }
+
+  [[nodiscard]] Result<std::string> read_line(Duration wait) const {
+    if (descriptor_ < 0) return unreadable(open_error_);
+    const TimePoint end = TimePoint::clock::now() + std::clamp<Duration>(wait, Duration{0}, max_duration);
+    std::string text;
+    std::array<char, 4096> chunk{};
+    while (!has_line(text) && text.size() < most_bytes) {
+      pollfd watched{descriptor_, POLLIN, 0};
+      const int ready = ::poll(&watched, 1, milliseconds_until(end));
+      if (ready == 0) {
+        return tl::make_unexpected(
+            client::make_error(ErrorCode::deadline_exceeded, "no token was written within " + util::to_text(wait)));
+      }
+      const ssize_t count = ready < 0 ? -1 : ::read(descriptor_, chunk.data(), chunk.size());
+      if (count == 0) break;
+      if (count > 0) {
+        text.append(chunk.data(), static_cast<std::size_t>(count));
+      } else if (errno != EAGAIN && errno != EINTR) {
+        return unreadable(errno);
+      }
+    }
+    return text;
+  }
+
+  const int descriptor_;
+  const int open_error_;
+};
+
+/// Answers requests for tokens from a regular file. Shared by the copies of one source. [any thread]
+class RenewedToken {
+ public:
+  RenewedToken(std::string path, std::string name) : path_(std::move(path)), name_(std::move(name)) {}
+
+  void answer(TokenReason reason, const TokenReply& reply) {
+    Result<url::TokenLines> lines = TokenFile{path_}.read(Duration{0});
+    if (!lines) return fail(reply, lines.error().message);
+    const bool is_same = exchange_last(lines->token) == lines->token;
+    if (reason == TokenReason::refused && lines->has_more && is_same)
+      return fail(reply, "the server refused the first line of the file, and a token is one line");
+    reply.succeed({std::move(lines->token)});
+  }
+
+  void fail(const TokenReply& reply, const std::string& why) const { reply.fail(name_ + ": " + why); }
+
+ private:
+  std::string exchange_last(const std::string& token) {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(last_, token);
+  }
+
+  const std::string path_, name_;
+  std::mutex mutex_;
+  std::string last_;
+};
+
+}  // namespace
+
+Result<TokenSource> token_from_file(const std::string& path, const TokenFileOptions& options) {
+  const TokenFile file{path};
+  Result<url::TokenLines> lines = file.read(options.wait);
+  if (!lines)
+    return tl::make_unexpected(client::make_error(lines.error().code, options.name + ": " + lines.error().message));
+  if (!file.is_regular())
+    return [token = std::move(lines->token)](TokenReason, const TokenReply& reply) { reply.succeed({token}); };
+
+  // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
+  std::error_code error;
+  const std::string absolute = std::filesystem::absolute(path, error).string();
+  const auto renewed = std::make_shared<RenewedToken>(error ? path : absolute, options.name);
+  return [renewed](TokenReason reason, const TokenReply& reply) {
+    // A file system can block, and the loop must not.
+    auto thread = loop::start_thread([renewed, reason, reply] { renewed->answer(reason, reply); });
+    if (!thread) return renewed->fail(reply, "can't start a thread: " + thread.error().message());
+    thread->detach();
+  };
+}
+
+}  // namespace norikv

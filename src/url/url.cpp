@@ -1,0 +1,85 @@
+#include <norikv/client.hpp>
+#include <norikv/token_file.hpp>
+#include <norikv/url.hpp>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "client/transports.hpp"
+#include "client/validation.hpp"
+#include "url/parse.hpp"
+
+// The public functions that take a URL: they add what depends on files and on this build.
+namespace norikv {
+namespace {
+
+struct PemParameter {
+  std::string_view name;
+  std::string_view field;  ///< As the errors of `Client::create` call it.
+  Pem TlsOptions::*pem;
+};
+
+constexpr std::array pem_parameters{PemParameter{"tls_ca", "TlsOptions::ca ", &TlsOptions::ca},
+                                    PemParameter{"tls_cert", "TlsOptions::certificate ", &TlsOptions::certificate},
+                                    PemParameter{"tls_key", "TlsOptions::key ", &TlsOptions::key}};
+
+/// Does not open the files, because a pipe can be read only once.
+std::optional<Error> check_readable(const TlsOptions& tls) {
+  for (const PemParameter& parameter : pem_parameters) {
+    const std::string& path = (tls.*parameter.pem).file;
+    if (path.empty() || ::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) == 0) continue;
+    const std::string why = std::generic_category().message(errno);
+    return client::invalid(url::about(parameter.name) + ": can't read the file: " + why);
+  }
+  return std::nullopt;
+}
+
+/// `Client::create` checks the content of the files, and names fields that the user of a URL has not set.
+Error with_parameter_name(Error error) {
+  for (const PemParameter& parameter : pem_parameters) {
+    if (error.message.starts_with(parameter.field))
+      error.message.replace(0, parameter.field.size(), url::about(parameter.name) + ": it ");
+  }
+  return error;
+}
+
+}  // namespace
+
+Result<ClientOptions> options_from_url(std::string_view url) {
+  auto settings = url::parse(url);
+  if (!settings) return tl::make_unexpected(client::invalid(settings.error()));
+  ClientOptions& options = settings->options;
+  const TransportKind transport = options.connection.transport;
+  if (transport != TransportKind::automatic && client::transport_maker(transport) == nullptr) {
+    return tl::make_unexpected(client::invalid(url::about("transport") + ": this build of norikv has no " +
+                                               std::string{to_string(transport)} + " transport"));
+  }
+  if (std::optional<Error> error = options.tls ? check_readable(*options.tls) : std::nullopt)
+    return tl::make_unexpected(std::move(*error));
+  if (!settings->token_file.empty()) {
+    Result<TokenSource> source =
+        token_from_file(settings->token_file, {.wait = options.timeout, .name = url::about("token_file")});
+    if (!source) return tl::make_unexpected(client::invalid(source.error().message));
+    options.tokens.source = std::move(*source);
+  }
+  return std::move(options);
+}
+
+Result<Client> Client::from_url(uv_loop_s* loop, std::string_view url) {
+  Result<ClientOptions> options = options_from_url(url);
+  if (!options) return tl::make_unexpected(std::move(options.error()));
+  return create(loop, std::move(*options)).map_error(with_parameter_name);
+}
+
+Result<Client> Client::from_url(std::string_view url) {
+  Result<ClientOptions> options = options_from_url(url);
+  if (!options) return tl::make_unexpected(std::move(options.error()));
+  return create(std::move(*options)).map_error(with_parameter_name);
+}
+
+}  // namespace norikv

@@ -1,0 +1,139 @@
+#include "url/parse.hpp"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "support/catch.hpp"
+
+namespace norikv::url_parse_test {
+
+using namespace std::chrono_literals;
+using Nodes = std::vector<std::string>;
+
+namespace {
+
+ClientOptions options_of(const std::string& text) {
+  auto settings = url::parse(text);
+  if (!settings) FAIL(settings.error());
+  return std::move(settings->options);
+}
+
+std::string error_of(const std::string& text) {
+  const auto settings = url::parse(text);
+  return settings ? "accepted" : settings.error();
+}
+
+}  // namespace
+
+TEST_CASE("A URL lists nodes of every kind, with or without a scheme and a port") {
+  CHECK(options_of("norikv://a:1,b,10.0.0.1,[::1],[::2]:2,unix:/run/a%2Cb@c.sock").nodes ==
+        Nodes{"a:1", "b:7447", "10.0.0.1:7447", "[::1]:7447", "[::2]:2", "unix:/run/a,b@c.sock"});
+  for (const char* text : {"a:7447", "a", "norikv://a/", "NoriKV://a/?", " norikv://a\r\n", "\xef\xbb\xbfnorikv://a"}) {
+    CAPTURE(text);
+    CHECK(options_of(text).nodes == Nodes{"a:7447"});
+    CHECK_FALSE(options_of(text).tls);
+  }
+  CHECK(options_of("a:1, b:2?timeout=1s").nodes == Nodes{"a:1", "b:2"});
+  CHECK(options_of("unix:/a").nodes == Nodes{"unix:/a"});
+}
+
+TEST_CASE("A URL without parameters finds its shards, and pipelines and combines its writes") {
+  const ClientOptions options = options_of("norikv://a");
+  CHECK(options.shard_count == ShardCount::unknown);
+  CHECK(options.total_shards == 1024);
+  CHECK(options.writes.combine);
+  CHECK(options.writes.in_flight_per_shard == pipelined.in_flight_per_shard);
+  CHECK(options.writes.queued_per_shard == pipelined.queued_per_shard);
+  CHECK(options.timeout == ClientOptions{}.timeout);
+}
+
+TEST_CASE("Each parameter of a URL sets its option") {
+  const ClientOptions options =
+      options_of("norikv://a?timeout=2s&connect_timeout=250ms&transport=h2&shards=1024&key_prefix=a+b=%26%00%ff&");
+  CHECK(options.timeout == 2s);
+  CHECK(options.connection.connect_timeout == 250ms);
+  CHECK(options.connection.transport == TransportKind::h2);
+  CHECK(options.shard_count == ShardCount::pinned);
+  CHECK(options.key_prefix == std::string("a+b=&\0\xff", 7));
+  CHECK(options_of("a?shards=7").total_shards == 7);
+  CHECK(options_of("a?key_prefix=http://b@c/").key_prefix == "http://b@c/");
+  CHECK(options_of("a?token_file=t&token_in_plaintext=true").tokens.allow_plaintext);
+
+  const auto secure = url::parse("norikvs://a?tls_ca=1&tls_cert=2&tls_key=3&tls_server_name=n&token_file=/my%20t");
+  REQUIRE(secure);
+  const TlsOptions tls = secure->options.tls.value();
+  CHECK(Nodes{tls.ca.file, tls.certificate.file, tls.key.file, tls.server_name} == Nodes{"1", "2", "3", "n"});
+  CHECK(secure->token_file == "/my t");
+}
+
+TEST_CASE("The parameter `writes` turns combining off, or gives the order per shard back") {
+  const WriteOptions separate = options_of("a?writes=pipelined").writes;
+  CHECK((!separate.combine && separate.in_flight_per_shard > 1));
+  const WriteOptions ordered = options_of("a?writes=ordered").writes;
+  CHECK((!ordered.combine && ordered.in_flight_per_shard == 1));
+  CHECK(options_of("a?writes=combined").writes.combine);
+}
+
+TEST_CASE("The error for a wrong parameter begins with its name") {
+  for (const std::string pair : {"timeout=2",
+                                 "timeout=0s",
+                                 "timeout=1.5s",
+                                 "timeout=-1s",
+                                 "timeout=99999999999999999999d",
+                                 "timeout",
+                                 "timeout=1s&timeout=1s",
+                                 "connect_timeout=x",
+                                 "transport=H3",
+                                 "shards=0",
+                                 "shards=1048577",
+                                 "shards=4x",
+                                 "key_prefix=",
+                                 "key_prefix=%",
+                                 "key_prefix=%4",
+                                 "key_prefix=%-1",
+                                 "key_prefix=a?timeout=1s",
+                                 "writes=fast",
+                                 "tls_ca=f",
+                                 "tls_server_name=n",
+                                 "token_file=t",
+                                 "token_in_plaintext=1",
+                                 "timeuot=1s",
+                                 "Timeout=1s",
+                                 "verbose"}) {
+    CAPTURE(pair);
+    CHECK_THAT(error_of("a?" + pair), Catch::StartsWith("URL parameter " + pair.substr(0, pair.find('=')) + ": "));
+  }
+  CHECK(error_of("norikvs://a?tls_cert=f") == "URL parameter tls_cert: it needs tls_key");
+  CHECK(error_of("norikvs://a?tls_key=f") == "URL parameter tls_key: it needs tls_cert");
+  CHECK_THAT(error_of("norikvs://a?tls_ca=f%00g"), Catch::Contains("zero byte"));
+  CHECK_THAT(error_of("a?key_prefix=" + std::string(1025, 'x')), Catch::Contains("1024 bytes"));
+  CHECK_THAT(error_of("a?nothing=1"), Catch::Contains("the parameters are timeout, connect_timeout"));
+}
+
+TEST_CASE("The error for a wrong scheme or node says which part is wrong") {
+  for (const auto& [text, part] :
+       {std::pair{" ", "it is empty"}, std::pair{"http://a", "norikv://"},
+        std::pair{"norikv://", "node 1: it is missing"}, std::pair{"a,,b", "node 2: it is missing"},
+        std::pair{"a,a:7447", "node 2: named twice"}, std::pair{"a:0", "node 1: the port"},
+        std::pair{"a:", "node 1: the port"}, std::pair{"::1", "brackets"}, std::pair{"norikv://a/0", "key_prefix"},
+        std::pair{"norikv://a,norikv://b", "node 2: only the first"}, std::pair{"a?key_prefix=b#c", "%23"},
+        std::pair{"a\nb", "character 2"}, std::pair{"unix:/a%20", "white space"}}) {
+    CAPTURE(text);
+    CHECK_THAT(error_of(text), Catch::StartsWith("URL: ") && Catch::Contains(part));
+  }
+}
+
+TEST_CASE("A URL with a secret is refused, and the error does not repeat it") {
+  for (const char* text :
+       {"norikv://me:s3cret@a", "norikv://s3cret@a", "norikv://me:s3cret/x@a", "norikv://me:s3cret,x@a",
+        "norikv://me:s3cret?x@a", "norikv://me:1?s3cret@a", "s3cret://a", "a?token=s3cret", "a?password=s3cret",
+        "a?s3cret", "a?s3cret==", "a?timeout=s3cret", "a#s3cret", "norikvs://a?tls_ca=-----BEGIN%20s3cret"}) {
+    CAPTURE(text);
+    CHECK_THAT(error_of(text), Catch::StartsWith("URL") && !Catch::Contains("s3cret"));
+  }
+  CHECK_THAT(error_of("norikv://me:x@a"), Catch::Contains("token_file"));
+  CHECK_THAT(error_of("a?token=x"), Catch::Contains("holds no secrets"));
+}
+
+}  // namespace norikv::url_parse_test
