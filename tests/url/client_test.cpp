@@ -1,8 +1,8 @@
-#include <algorithm>
+#include <set>
 #include <string>
-#include <vector>
 
 #include <norikv/blocking.hpp>
+#include <norikv/testing/loop_runner.hpp>
 #include <norikv/url.hpp>
 
 #include "client/guest.hpp"
@@ -36,19 +36,20 @@ std::string error_of(const std::string& url) {
 }  // namespace
 
 TEST_CASE("A client from a URL takes a thousand puts in a loop, on the caller's loop") {
-  const Cluster cluster = start();
+  const Cluster cluster = start({.commit_delay = true, .election = 5ms, .overlap_window = 0ms});
   testing::LoopRunner loop;
-  Result<Client> client = Client::from_url(loop.get(), url_of(cluster));
+  Result<Client> client = Client::from_url(loop.loop(), url_of(cluster));
   REQUIRE(client);
-  int ended = 0, stored = 0;
+  int ended = 0;
+  std::set<std::string> errors;
   for (int i = 0; i < 1000; ++i) {
     client->put("key" + std::to_string(i % 500), std::to_string(i), [&](const Result<Written>& written) {
       ++ended;
-      stored += written ? 1 : 0;
+      if (!written) errors.insert(written.error().message);
     });
   }
   REQUIRE(loop.run_until([&] { return ended == 1000; }, 60s));
-  CHECK(stored == 1000);
+  CHECK(errors == std::set<std::string>{});
   CHECK(cluster.stored("key7") == "507");
 }
 

@@ -102,13 +102,13 @@ TEST_CASE("The error for a wrong parameter begins with its name") {
                                  "Timeout=1s",
                                  "verbose"}) {
     CAPTURE(pair);
-    CHECK_THAT(error_of("a?" + pair), Catch::StartsWith("URL parameter " + pair.substr(0, pair.find('=')) + ": "));
+    CHECK(error_of("a?" + pair).starts_with("URL parameter " + pair.substr(0, pair.find('=')) + ": "));
   }
   CHECK(error_of("norikvs://a?tls_cert=f") == "URL parameter tls_cert: it needs tls_key");
   CHECK(error_of("norikvs://a?tls_key=f") == "URL parameter tls_key: it needs tls_cert");
-  CHECK_THAT(error_of("norikvs://a?tls_ca=f%00g"), Catch::Contains("zero byte"));
-  CHECK_THAT(error_of("a?key_prefix=" + std::string(1025, 'x')), Catch::Contains("1024 bytes"));
-  CHECK_THAT(error_of("a?nothing=1"), Catch::Contains("the parameters are timeout, connect_timeout"));
+  CHECK(error_of("norikvs://a?tls_ca=f%00g").find("zero byte") != std::string::npos);
+  CHECK(error_of("a?key_prefix=" + std::string(1025, 'x')).find("1024 bytes") != std::string::npos);
+  CHECK(error_of("a?nothing=1").find("the parameters are timeout, connect_timeout") != std::string::npos);
 }
 
 TEST_CASE("The error for a wrong scheme or node says which part is wrong") {
@@ -120,7 +120,8 @@ TEST_CASE("The error for a wrong scheme or node says which part is wrong") {
         std::pair{"norikv://a,norikv://b", "node 2: only the first"}, std::pair{"a?key_prefix=b#c", "%23"},
         std::pair{"a\nb", "character 2"}, std::pair{"unix:/a%20", "white space"}}) {
     CAPTURE(text);
-    CHECK_THAT(error_of(text), Catch::StartsWith("URL: ") && Catch::Contains(part));
+    CHECK(error_of(text).starts_with("URL: "));
+    CHECK(error_of(text).find(part) != std::string::npos);
   }
 }
 
@@ -130,10 +131,11 @@ TEST_CASE("A URL with a secret is refused, and the error does not repeat it") {
         "norikv://me:s3cret?x@a", "norikv://me:1?s3cret@a", "s3cret://a", "a?token=s3cret", "a?password=s3cret",
         "a?s3cret", "a?s3cret==", "a?timeout=s3cret", "a#s3cret", "norikvs://a?tls_ca=-----BEGIN%20s3cret"}) {
     CAPTURE(text);
-    CHECK_THAT(error_of(text), Catch::StartsWith("URL") && !Catch::Contains("s3cret"));
+    CHECK(error_of(text).starts_with("URL"));
+    CHECK(error_of(text).find("s3cret") == std::string::npos);
   }
-  CHECK_THAT(error_of("norikv://me:x@a"), Catch::Contains("token_file"));
-  CHECK_THAT(error_of("a?token=x"), Catch::Contains("holds no secrets"));
+  CHECK(error_of("norikv://me:x@a").find("token_file") != std::string::npos);
+  CHECK(error_of("a?token=x").find("holds no secrets") != std::string::npos);
 }
 
 }  // namespace norikv::url_parse_test
