@@ -42,7 +42,8 @@ using Action = std::variant<Call, StartWatch, CancelCall, CancelWatch, Retain>;
 struct Completion {
   Callback callback;
   Outcome outcome;
-  std::optional<Ticket> ticket;  ///< To be released in `Admission`; none if it was not admitted.
+  std::optional<Ticket> ticket;            ///< To be released in `Admission`; none if it was not admitted.
+  std::optional<std::uint64_t> written{};  ///< The `Request::key` of a write, however it has ended.
 };
 struct ReadyResult {
   ReadyCallback callback;

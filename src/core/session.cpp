@@ -225,9 +225,12 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
     writes_.abandon(op.request().place(), id, now);
   if (op.is_probe()) return;
 
-  const auto ticket = op.request().origin == Request::Origin::group ? std::nullopt : std::optional{op.request().ticket};
-  env_.out.deliveries.emplace_back(Completion{op.take_callback(), std::move(outcome), ticket});
-  operations_.leave_generation(op);
+  const Request& request = op.request();
+  const bool is_admitted = request.origin != Request::Origin::group && !request.is_poll();
+  env_.out.deliveries.emplace_back(Completion{op.take_callback(), std::move(outcome),
+                                              is_admitted ? std::optional{request.ticket} : std::nullopt,
+                                              op.writes() ? std::optional{request.key} : std::nullopt});
+  if (!request.is_poll()) operations_.leave_generation(op);
 }
 
 }  // namespace norikv::core

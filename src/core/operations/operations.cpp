@@ -14,7 +14,8 @@ Operation& Operations::add(Request&& request, Callback&& callback) {
   Operation*& latest = by_shard_[op.shard()];
   op.links_.older = std::exchange(latest, &op);
   if (op.links_.older != nullptr) op.links_.older->links_.newer = &op;
-  if (op.is_probe()) return op;
+  if (op.request().is_poll()) ++polls_;
+  if (op.is_probe() || op.request().is_poll()) return op;
   op.links_.generation = join();
   return op;
 }
@@ -30,6 +31,7 @@ Operations::Taken Operations::take(OpId id) {
   const Operation& op = found->second;
   (op.links_.newer != nullptr ? op.links_.newer->links_.older : by_shard_[op.shard()]) = op.links_.older;
   if (op.links_.older != nullptr) op.links_.older->links_.newer = op.links_.newer;
+  if (op.request().is_poll()) --polls_;
   return operations_.extract(found);
 }
 

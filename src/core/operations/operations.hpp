@@ -30,7 +30,7 @@ class Operations {
   void resume(Operation& operation);
   [[nodiscard]] Operation* next();
 
-  /// Delivers `callback` when all operations submitted so far have ended. Probes do not count.
+  /// Delivers `callback` when all operations submitted so far have ended. Probes and polls do not count.
   void drain(Task callback);
   /// Called after an operation's result was queued. Delivers the drain callbacks that waited only for it.
   void leave_generation(const Operation& operation) { leave(operation.links_.generation); }
@@ -39,6 +39,7 @@ class Operations {
   [[nodiscard]] Hold hold() { return ++holds_, Hold{join()}; }
   void release(Hold hold) { --holds_, leave(static_cast<std::uint64_t>(hold)); }
   [[nodiscard]] bool idle() const { return operations_.empty() && holds_ == 0; }
+  [[nodiscard]] bool idle_except_for_polls() const { return operations_.size() == polls_ && holds_ == 0; }
   [[nodiscard]] bool draining() const { return generations_.size() > 1; }
 
   template <class Visit>
@@ -67,6 +68,7 @@ class Operations {
   std::deque<Generation> generations_{1};
   std::uint64_t first_generation_ = 0;
   std::size_t holds_ = 0;
+  std::size_t polls_ = 0;
 };
 
 }  // namespace norikv::core

@@ -47,8 +47,9 @@ struct Request {
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
   /// An entry of a bulk call, or a group of combined writes, continues what the client has accepted earlier, so it may
-  /// start during the grace period of a close. A group has no capacity of its own.
-  enum class Origin : std::uint8_t { user, bulk, group };
+  /// start during the grace period of a close. A group has no capacity of its own. Nor has the poll of a watched key,
+  /// for which neither `drain` nor the loop waits.
+  enum class Origin : std::uint8_t { user, bulk, group, poll };
   Origin origin = Origin::user;
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
@@ -56,6 +57,7 @@ struct Request {
   [[nodiscard]] bool may_be_resent() const {
     return effect() == Effect::read || has_idempotency_key || may_apply_twice;
   }
+  [[nodiscard]] bool is_poll() const { return origin == Origin::poll; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
