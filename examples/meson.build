@@ -10,6 +10,7 @@ example_programs = {
   'many_writes': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'borrowed_loop': [norikv_user_dep, norikv_testing_user_dep],
   'compare_and_swap': [norikv_user_dep, norikv_testing_user_dep],
+  'config_reload': [norikv_user_dep, norikv_testing_user_dep],
   'expiry': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'members': [norikv_user_dep, norikv_testing_user_dep],
   'topology_watch': [norikv_user_dep, norikv_testing_user_dep],

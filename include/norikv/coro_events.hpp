@@ -12,6 +12,7 @@
 #include <utility>
 
 #include <norikv/observable.hpp>
+#include <norikv/watch.hpp>
 
 namespace norikv::coro {
 namespace detail {

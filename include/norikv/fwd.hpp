@@ -23,6 +23,7 @@ struct PutOptions;
 struct GetOptions;
 struct RemoveOptions;
 struct BulkOptions;
+struct WatchOptions;
 struct TlsOptions;
 struct TokenOptions;
 class TokenReply;
@@ -45,6 +46,7 @@ struct MemberEvent;
 struct ConnectionEvent;
 struct LoadEvent;
 struct WarningEvent;
+struct KeyEvent;
 struct Stats;
 
 class Observer;

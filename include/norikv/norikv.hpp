@@ -21,3 +21,4 @@
 #include <norikv/url.hpp>
 #include <norikv/vectors.hpp>
 #include <norikv/version.hpp>
+#include <norikv/watch.hpp>

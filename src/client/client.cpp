@@ -2,6 +2,7 @@
 #include <norikv/client.hpp>
 #include <norikv/detail/failed.hpp>
 #include <norikv/vectors.hpp>
+#include <norikv/watch.hpp>
 
 #include <utility>
 
@@ -157,6 +158,12 @@ Observable<ConnectionEvent> Client::connections() const { return Observable<Conn
 Observable<LoadEvent> Client::load() const { return Observable<LoadEvent>{core()}; }
 Observable<WarningEvent> Client::warnings() const { return Observable<WarningEvent>{core()}; }
 
+Observable<KeyEvent> Client::watch(std::string_view key, const WatchOptions& options) const {
+  return {core(), key, options};
+}
+
+Observable<KeyEvent> Client::watch(std::string_view key) const { return watch(key, {}); }
+
 std::shared_ptr<const ClusterView> Client::cluster() const {
   return impl_ == nullptr ? std::make_shared<const ClusterView>() : impl_->core->cluster();
 }
@@ -242,6 +249,17 @@ Subscription Observable<Event>::subscribe(UniqueFunction<void(const Event&)> on_
     if (on_end) on_end();
   } else {
     subscription.slot_ = core_->subscribe<Event>(std::move(on_event), std::move(on_end));
+  }
+  return subscription;
+}
+
+Subscription Observable<KeyEvent>::subscribe(UniqueFunction<void(const KeyEvent&)> on_event,
+                                             UniqueFunction<void()> on_end) const {
+  Subscription subscription;
+  if (core_ == nullptr) {
+    if (on_end) on_end();
+  } else {
+    subscription.slot_ = core_->watch(key_, options_, std::move(on_event), std::move(on_end));
   }
   return subscription;
 }

@@ -114,6 +114,7 @@ void ClientCore::start_waiting_work() {
   if (forked()) return;  // a callback of this turn has forked
   if (flow_.run(now()) > 0 && !admission_.has_room()) filled_up();
   if (admission_.try_mark_recovered()) report_load();
+  if (watches_ != nullptr) watches_->run(now());
 }
 
 void ClientCore::advance_to(TimePoint time) {
@@ -166,8 +167,10 @@ void ClientCore::execute_actions() {
 void ClientCore::set_loop_state() {
   if (shutdown_.stage == Shutdown::Stage::closed) return;
   if (flow_.needs_stall_clock()) session_.start_stall_clock(now());
-  loop_->set_timer(
-      util::earlier(flow_.next_deadline(), transport_ != nullptr ? transport_->next_deadline() : std::nullopt));
+  std::optional<TimePoint> next = flow_.next_deadline();
+  if (transport_ != nullptr) next = util::earlier(next, transport_->next_deadline());
+  if (watches_ != nullptr) next = util::earlier(next, watches_->next_deadline());
+  loop_->set_timer(next);
   loop_->hold(flow_.busy() || hold_ != Hold::while_busy || shutdown_.begun());
   if (flow_.is_due()) loop_->wake();
 }
@@ -210,6 +213,7 @@ void ClientCore::deliver(core::Completion& completion) {
     flow_.submitter().release(*completion.ticket);
     made_room();
   }
+  if (completion.written && watches_ != nullptr) watches_->on_written(*completion.written, now());
   core::invoke_callback(completion.callback, std::move(completion.outcome));
 }
 
@@ -245,6 +249,7 @@ void ClientCore::begin_close(Duration grace) {
   if (!shutdown_.begun()) shutdown_.stage = Shutdown::Stage::closing;
   tls_->watch(nullptr);
   flow_.close(grace, now());
+  if (watches_ != nullptr) watches_->close(now());
   // The close continues at the end of a turn, so request one even if there is nothing to deliver.
   loop_->wake();
 }
@@ -261,6 +266,7 @@ void ClientCore::finish_close() {
   in_turn_ = true;
   run_user_code([this] {
     events_.end();
+    if (watches_ != nullptr) watches_->end();
     while (!session_.deliveries().empty()) deliver_first();
     if (observer_.is_open()) observer_.on_end(stats(), now());
     while (!session_.deliveries().empty()) deliver_first();

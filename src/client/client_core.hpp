@@ -14,6 +14,7 @@
 
 #include "client/draft.hpp"
 #include "client/events.hpp"
+#include "client/key_watches.hpp"
 #include "client/observer_link.hpp"
 #include "client/scope_state.hpp"
 #include "client/shared_view.hpp"
@@ -73,6 +74,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
 
   template <class Event>
   std::shared_ptr<Slot> subscribe(UniqueFunction<void(const Event&)> on_event, UniqueFunction<void()> on_end);
+  std::shared_ptr<Slot> watch(std::string key, const WatchOptions& options,
+                              UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end);
   void unsubscribe(std::shared_ptr<Slot> slot);
 
   [[nodiscard]] std::shared_ptr<const ClusterView> cluster() const { return view_.cluster(); }
@@ -181,6 +184,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   flow::Flow flow_;
   const flow::Submitter::Updater updater_;
   Events events_;
+  std::unique_ptr<KeyWatches> watches_;  // null until the first watch
   ObserverLink observer_;
   Shutdown shutdown_;
   loop::CatchUp catch_up_;

@@ -115,6 +115,7 @@ void ClientCore::unsubscribe(std::shared_ptr<Slot> slot) {
   // Always later: the subscriber may be running at this moment.
   enter_later([this, slot = std::move(slot)](Context context) {
     if (context == Context::after_close) return;  // closing has already released the slot
+    if (watches_ != nullptr) watches_->remove(*slot);
     events_.remove(*slot);
   });
 }

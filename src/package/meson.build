@@ -10,7 +10,7 @@ norikv_prometheus_map = meson.current_source_dir() / 'norikv-prometheus.map'
 has_maps = cpp.has_link_argument('-Wl,--version-script=' + norikv_map)
 
 norikv_library = library('norikv',
-  link_whole: [norikv_util, norikv_public, norikv_wire, norikv_core, norikv_flow, norikv_loop, norikv_tls, grpc_enabled ? [norikv_grpc] : [],
+  link_whole: [norikv_util, norikv_public, norikv_wire, norikv_core, norikv_flow, norikv_watch, norikv_loop, norikv_tls, grpc_enabled ? [norikv_grpc] : [],
                h2_enabled ? [norikv_h2] : [], norikv_client, norikv_connect, norikv_url],
   link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_map] : []), link_depends: norikv_map,
   dependencies: [uv_dep, grpc_dep, openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep],

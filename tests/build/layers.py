@@ -19,13 +19,14 @@ LAYERS = {
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
     "src/flow": (["src/util", "src/wire", "src/core"], []),
+    "src/watch": (["src/util"], []),
     "src/loop": (["src/util"], ["uv.h"]),
     "src/transport/tls": (["src/util"], ["openssl/"]),
     "src/transport/tcp": (["src/util"], ["linux/tcp.h"]),
     "src/transport/grpc": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"], ["grpc/", "grpcpp/"]),
     "src/transport/h2": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"],
                          ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
-    "src/client": (["src/util", "src/wire", "src/core", "src/flow",
+    "src/client": (["src/util", "src/wire", "src/core", "src/flow", "src/watch",
                     "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
     "src/connect": (["src/util", "src/client"], ["uv.h"]),
     "src/url": (["src/util", "src/loop", "src/client"], []),
@@ -41,7 +42,7 @@ USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.
 POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "spawn.h", "sys/",
          "termios.h", "unistd.h"}
-PURE = {"src/public", "src/wire", "src/core", "src/flow"}
+PURE = {"src/public", "src/wire", "src/core", "src/flow", "src/watch"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 

@@ -146,6 +146,10 @@ class Examples(unittest.TestCase):
         """expiry returns a value until its time is over"""
         self.check("expiry", "now: alice", "in an hour: expired")
 
+    def test_config_reload(self):
+        """config_reload begins with the defaults, and follows both changes"""
+        self.check("config_reload", "running with the defaults", "running with workers=4", "running with workers=8")
+
     def test_members(self):
         """members prints each change once, although three nodes report it"""
         self.check("members", *["node[012] joined"] * 3,

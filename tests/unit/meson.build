@@ -77,6 +77,8 @@ unit_test_files = files(
   '../flow/bulk_test.cpp',
   '../flow/combiner_test.cpp',
   '../flow/scheduler_test.cpp',
+  # src/watch
+  '../watch/poller_test.cpp',
 )
 
 if grpc_enabled
@@ -92,7 +94,7 @@ endif
 unit_tests = executable('unit_tests', unit_test_files,
   include_directories: tests_include, build_by_default: false, link_depends: proto_descriptors,
   override_options: test_options,
-  dependencies: [test_paths_dep, norikv_flow_dep, norikv_wire_dep, norikv_util_dep, norikv_tcp_dep, h2_enabled ? [norikv_h2_dep] : [], proto_dep, protobuf_full_dep, catch_dep, threads_dep])
+  dependencies: [test_paths_dep, norikv_flow_dep, norikv_watch_dep, norikv_wire_dep, norikv_util_dep, norikv_tcp_dep, h2_enabled ? [norikv_h2_dep] : [], proto_dep, protobuf_full_dep, catch_dep, threads_dep])
 test('unit', nice, args: [unit_tests, '~[slow]~[.]'], timeout: 240, priority: 1)
 test('unit at length', nice, args: [unit_tests, '[slow]'], timeout: 240, suite: 'long')
 

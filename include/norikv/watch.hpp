@@ -1,0 +1,101 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <norikv/client.hpp>
+
+namespace norikv {
+
+/// The most keys that one client watches at a time. It keeps the latest value of each in memory.
+inline constexpr std::size_t max_watched_keys = 65'536;
+
+/// Options of one `Client::watch`.
+struct WatchOptions {
+  /// The longest time between two polls; at least 1 ms. Each is up to 15 % shorter, at random. A key is polled at the
+  /// shortest interval of its subscriptions, and all of them get every change that is found.
+  Duration interval = std::chrono::seconds{1};
+};
+
+enum class KeyChange : std::uint8_t {
+  current,      ///< The first state of a subscription, read after it began. `before` equals `after`.
+  created,      ///< The key was missing, and exists now.
+  updated,      ///< The value has other bytes. A new version of the same bytes raises no event.
+  removed,      ///< The key was removed, or has expired.
+  interrupted,  ///< The key has been unreadable for half a second. Reported once, until `resumed`.
+  resumed,      ///< The key was read again. If it has changed meanwhile, that event follows.
+  rejected,     ///< An invalid key or interval, or too many keys (`overloaded`). The only event; `on_end` follows.
+};
+
+/// The enumerator's name.
+[[nodiscard]] constexpr std::string_view to_string(KeyChange change) noexcept {
+  switch (change) {
+    case KeyChange::current:
+      return "current";
+    case KeyChange::created:
+      return "created";
+    case KeyChange::updated:
+      return "updated";
+    case KeyChange::removed:
+      return "removed";
+    case KeyChange::interrupted:
+      return "interrupted";
+    case KeyChange::resumed:
+      return "resumed";
+    case KeyChange::rejected:
+      return "rejected";
+  }
+  return "unknown";
+}
+
+/// The state of a watched key, a change of it, or the start or end of an outage. In an event without `has_new_state`,
+/// `before` and `after` both repeat the subscription's last state; they are unset if it has had none.
+struct KeyEvent {
+  KeyChange change = KeyChange::current;
+  std::string key{};              ///< Without `ClientOptions::key_prefix`.
+  std::optional<Entry> before{};  ///< Unset if the key was missing.
+  std::optional<Entry> after{};   ///< Unset if the key is missing.
+  std::optional<Error> error{};   ///< With `interrupted` and `rejected`.
+
+  /// Whether `after` is news: true for `current`, `created`, `updated` and `removed`.
+  [[nodiscard]] bool has_new_state() const noexcept { return change <= KeyChange::removed; }
+};
+
+/// A key as a source of events. The rules of every `Observable` apply, and like the others it keeps no loop alive (see
+/// `Client::ref`).
+///
+/// The server can't push changes, so the client polls the key's leader, one read at a time for all subscriptions of the
+/// key. A new subscription, and the end of a write of this client to the key, cause a poll at once.
+///
+/// Polls count as gets in `Client::stats` and for observers. They use nothing of `LimitOptions::operations`, and
+/// `drain` and `close` do not wait for them. At most 128 are in flight, and at most an eighth of
+/// `LimitOptions::in_flight_per_node`; only one while the program's operations need the room. A poll that is late is
+/// not made up for.
+///
+/// NoriKV 0.1.0 loses data if two programs open a shard at the same moment. So after an outage a poll waits until its
+/// shard is known to be open. If nobody opens it, the poll does so after a random time of 5 to 45 s, which starts
+/// again, for up to two minutes, whenever the server opens another shard.
+template <>
+class NORIKV_EXPORT Observable<KeyEvent> {
+ public:
+  /// Calls `on_event` on the loop's thread for each event, and `on_end` once when the client closes or after
+  /// `KeyChange::rejected`. [any thread] On a client that has finished closing `on_end` is called at once.
+  [[nodiscard]] Subscription subscribe(UniqueFunction<void(const KeyEvent&)> on_event,
+                                       UniqueFunction<void()> on_end = {}) const;
+
+ private:
+  friend class Client;
+  Observable(std::shared_ptr<detail::ClientCore> core, std::string_view key, const WatchOptions& options)
+      : core_(std::move(core)), key_(key), options_(options) {}
+  std::shared_ptr<detail::ClientCore> core_;
+  std::string key_;
+  WatchOptions options_;
+};
+
+}  // namespace norikv

@@ -1,0 +1,132 @@
+#include "client/key_watches.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <norikv/routing.hpp>
+
+#include "client/client_core.hpp"
+#include "client/validation.hpp"
+
+namespace norikv::detail {
+
+KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, const flow::Admission& admission,
+                       std::atomic<std::uint64_t>& next_operation)
+    : options_(options),
+      session_(session),
+      admission_(admission),
+      next_operation_(next_operation),
+      poller_(*this, util::system_seed()) {}
+
+// --- subscribers ---
+
+void KeyWatches::add(const KeySlot& slot, const std::string& key, const WatchOptions& options, TimePoint now) {
+  client::Draft draft = client::Drafts{options_, now}.get(key, {});
+  if (options.interval < std::chrono::milliseconds{1} || options.interval > max_duration)
+    draft.check(client::invalid("WatchOptions::interval must be between 1 ms and ten years"));
+  if (draft.invalid) return reject(slot, key, std::move(*draft.invalid));
+  const auto id = poller_.try_subscribe(key, draft.request.key, options.interval, now);
+  if (!id) {
+    const std::string why = "a client watches at most " + std::to_string(max_watched_keys) + " keys";
+    return reject(slot, key, client::make_error(ErrorCode::overloaded, why));
+  }
+  slots_.emplace(*id, slot);
+  ids_.emplace(slot.get(), *id);
+  queue_events();
+}
+
+void KeyWatches::reject(const KeySlot& slot, const std::string& key, Error error) {
+  session_.defer([slot, event = KeyEvent{KeyChange::rejected, key, {}, {}, std::move(error)}] {
+    slot->deliver(event);
+    slot->end();
+  });
+}
+
+void KeyWatches::remove(const Slot& slot) {
+  const auto found = ids_.extract(&slot);
+  if (found.empty()) return;
+  poller_.unsubscribe(found.mapped());
+  slots_.erase(found.mapped());
+}
+
+void KeyWatches::queue_events() {
+  for (watch::Notice& notice : poller_.take_notices())
+    session_.defer([slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot->deliver(*event); });
+}
+
+void KeyWatches::end() {
+  ids_.clear();
+  for (const auto& [id, slot] : std::exchange(slots_, {})) slot->end();
+}
+
+// --- polls ---
+
+void KeyWatches::run(TimePoint now) {
+  if (session_.is_closing()) return;
+  const std::size_t most = limit();
+  while (watch::Poller::Key* const key = poller_.try_start(most, now)) poll(*key, now);
+  queue_events();
+}
+
+void KeyWatches::poll(watch::Poller::Key& key, TimePoint now) {
+  client::Draft draft = client::Drafts{options_, now}.get(key.name(), {});
+  const core::OpId id{next_operation_.fetch_add(1, std::memory_order_relaxed)};
+  draft.request.id = id;
+  draft.request.origin = core::Request::Origin::poll;
+  draft.request.payload = std::make_shared<const std::string>(draft.encode());
+  polls_.insert(id);
+  GetCallback on_result = [this, id, &key](Result<std::optional<Entry>> result) {
+    polls_.erase(id);
+    if (session_.is_closing()) return;
+    poller_.on_result(key, std::move(result), detail::now());
+    queue_events();
+  };
+  session_.submit(std::move(draft.request), std::move(on_result), now);
+}
+
+std::optional<TimePoint> KeyWatches::next_deadline() const {
+  return session_.is_closing() ? std::nullopt : poller_.next_deadline(limit());
+}
+
+void KeyWatches::close(TimePoint now) {
+  for (const core::OpId id : polls_) session_.cancel(id, now);
+}
+
+// --- what the poller knows of the server ---
+
+bool KeyWatches::is_open(std::uint64_t hash) const {
+  const core::ClusterState& cluster = session_.cluster_state();
+  const std::uint32_t shard = jump_hash(hash, session_.cluster()->total_shards);
+  const std::optional<std::size_t> leader = cluster.known_leader(shard);
+  return leader && cluster.has_opened(*leader, shard);
+}
+
+bool KeyWatches::is_silent() const {
+  const std::vector<ConnectionEvent> streams = session_.connection_states();
+  return !streams.empty() &&
+         std::ranges::all_of(streams, [](const auto& stream) { return stream.state == ConnectionState::silent; });
+}
+
+std::uint64_t KeyWatches::progress() const {
+  const ClusterView& view = *session_.cluster();
+  std::uint64_t progress = 0;
+  for (const NodeView& node : view.nodes) progress += node.incarnation << 32U;
+  for (const ShardView& shard : view.shards) progress += shard.listed ? 1 : 0;
+  return progress;
+}
+
+// --- the way from the user's thread ---
+
+std::shared_ptr<Slot> ClientCore::watch(std::string key, const WatchOptions& options,
+                                        UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end) {
+  auto slot = std::make_shared<EventSlot<KeyEvent>>(weak_from_this(), std::move(on_event), std::move(on_end));
+  enter([this, slot, key = std::move(key), options](Context context) {
+    if (context == Context::after_close) return slot->end();
+    if (shutdown_.stage >= Shutdown::Stage::dropping_connections) return session_.defer([slot] { slot->end(); });
+    if (watches_ == nullptr) watches_ = std::make_unique<KeyWatches>(options_, session_, admission_, next_operation_);
+    watches_->add(slot, key, options, now());
+  });
+  return slot;
+}
+
+}  // namespace norikv::detail

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <unordered_set>
+
+#include <norikv/watch.hpp>
+
+#include "client/publisher.hpp"
+#include "core/session.hpp"
+#include "flow/admission.hpp"
+#include "watch/poller.hpp"
+
+namespace norikv::detail {
+
+/// The subscribers of keys. Submits the reads that `watch::Poller` asks for, and queues its events among the session's
+/// deliveries. `ClientCore` creates it for its first watch. [loop thread]
+class KeyWatches final : private watch::Server {
+ public:
+  using KeySlot = std::shared_ptr<EventSlot<KeyEvent>>;
+
+  /// The arguments must outlive it.
+  KeyWatches(const ClientOptions& options, core::Session& session, const flow::Admission& admission,
+             std::atomic<std::uint64_t>& next_operation);
+
+  void add(const KeySlot& slot, const std::string& key, const WatchOptions& options, TimePoint now);
+  /// Does nothing for a slot that is not one of its own.
+  void remove(const Slot& slot);
+  void on_written(std::uint64_t hash, TimePoint now) { poller_.on_written(hash, now); }
+
+  /// Starts the polls that are due. Call it after the deliveries of each turn.
+  void run(TimePoint now);
+  [[nodiscard]] std::optional<TimePoint> next_deadline() const;
+
+  /// Cancels the polls. Call it after the session has begun to close.
+  void close(TimePoint now);
+  /// Ends all subscriptions.
+  void end();
+
+ private:
+  [[nodiscard]] bool is_open(std::uint64_t hash) const override;
+  [[nodiscard]] bool is_silent() const override;
+  [[nodiscard]] std::uint64_t progress() const override;
+
+  [[nodiscard]] std::size_t limit() const { return watch::poll_limit(options_.limits, admission_.operations()); }
+  void poll(watch::Poller::Key& key, TimePoint now);
+  void queue_events();
+  void reject(const KeySlot& slot, const std::string& key, Error error);
+
+  const ClientOptions& options_;
+  core::Session& session_;
+  const flow::Admission& admission_;
+  std::atomic<std::uint64_t>& next_operation_;
+  watch::Poller poller_;
+  std::map<watch::SubscriberId, KeySlot> slots_;
+  std::unordered_map<const Slot*, watch::SubscriberId> ids_;
+  std::unordered_set<core::OpId> polls_;
+};
+
+}  // namespace norikv::detail

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <norikv/watch.hpp>
+
+namespace norikv::watch {
+
+/// Later subscriptions have greater ids, and none has 0.
+using SubscriberId = std::uint64_t;
+
+/// An event for one subscriber.
+struct Notice {
+  SubscriberId subscriber = 0;
+  std::shared_ptr<const KeyEvent> event;
+};
+
+/// The last known state of one key, and its subscribers. Turns the results of polls into their events.
+class KeyState {
+ public:
+  /// Appends its events to `out`, which must outlive it.
+  KeyState(std::string key, std::vector<Notice>& out) : key_(std::move(key)), out_(out) {}
+
+  void add(SubscriberId id, Duration interval);
+  void remove(SubscriberId id);
+
+  /// Both require a subscriber.
+  void on_poll_start() { polled_for_ = subscribers_.rbegin()->first; }
+  [[nodiscard]] Duration interval() const { return *intervals_.begin(); }
+
+  void on_read(std::optional<Entry> found);
+  /// Does nothing during an outage that was reported.
+  void on_outage(const Error& error);
+
+  [[nodiscard]] const std::string& key() const { return key_; }
+  [[nodiscard]] bool has_subscribers() const { return !subscribers_.empty(); }
+  [[nodiscard]] bool is_interrupted() const { return outage_ != nullptr; }
+
+ private:
+  /// To the subscribers with ids in (`above`, `last`].
+  void tell(SubscriberId above, SubscriberId last, KeyEvent event);
+  void tell_all(KeyChange change, const std::optional<Error>& error);
+
+  const std::string key_;
+  std::vector<Notice>& out_;
+  std::map<SubscriberId, Duration> subscribers_;
+  std::multiset<Duration> intervals_;
+  std::optional<Entry> entry_;
+  std::unique_ptr<Error> outage_;
+  SubscriberId informed_ = 0;    // the subscribers up to this one have had a state
+  SubscriberId polled_for_ = 0;  // those up to this one are older than the latest poll
+};
+
+}  // namespace norikv::watch
