@@ -68,10 +68,17 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
   if (report.view == source.views) return;  // listed twice
   const bool is_self = entry.id == source.id;
   const MemberState state = is_self ? MemberState::alive : state_of_role(entry.role);
-  const Report before = std::exchange(report, {state, true, source.views});
+  const Report before = std::exchange(report, {state, true, source.views, entry.address, is_self});
   const auto [place, is_new] = members_.try_emplace(entry.id);
   Member& member = place->second;
-  if (!before.of_this_stream && (is_self || member.state == MemberState::left)) member.address = entry.address;
+  const bool has_moved = before.address != entry.address;
+  if (is_self ? has_moved || !before.of_this_stream : !before.of_this_stream && member.state == MemberState::left) {
+    member.address = entry.address;
+    member.moved_to.clear();
+  } else if (has_moved && !before.address.empty()) {
+    member.moved_to = entry.address;
+  }
+  if (has_moved) review_address(*place);
 
   if (is_new) {
     change(*place, state, now);
@@ -99,7 +106,9 @@ void Members::drop_unlisted(const std::string& reporter, TimePoint now) {
   const bool is_starting = now < source.first_view + server::gossip_delay && source.reports.size() <= max_per_view;
   for (auto place = source.reports.begin(); place != source.reports.end();) {
     const Report report = place->second;
-    if (report.view == source.views || (!report.of_this_stream && is_starting)) {
+    // Nor does it have to hear of the member whose place it has taken.
+    const bool is_replaced = report.is_own && !source.id.empty();
+    if (report.view == source.views || (!report.of_this_stream && is_starting && !is_replaced)) {
       ++place;
       continue;
     }
@@ -131,6 +140,7 @@ void Members::review(Entry& member, TimePoint now) {
     if (std::ranges::count(departed_, id) == 0) departed_.push_back(id);
     return;
   }
+  review_address(member);
   std::optional<MemberState> worst;
   bool is_down = false;
   bool was_reported = false;  // by a reporter that no longer counts
@@ -141,13 +151,31 @@ void Members::review(Entry& member, TimePoint now) {
     was_reported = was_reported || state == current;
     if (!source.counts) continue;
     if (state == current) return;
-    if (state != MemberState::left) worst = std::max(worst.value_or(state), state);
+    // What an earlier process has reported keeps a state, but is too old to change one.
+    if (state != MemberState::left && report->second.of_this_stream) worst = std::max(worst.value_or(state), state);
   }
   if (!worst && is_down) worst = std::max(current, MemberState::failed);
   if (!worst) return;
   // The remaining reporters may just be behind, and still suspect a member that has failed.
   const bool may_improve = *worst == MemberState::alive ? !is_down : !was_reported;
   if (*worst > current || (*worst < current && may_improve)) change(member, *worst, now);
+}
+
+/// A member that sends views has the address that it gives itself. Any other follows the changes that its peers report,
+/// and an address that nobody lists any more gives way to one that is listed.
+void Members::review_address(Entry& member) {
+  changed_ = true;
+  Member& known = member.second;
+  const bool sends_views = is_reporter(member.first);
+  if (!sends_views && !known.moved_to.empty()) known.address = std::exchange(known.moved_to, {});
+  const std::string* listed = nullptr;
+  for (const auto& [address, source] : reporters_) {
+    const auto report = source.reports.find(member.first);
+    if (report == source.reports.end() || (sends_views && !(source.counts && report->second.is_own))) continue;
+    if (report->second.address == known.address) return;
+    if (source.counts) listed = &report->second.address;
+  }
+  if (listed != nullptr) known.address = *listed;
 }
 
 void Members::change(Entry& member, MemberState state, TimePoint now) {

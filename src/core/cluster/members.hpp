@@ -48,6 +48,8 @@ class Members {
     MemberState state = MemberState::left;
     bool of_this_stream = false;
     std::uint64_t view = 0;  // the last one that had it
+    std::string address{};
+    bool is_own = false;  // the member was the reporter
   };
   struct Reporter {
     std::string id;
@@ -60,6 +62,7 @@ class Members {
   };
   struct Member {
     std::string address;
+    std::string moved_to;  // a peer's newer address for it; used once the member sends no views itself
     MemberState state = MemberState::left;
     MemberChange last_change = MemberChange::left;
     // Until then the last change may still be spreading, and only the reporters that have it are believed.
@@ -72,6 +75,7 @@ class Members {
   void drop_unlisted(const std::string& reporter, TimePoint now);
   void on_changed_report(Entry& member, const std::string& reporter, MemberState from, MemberState to, TimePoint now);
   void review(Entry& member, TimePoint now);
+  void review_address(Entry& member);
   void change(Entry& member, MemberState state, TimePoint now);
   void forget_departed();
   [[nodiscard]] MemberView view_of(const Entry& member) const;

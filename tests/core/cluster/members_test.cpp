@@ -144,6 +144,102 @@ TEST_CASE("Members: one that leaves between two streams is not kept by reporters
   CHECK(gossip.says("a", "") == "left");
 }
 
+/// Views in which ids and addresses are independent.
+struct Hosts {
+  /// Returns all events, each as "id change address;".
+  std::string view(const std::string& reporter, const std::vector<wire::Node>& entries, Duration after = 5s) {
+    members.on_view(reporter, entries, entries.data(), now += after);
+    std::string text;
+    for (const auto& [kind, change, member] : members.take_events())
+      text.append(member.id).append(" ").append(to_string(change)).append(" ").append(member.address).append(";");
+    return text;
+  }
+  std::string start(const std::string& reporter, const std::vector<wire::Node>& entries) {
+    members.on_new_stream(reporter, now);
+    return view(reporter, entries, 0s);
+  }
+  void kill(const std::string& reporter) {
+    members.on_lost(reporter, Loss::down, now += 5s);
+    static_cast<void>(members.take_events());
+  }
+  [[nodiscard]] std::string list() const {
+    std::string text;
+    for (const MemberView& member : members.list())
+      text.append(member.id).append(" ").append(to_string(member.state)).append(" ").append(member.address).append(";");
+    return text;
+  }
+
+  core::Members members;
+  TimePoint now{1h};
+};
+
+TEST_CASE("Members: one whose address another id has taken leaves, and never recovers") {
+  Hosts hosts;
+  hosts.start("A", {{"x", "A", "unknown"}});
+  if (GENERATE(false, true)) hosts.kill("A");
+  CHECK(hosts.start("A", {{"y", "A", "unknown"}}) == "y joined A;x left A;");
+  CHECK(hosts.view("A", {{"y", "A", "unknown"}}).empty());
+  CHECK(hosts.list() == "y alive A;");
+}
+
+TEST_CASE("Members: a replaced one stays failed while a peer says so") {
+  Hosts hosts;
+  hosts.start("A", {{"x", "A", "unknown"}});
+  hosts.start("B", {{"b", "B", "unknown"}, {"x", "a", "follower"}});
+  hosts.kill("A");
+  CHECK(hosts.view("B", {{"b", "B", "unknown"}, {"x", "a", "failed"}}) == "x failed A;");
+  CHECK(hosts.start("A", {{"y", "A", "unknown"}}) == "y joined A;");
+  CHECK(hosts.list() == "b alive B;x failed a;y alive A;");
+}
+
+TEST_CASE("Members: what a peer said before its own restart revives no replaced member") {
+  Hosts hosts;
+  hosts.start("A", {{"x", "A", "unknown"}, {"b", "b", "follower"}});
+  hosts.start("B", {{"b", "B", "unknown"}, {"x", "a", "follower"}});
+  for (const char* reporter : {"A", "B"}) hosts.kill(reporter);
+  const auto start_a = [&] { return hosts.start("A", {{"y", "A", "unknown"}}); };
+  const auto start_b = [&] { return hosts.start("B", {{"b", "B", "unknown"}}); };
+  const bool a_first = GENERATE(false, true);
+  std::string events = a_first ? start_a() : start_b();
+  events += a_first ? start_b() : start_a();
+  events += hosts.view("B", {{"b", "B", "unknown"}});
+  CHECK(events.find("x recovered") == std::string::npos);
+  CHECK(events.find("x joined") == std::string::npos);
+  CHECK(hosts.list() == "b alive B;y alive A;");
+}
+
+TEST_CASE("Members: two that swap their addresses are both alive at the new ones") {
+  Hosts hosts;
+  hosts.start("A", {{"x", "A", "unknown"}});
+  hosts.start("B", {{"y", "B", "unknown"}});
+  if (GENERATE(false, true)) hosts.kill("A");
+  if (GENERATE(false, true)) hosts.kill("B");
+  hosts.start("A", {{"y", "A", "unknown"}});
+  hosts.start("B", {{"x", "B", "unknown"}});
+  CHECK(hosts.list() == "x alive B;y alive A;");
+}
+
+TEST_CASE("Members: one that moves has its new address, whatever a late peer reports") {
+  Hosts hosts;
+  const auto says = [&](const std::string& peer, const char* address, const char* role) {
+    return hosts.view(peer, {{peer, peer, "unknown"}, {"x", address, role}});
+  };
+  for (const char* peer : {"B", "C"}) says(peer, "old", "follower");
+  SECTION("without a change of its state") { CHECK(says("B", "new", "follower").empty()); }
+  SECTION("after a failure") {
+    CHECK(says("B", "old", "failed") == "x failed old;");
+    CHECK(says("B", "new", "follower") == "x recovered new;");
+  }
+  SECTION("away from a node of the client, which is noticed last") {
+    hosts.start("A", {{"x", "A", "unknown"}});
+    says("B", "new", "follower");
+    CHECK(hosts.members.list().back().address == "A");
+    hosts.kill("A");
+  }
+  CHECK(says("C", "old", "follower").empty());
+  CHECK(hosts.list() == "B alive B;C alive C;x alive new;");
+}
+
 TEST_CASE("Members: memory is bounded while members come and go") {
   Gossip gossip{""};
   for (int number = 0; number < 1000; ++number) {
