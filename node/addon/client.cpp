@@ -28,6 +28,24 @@ std::optional<Precondition> precondition(napi_env env, napi_value given) {
   return at(parse_version(text(env, given)).value_or(Version{}));
 }
 
+/// `NativeClient.settings` in src/native.ts.
+napi_value settings_of(napi_env env, const ClientOptions& options) {
+  return Object{env}
+      .set("timeout", options.timeout)
+      .set("combinesWrites", options.writes.combine)
+      .set("ordersWrites", options.writes.in_flight_per_shard == 1)
+      .value();
+}
+
+napi_value key_event(napi_env env, const KeyEvent& event) {
+  return Object{env}
+      .set("change", to_string(event.change))
+      .set("before", entry(env, event.before, with_version))
+      .set("after", entry(env, event.after, with_version))
+      .set("error", event.error ? to_js(env, *event.error) : null(env))
+      .value();
+}
+
 template <class Event>
 bool is_replay(const Event& event) {
   return event.kind == EventKind::replay;
@@ -53,8 +71,11 @@ napi_value NativeClient::define(napi_env env) {
       method("ready", call<&NativeClient::ready>),
       method("cancel", call<&NativeClient::cancel>),
       method("cluster", call<&NativeClient::cluster>),
+      method("totalShards", call<&NativeClient::total_shards>),
+      method("shardOf", call<&NativeClient::shard_of_key>),
       method("stats", call<&NativeClient::stats>),
       method("subscribe", call<&NativeClient::subscribe>),
+      method("watchKey", call<&NativeClient::watch_key>),
       method("unsubscribe", call<&NativeClient::unsubscribe>),
       method("hold", call<&NativeClient::hold>),
       method("close", call<&NativeClient::close>),
@@ -70,13 +91,13 @@ napi_value NativeClient::construct(napi_env env, napi_callback_info info) {
   std::unique_ptr<NativeClient, void (*)(NativeClient*)> self{new NativeClient{env},
                                                               [](NativeClient* it) { delete it; }};
   if (!self->environment_.held()) return nullptr;
-  ClientOptions options = client_options(env, arguments[0]);
-  options.around_callbacks = [it = self.get()](const std::function<void()>& run) { it->around_callbacks(run); };
-  Result<Client> client = Client::create(self->environment_.loop(), std::move(options));
-  if (!client) {
-    check(env, napi_throw(env, to_js(env, client.error())));
-    return nullptr;
-  }
+  Result<ClientOptions> options = client_options(env, arguments[0]);
+  if (!options) return throw_error(env, options.error());
+  options->around_callbacks = [it = self.get()](const std::function<void()>& run) { it->around_callbacks(run); };
+  self->key_prefix_ = options->key_prefix;
+  check(env, napi_set_named_property(env, arguments.self(), "settings", settings_of(env, *options)));
+  Result<Client> client = Client::create(self->environment_.loop(), std::move(*options));
+  if (!client) return throw_error(env, client.error());
   self->client_.emplace(std::move(*client));
   NativeClient* const created = self.release();
   if (check(env, napi_wrap(env, arguments.self(), created, on_collected, nullptr, nullptr))) return arguments.self();
@@ -197,6 +218,13 @@ napi_value NativeClient::cancel(const Arguments& arguments) {
 
 napi_value NativeClient::cluster(const Arguments&) { return to_js(env_, *client_->cluster()); }
 
+napi_value NativeClient::total_shards(const Arguments&) { return to_js(env_, client_->cluster()->total_shards); }
+
+napi_value NativeClient::shard_of_key(const Arguments& arguments) {
+  const std::string stored = std::string{key_prefix_}.append(Bytes{env_, arguments[0]}.view());
+  return to_js(env_, shard_of(stored, client_->cluster()->total_shards));
+}
+
 napi_value NativeClient::stats(const Arguments&) { return to_js(env_, client_->stats()); }
 
 template <class Event>
@@ -215,6 +243,18 @@ napi_value NativeClient::subscribe(const Arguments& arguments) {
                               : name == "member"     ? forward(client_->members(), arguments)
                               : name == "connection" ? forward(client_->connections(), arguments)
                                                      : forward(client_->warnings(), arguments);
+  subscriptions_.insert_or_assign(text(env_, arguments[0]), std::move(subscription));
+  return nullptr;
+}
+
+napi_value NativeClient::watch_key(const Arguments& arguments) {
+  if (closed_) return nullptr;
+  WatchOptions options;
+  options.interval = milliseconds(env_, arguments[3]).value_or(options.interval);
+  auto listener = [this, function = Function{env_, arguments[2]}](const KeyEvent& event) {
+    if (!environment_.ends()) function({key_event(env_, event)});
+  };
+  Subscription subscription = client_->watch(Bytes{env_, arguments[1]}.view(), options).subscribe(std::move(listener));
   subscriptions_.insert_or_assign(text(env_, arguments[0]), std::move(subscription));
   return nullptr;
 }

@@ -49,8 +49,11 @@ class NativeClient {
   napi_value ready(const Arguments& arguments);
   napi_value cancel(const Arguments& arguments);
   napi_value cluster(const Arguments& arguments);
+  napi_value total_shards(const Arguments& arguments);
+  napi_value shard_of_key(const Arguments& arguments);
   napi_value stats(const Arguments& arguments);
   napi_value subscribe(const Arguments& arguments);
+  napi_value watch_key(const Arguments& arguments);
   napi_value unsubscribe(const Arguments& arguments);
   napi_value hold(const Arguments& arguments);
   napi_value close(const Arguments& arguments);
@@ -70,6 +73,7 @@ class NativeClient {
   bool closed_ = false;
   bool collected_ = false;
   std::optional<Client> client_;
+  std::string key_prefix_;
   std::unordered_map<std::uint32_t, Operation> cancellable_;
   std::map<std::string, Subscription, std::less<>> subscriptions_;
 };

@@ -3,8 +3,6 @@
 
 #include <node_api.h>
 
-#include <norikv/routing.hpp>
-
 #include "client.hpp"
 #include "options.hpp"
 #include "values.hpp"
@@ -12,10 +10,6 @@
 // The exports of the add-on: `Addon` in src/native.ts.
 namespace norikv::node {
 namespace {
-
-napi_value shard_of_key(napi_env env, const Arguments& arguments) {
-  return to_js(env, shard_of(Bytes{env, arguments[0]}.view(), whole(env, arguments[1])));
-}
 
 napi_value without_context(napi_env env, const Arguments& arguments) {
   napi_value result = nullptr;
@@ -33,8 +27,9 @@ struct ShardSearch {
 napi_value find_total_shards(napi_env env, const Arguments& arguments) {
   const auto search = std::make_shared<ShardSearch>(env);
   if (!search->environment.held()) return nullptr;
-  ClientOptions options = client_options(env, arguments[0]);
-  options.around_callbacks = [search](const std::function<void()>& run) { search->environment.enter(run); };
+  Result<ClientOptions> options = client_options(env, arguments[0]);
+  if (!options) return throw_error(env, options.error());
+  options->around_callbacks = [search](const std::function<void()>& run) { search->environment.enter(run); };
   ConnectOptions how{.scope = search->scope};
   how.timeout = milliseconds(env, arguments[1]).value_or(how.timeout);
   auto finish = [env, resolve = Function{env, arguments[2]},
@@ -45,7 +40,7 @@ napi_value find_total_shards(napi_env env, const Arguments& arguments) {
       reject({to_js(env, count.error())});
     }
   };
-  Client::find_total_shards(search->environment.loop(), std::move(options), how, std::move(finish));
+  Client::find_total_shards(search->environment.loop(), std::move(*options), how, std::move(finish));
   return make_function(env, [weak = std::weak_ptr{search}](napi_env, const Arguments&) {
     if (const auto running = weak.lock()) running->scope.end();
     return nullptr;
@@ -55,7 +50,6 @@ napi_value find_total_shards(napi_env env, const Arguments& arguments) {
 napi_value module_exports(napi_env env) {
   return Object{env}
       .set("NativeClient", NativeClient::define(env))
-      .set("shardOf", make_function(env, &shard_of_key))
       .set("findTotalShards", make_function(env, &find_total_shards))
       .set("withoutContext", make_function(env, &without_context))
       .value();

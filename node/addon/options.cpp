@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include <norikv/url.hpp>
+
 #include "calls.hpp"
 #include "values.hpp"
 
@@ -30,18 +32,29 @@ TokenSource token_source(napi_env env, napi_value function) {
   };
 }
 
-TlsOptions tls_options(napi_env env, napi_value given) {
-  return {.ca = {.text = text(env, property(env, given, "ca"))},
-          .certificate = {.text = text(env, property(env, given, "cert"))},
-          .key = {.text = text(env, property(env, given, "key"))},
-          .server_name = text(env, property(env, given, "serverName"))};
-}
-
 // Each `assign` leaves the default if nothing is given.
 void assign(napi_env env, napi_value given, Duration& time) { time = milliseconds(env, given).value_or(time); }
 
 void assign(napi_env env, napi_value given, std::uint32_t& count) {
   if (is(env, given, napi_number)) count = whole(env, given);
+}
+
+void assign(napi_env env, napi_value given, bool& setting) { setting = flag(env, given).value_or(setting); }
+
+void assign(napi_env env, napi_value given, std::string& bytes) {
+  if (given == nullptr) return;
+  if (const Bytes value{env, given}; value.valid()) bytes = value.view();
+}
+
+void assign(napi_env env, napi_value given, Pem& pem) {
+  if (is(env, given, napi_string)) pem = {.text = text(env, given)};
+}
+
+void assign(napi_env env, napi_value given, TlsOptions& tls) {
+  assign(env, property(env, given, "ca"), tls.ca);
+  assign(env, property(env, given, "cert"), tls.certificate);
+  assign(env, property(env, given, "key"), tls.key);
+  assign(env, property(env, given, "serverName"), tls.server_name);
 }
 
 void assign(napi_env env, napi_value given, Backoff& backoff) {
@@ -66,29 +79,68 @@ void assign(napi_env env, napi_value given, RetryOptions& retry) {
   assign(env, property(env, breaker, "open"), retry.breaker.open);
 }
 
+Result<ClientOptions> invalid_options(std::string message) {
+  Error error;
+  error.code = ErrorCode::invalid_argument;
+  error.message = std::move(message);
+  return tl::make_unexpected(std::move(error));
+}
+
+/// The options before any but the URL or the nodes are applied.
+Result<ClientOptions> base_options(napi_env env, napi_value given) {
+  const napi_value url = property(env, given, "url");
+  if (!is(env, url, napi_string))
+    return ClientOptions{.nodes = texts(env, property(env, given, "nodes")), .writes = pipelined};
+  Result<ClientOptions> options = options_from_url(text(env, url));
+  if (options && options->connection.transport == TransportKind::grpc)
+    return invalid_options("URL parameter transport: the package for Node has only h2");
+  if (options && options->tls && is(env, property(env, given, "tls"), napi_boolean))
+    return invalid_options("tls is false, but the URL begins with norikvs://");
+  return options;
+}
+
+void assign_shards(napi_env env, napi_value given, ClientOptions& options) {
+  const napi_value total = property(env, given, "totalShards");
+  assign(env, total, options.total_shards);
+  const bool pinned = flag(env, property(env, given, "pinShards")).value_or(options.shard_count == ShardCount::pinned);
+  if (pinned)
+    options.shard_count = ShardCount::pinned;
+  else if (is(env, total, napi_number) || options.shard_count == ShardCount::pinned)
+    options.shard_count = ShardCount::automatic;
+}
+
+void assign_security(napi_env env, napi_value given, ClientOptions& options) {
+  const napi_value tls = property(env, given, "tls");
+  if (is(env, tls, napi_object)) assign(env, tls, options.tls ? *options.tls : options.tls.emplace());
+  if (options.tls && options.tls->ca.file.empty() && !is(env, property(env, tls, "ca"), napi_string))
+    assign(env, Function{env, property(env, given, "defaultAuthorities")}({}), options.tls->ca);
+  if (const napi_value token = property(env, given, "token"); is(env, token, napi_function))
+    options.tokens.source = token_source(env, token);
+  assign(env, property(env, given, "allowPlaintextToken"), options.tokens.allow_plaintext);
+}
+
 }  // namespace
 
-ClientOptions client_options(napi_env env, napi_value given) {
-  ClientOptions options{.nodes = texts(env, property(env, given, "nodes")), .writes = pipelined};
+Result<ClientOptions> client_options(napi_env env, napi_value given) {
+  Result<ClientOptions> result = base_options(env, given);
+  if (!result) return result;
+  ClientOptions& options = *result;
   options.connection.transport = TransportKind::h2;
-  options.writes.repeatable = truth(env, property(env, given, "repeatable"));
-  options.writes.combine = truth(env, property(env, given, "combineWrites"));
   // src/calls.ts limits calls and bytes and queues the excess, so the client itself must not reject any. It lets 12,288
   // calls through at most, and bulk writes take up to a quarter of the limit.
   options.limits.operations = options.limits.queued_per_node = 16'384;
   options.limits.bytes = std::size_t{1} << 40;
-  assign(env, property(env, given, "totalShards"), options.total_shards);
+  options.writes.queued_per_shard = pipelined.queued_per_shard;
+  assign(env, property(env, given, "repeatable"), options.writes.repeatable);
+  assign(env, property(env, given, "combineWrites"), options.writes.combine);
+  assign(env, property(env, given, "keyPrefix"), options.key_prefix);
   assign(env, property(env, given, "timeout"), options.timeout);
   assign(env, property(env, given, "retry"), options.retry);
   if (const napi_value size = property(env, given, "maxEntrySize"); is(env, size, napi_number))
     options.limits.entry_bytes = static_cast<std::size_t>(number(env, size));
-  if (const napi_value tls = property(env, given, "tls"); is(env, tls, napi_object))
-    options.tls = tls_options(env, tls);
-  if (const napi_value token = property(env, given, "token"); is(env, token, napi_function)) {
-    options.tokens.source = token_source(env, token);
-    options.tokens.allow_plaintext = truth(env, property(env, given, "allowPlaintextToken"));
-  }
-  return options;
+  assign_shards(env, given, options);
+  assign_security(env, given, options);
+  return result;
 }
 
 IdempotencyKey idempotency_key(napi_env env, napi_value given) {

@@ -11,7 +11,9 @@ namespace {
 std::string message(std::string text) {
   static constexpr std::pair<std::string_view, std::string_view> names[] = {
       {"ClientOptions::total_shards", "totalShards"},
+      {"ClientOptions::key_prefix", "keyPrefix"},
       {"ClientOptions::", ""},
+      {"WatchOptions::", ""},
       {"Client::connect", "Client.connect"},
       {"ConnectOptions::", ""},
       {"PutOptions::repeatable", "repeatable"},
@@ -218,6 +220,11 @@ napi_value to_js(napi_env env, const Error& error) {
       .value();
 }
 
+napi_value throw_error(napi_env env, const Error& error) {
+  check(env, napi_throw(env, to_js(env, error)));
+  return nullptr;
+}
+
 napi_value to_js(napi_env env, const ClusterView& cluster) {
   const auto node = [env](const NodeView& it) {
     return Object{env}
@@ -236,6 +243,8 @@ napi_value to_js(napi_env env, const ClusterView& cluster) {
   return Object{env}
       .set("nodes", list(env, cluster.nodes, node))
       .set("leaders", leaders)
+      .set("totalShards", cluster.total_shards)
+      .set("totalShardsInDoubt", cluster.total_shards_in_doubt)
       .set("members", list(env, cluster.members, member))
       .value();
 }
@@ -246,6 +255,8 @@ napi_value to_js(napi_env env, const Stats& stats) {
       .set("failed", stats.failed)
       .set("retries", stats.retries)
       .set("attempts", stats.attempts)
+      .set("replacedWritesRepeated", stats.replaced_writes_repeated)
+      .set("replacedWritesGivenUp", stats.replaced_writes_given_up)
       .set("pending", std::uint64_t{stats.operations})
       .set("reads", latency(env, stats.reads))
       .set("writes", latency(env, stats.writes))

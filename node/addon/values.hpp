@@ -84,6 +84,8 @@ template <class Enum>
 [[nodiscard]] napi_value to_js(napi_env env, const MemberEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const ConnectionEvent& event);
 [[nodiscard]] napi_value to_js(napi_env env, const WarningEvent& event);
+/// Throws a `NativeError` in JavaScript, and returns null.
+napi_value throw_error(napi_env env, const Error& error);
 [[nodiscard]] napi_value buffer(napi_env env, std::string_view bytes);
 
 template <class Range, class Convert>

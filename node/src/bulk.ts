@@ -1,10 +1,14 @@
+import { isUtf8 } from 'node:buffer';
+
 import type { Calls } from './calls';
-import { checkIterable, wrongType } from './checks';
-import { encode, type Keys } from './codec';
+import { checkKey, typeError, wrongType } from './checks';
+import { encode } from './codec';
 import { bound } from './context';
 import { BulkError, type BulkResult, messageOf, NorikvError, toError, unsent } from './errors';
 import type { NativeBulkResult, Supply } from './native';
 import type { BulkProgress, Bytes, PutManyOptions, Source } from './options';
+import { type OpenSource, open } from './source';
+import { setImmediate } from './timers';
 
 // One answer to the add-on: enough to make its cost per entry small, and little against what the add-on reads ahead.
 const batchEntries = 256;
@@ -16,28 +20,22 @@ const invalidKey = ' '.repeat(1025);
 
 /** One `putMany` or `removeMany`: feeds the add-on, which does the pacing, and converts its result. */
 export class Bulk {
-  readonly #iterator: Iterator<unknown> | AsyncIterator<unknown>;
-  readonly #waits: boolean;
-  #first: Promise<IteratorResult<unknown>> | undefined;
+  readonly #source: OpenSource;
+  #first: Promise<Bytes[]> | undefined;
   #exhausted = false;
+  #ended = false;
   #taken = 0;
+  /** The latest batch, which ends at `#taken`. The add-on has taken all earlier ones. */
+  #batch: Bytes[] = [];
   readonly #invalid = new Map<number, { key: unknown; error: NorikvError }>();
   /** What the source or `progress` has thrown. */
   #thrown: { cause: unknown } | undefined;
 
-  constructor(private readonly method: 'putMany' | 'removeMany', private readonly keys: Keys,
-              source: Source<unknown>, private readonly options: PutManyOptions) {
-    this.#waits = Symbol.asyncIterator in Object(source);
-    if (this.#waits) {
-      // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
-      this.#iterator = (source as AsyncIterable<unknown>)[Symbol.asyncIterator]();
-      this.#first = Promise.resolve(this.#iterator.next());
-      this.#first.catch(() => {});
-    } else {
-      checkIterable(method === 'putMany' ? 'entries' : 'keys', source);
-      // The caller may refill its array for the next call.
-      this.#iterator = (Array.isArray(source) ? source.slice() : (source as Iterable<unknown>))[Symbol.iterator]();
-    }
+  constructor(private readonly method: 'putMany' | 'removeMany', source: Source<unknown>,
+              private readonly options: PutManyOptions) {
+    this.#source = open(method === 'putMany' ? 'entries' : 'keys', source);
+    // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
+    if (this.#source.waits) this.#first = this.#read();
   }
 
   async run(calls: Calls): Promise<BulkResult> {
@@ -47,8 +45,7 @@ export class Bulk {
     const ended = await calls.run(calls.unlimited, '', 0, this.options, (timeout, id) =>
       calls.native[this.method](ask, { timeout, ttl, repeatable, maxFailures, progress }, id),
     ).catch((stopped): NativeBulkResult => ({ succeeded: 0, failed: [], notTried: [], taken: 0, stopped }));
-    // Not awaited: an async generator returns only after its pending `next`, which may take for ever.
-    if (!this.#exhausted) (async () => this.#iterator.return?.())().catch(() => {});
+    await this.#release();
 
     const result = this.#convert(ended);
     let stopped = ended.stopped && (toError(ended.stopped, this.options.signal) as NorikvError);
@@ -57,24 +54,40 @@ export class Bulk {
     throw new BulkError(this.method, result, stopped);
   }
 
+  async #release(): Promise<void> {
+    if (this.#exhausted) return;
+    // An entry that the source is handing over at this moment must still be listed.
+    if (this.#source.waits) await new Promise((resolve) => setImmediate(resolve));
+    this.#ended = true;
+    // Not awaited: an async generator returns only after its pending `next`, which may take for ever.
+    (async () => this.#source.release())().catch(() => {});
+  }
+
   async #answer(supply: Supply): Promise<void> {
+    const batch = this.#first ?? this.#read();
+    this.#first = undefined;
+    supply(await batch);
+  }
+
+  /** The next batch; empty at the end. */
+  async #read(): Promise<Bytes[]> {
     const batch: Bytes[] = [];
-    const waits = this.#waits;
+    const { waits } = this.#source;
+    this.#batch = batch;
     try {
       // An entry of an async source must not wait for the next one.
       const end = this.#taken + (waits ? 1 : batchEntries);
       for (let bytes = 0; this.#taken < end && bytes < batchBytes && !this.#exhausted && !this.#thrown;) {
-        const next = this.#first ?? this.#iterator.next();
-        this.#first = undefined;
+        const next = this.#source.next();
         const { done, value } = waits ? await next : (next as IteratorResult<unknown>);
-        if (done) this.#exhausted = true;
+        if (done || this.#ended) this.#exhausted = true;
         else bytes += this.#append(batch, value);
       }
     } catch (cause) {
       this.#exhausted = true;
-      this.#thrown ??= { cause };
+      if (!this.#ended) this.#thrown ??= { cause };  // a stream throws when it is released
     }
-    supply(batch);
+    return batch;
   }
 
   /** Appends an entry's key and value, and returns their size. */
@@ -84,7 +97,9 @@ export class Bulk {
     const given: unknown = puts && Array.isArray(entry) ? entry[0] : entry;
     try {
       if (puts && !Array.isArray(entry)) throw wrongType('an entry', 'an array of key and value', entry);
-      const key = this.keys.stored(given);
+      if (puts && (entry as unknown[]).length > 2)
+        throw typeError('an entry must have only a key and a value; options apply to the whole call');
+      const key = checkKey(given);
       const value = puts ? encode('value', (entry as unknown[])[1], this.options.encoding) : '';
       batch.push(copy(key), copy(value));
       return key.length + value.length;
@@ -106,16 +121,22 @@ export class Bulk {
   #convert({ succeeded, taken, failed, notTried }: NativeBulkResult): BulkResult {
     const entry = ({ index, key }: { index: number; key: Buffer }) => {
       const invalid = this.#invalid.get(index);
-      return { index, key: invalid === undefined ? this.keys.given(key) : (invalid.key as Bytes) };
+      if (invalid !== undefined) return { index, key: invalid.key as Bytes };
+      return { index, key: isUtf8(key) ? key.toString() : key };
     };
+    // These have left the source, but the call stopped before the add-on took them.
+    const unread = Array.from({ length: this.#taken - taken }, (_, offset) => {
+      const index = taken + offset;
+      return { index, key: Buffer.from(this.#batch.at(2 * (index - this.#taken)) as string) };
+    });
     return {
       succeeded,
       failed: failed.map((it) => ({
         ...entry(it),
-        error: this.#invalid.get(it.index)?.error ?? (toError(it.error, this.options.signal) as NorikvError),
+        error: this.#invalid.get(it.index)?.error ?? (toError(it.error, this.options.signal, entry(it).key) as NorikvError),
       })),
-      notTried: notTried.map(entry),
-      taken,
+      notTried: [...notTried, ...unread].map(entry),
+      taken: this.#taken,
     };
   }
 }

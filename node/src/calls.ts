@@ -17,6 +17,8 @@ const maxReads = 4096;
 const maxWrites = 256;
 // Only writes that have reached the add-on can be combined.
 const maxCombinedWrites = 4096;
+// With one write in flight per shard: as many as one shard of NoriKV 0.1.0 completes in half of the default timeout.
+const maxOrderedWrites = 16;
 
 /** Owns the add-on's client, and takes each call through its gate, its signal and the closing of the client. */
 export class Calls implements Host {
@@ -26,19 +28,22 @@ export class Calls implements Host {
   /** For calls that pace themselves. */
   readonly unlimited = new Gate({ calls: Number.POSITIVE_INFINITY, bytes }, this);
   readonly clock = new Clock();
-  readonly #options: NativeOptions;
+  /** Kept alive here: see `withWeakToken`. */
+  readonly token: NativeOptions['token'];
   #lastId = 0;
   #closing = false;
 
   constructor(options: NativeOptions) {
-    this.#options = options;
-    const followers = options.combineWrites ? maxCombinedWrites : maxWrites;
-    this.writes = new Gate({ calls: maxWrites, followers, bytes }, this);
+    this.token = options.token;
     try {
       this.native = detached(() => new addon.NativeClient(withWeakToken(options)));
     } catch (error) {
       throw toError(error);
     }
+    const { combinesWrites, ordersWrites } = this.native.settings;
+    const followers = combinesWrites ? maxCombinedWrites : maxWrites;
+    // Without followers a gate starts all calls in their order.
+    this.writes = new Gate(ordersWrites ? { calls: maxOrderedWrites, bytes } : { calls: maxWrites, followers, bytes }, this);
   }
 
   stats(): Stats {
@@ -49,12 +54,12 @@ export class Calls implements Host {
   }
 
   shardOf(key: Bytes): number {
-    return addon.shardOf(key, this.#options.totalShards);
+    return this.native.shardOf(key);
   }
 
-  /** Runs a call. `size` is that of its data besides the key. */
-  async run<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>): Promise<T> {
-    const { signal, timeout = this.#options.timeout } = options;
+  /** Runs a call. `size` is that of its data besides the key; its error has `named` as its `key`. */
+  async run<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
+    const { signal, timeout = this.native.settings.timeout } = options;
     let forget: (() => void) | undefined;
     try {
       if (this.#closing) throw closed;
@@ -67,7 +72,7 @@ export class Calls implements Host {
         gate.add(call);
       });
     } catch (error) {
-      throw toError(error, signal);  // created here, so that its stack names the caller
+      throw toError(error, signal, named);  // created here, so that its stack names the caller
     } finally {
       forget?.();
     }

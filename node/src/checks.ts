@@ -4,11 +4,14 @@ import { isUint8Array } from 'node:util/types';
 import { invalid, type NorikvError } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
-  RemoveOptions, RetryOptions, SearchOptions, TlsOptions, UpdateOptions, WriteOptions,
+  RemoveOptions, RetryOptions, SearchOptions, TlsOptions, UpdateOptions, WatchKeyOptions, WriteOptions,
 } from './options';
+import type { ServeOptions } from './testing';
 
 type Rule = [expected: string, holds: (value: unknown) => boolean];
 type Rules<Options> = Record<keyof Options, Rule>;
+
+const loneSurrogate = /\p{Surrogate}/u;
 
 const isString = (value: unknown) => typeof value === 'string';
 const isPem = (value: unknown) => isString(value) || Buffer.isBuffer(value);
@@ -59,6 +62,7 @@ const rulesOf = {
   Client: {
     nodes: ['host:port, or an array of them', (value) => [value].flat().every(isString)],
     totalShards,
+    pinShards: flag,
     timeout: time,
     tls: ['true, false or an object', (value) => typeof value === 'boolean' || kindOf(value) === 'Object'],
     token: ['a string or a function', (value) => isString(value) || typeof value === 'function'],
@@ -95,6 +99,7 @@ const rulesOf = {
   update: { timeout: time, signal, ttl: time, encoding, idempotencyKey: flag } satisfies Rules<UpdateOptions>,
   ready: { timeout: time, allNodes: flag },
   watch: { signal },
+  watchKey: { signal, interval: time, encoding } satisfies Rules<WatchKeyOptions>,
   members: { signal },
   close: { grace: timeOrZero },
   'vectors.createIndex': {
@@ -108,6 +113,13 @@ const rulesOf = {
   'vectors.remove': write,
   'vectors.search': { ...read, includeVectors: flag } satisfies Rules<SearchOptions>,
   'vectors.get': read,
+  serve: {
+    nodes: whole(1),
+    totalShards,
+    profile: oneOf('norikv', 'replicated'),
+    command: ['a string', isString],
+    arguments: ['an array of strings', (value) => Array.isArray(value) && value.every(isString)],
+  } satisfies Rules<ServeOptions>,
   startServer: { command: ['a string', isString], totalShards, timeout: time },
 } satisfies Record<string, Record<string, Rule>>;
 
@@ -118,7 +130,7 @@ export type CallName = keyof typeof rulesOf;
  * harmful: with a misspelled `TTL`, or a `ttl` string from the environment, a key would never expire.
  */
 export function checkOptions(call: CallName, options: object): void {
-  if (typeof options !== 'object' || options === null) throw mustBe('the options', 'an object', options);
+  if (typeof options !== 'object' || options === null || Symbol.iterator in options) throw mustBe('the options', 'an object', options);
   check(call, rulesOf[call], options);
 }
 
@@ -149,18 +161,28 @@ export function checkBytes(name: string, value: unknown): Bytes {
   return value;
 }
 
+/** Returns a key. Throws for anything else, also for a string that UTF-8 would turn into the key of other strings. */
+export function checkKey(key: unknown): Bytes {
+  if (typeof key === 'string' && loneSurrogate.test(key)) throw typeError('key must not contain half of a surrogate pair');
+  return checkBytes('key', key);
+}
+
 /** A single key is iterable too, but its characters are not meant as keys. */
 export function checkIterable(name: string, value: unknown): void {
   if (isBytes(value) || !(Symbol.iterator in Object(value))) throw wrongType(name, 'an array or another iterable', value);
 }
 
 export function wrongType(name: string, expected: string, value: unknown): TypeError {
-  const error = new TypeError(`${name} must be ${expected}, not ${kindOf(value)}`);
-  return Object.assign(error, { code: 'ERR_INVALID_ARG_TYPE' });
+  const isOddNumber = typeof value === 'number' && !Number.isFinite(value);
+  return typeError(`${name} must be ${expected}, not ${isOddNumber ? value : kindOf(value)}`);
+}
+
+export function typeError(message: string): TypeError {
+  return Object.assign(new TypeError(message), { code: 'ERR_INVALID_ARG_TYPE' });
 }
 
 /** The type or class of a value. Omits the content, which may be secret. */
-function kindOf(value: unknown): string {
+export function kindOf(value: unknown): string {
   if (value === null) return 'null';
   return typeof value === 'object' ? Object.prototype.toString.call(value).slice('[object '.length, -1) : typeof value;
 }

@@ -2,18 +2,19 @@ import { EventEmitter } from 'node:events';
 
 import { Bulk } from './bulk';
 import { Calls } from './calls';
-import { checkIterable, checkOptions } from './checks';
+import { checkIterable, checkKey, checkOptions, kindOf, wrongType } from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
-import { encode, Keys } from './codec';
+import { encode, parse } from './codec';
 import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
 import { type BulkResult, invalid, toError } from './errors';
 import { Events } from './events';
+import { type KeyEvent, watchKey } from './key_watch';
 import { asText, withVersion } from './native';
 import type {
   AnyEncoding, BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, Entry, GetOptions, JsonOptions,
   KeyList, PutManyOptions, PutOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source, TextOptions,
-  UpdateOptions, Version, WatchOptions,
+  UpdateOptions, UrlClientOptions, Version, WatchKeyOptions, WatchOptions,
 } from './options';
 import { nativeOptions } from './settings';
 import { clearTimeout, setTimeout } from './timers';
@@ -39,22 +40,26 @@ export interface Client {
  */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only narrows methods of EventEmitter
 export class Client extends EventEmitter {
-  /** As given, or as `connect` has found it. */
-  readonly totalShards: number;
   readonly vectors: Vectors;
   readonly #calls: Calls;
   readonly #events: Events;
-  readonly #keys: Keys;
   #closed: Promise<void> | undefined;
 
-  constructor(options: ClientOptions) {
+  /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */
+  constructor(url: string | URL, options?: UrlClientOptions);
+  constructor(options: ClientOptions);
+  constructor(target: string | URL | ClientOptions, options?: UrlClientOptions) {
     super();
-    const native = nativeOptions(options);
-    this.totalShards = native.totalShards;
-    this.#calls = new Calls(native);
+    const isUrl = typeof target === 'string' || kindOf(target) === 'URL';
+    if (!isUrl && options !== undefined) throw wrongType('the URL', 'a string', target);
+    this.#calls = new Calls(isUrl ? nativeOptions(options ?? {}, String(target)) : nativeOptions(target as ClientOptions));
     this.#events = new Events(this.#calls.native, this);
-    this.#keys = new Keys(options.keyPrefix);
     this.vectors = new Vectors(this, this.#calls);
+  }
+
+  /** The number of shards that the client works with now; it changes when the server proves another. */
+  get totalShards(): number {
+    return this.#calls.native.totalShards();
   }
 
   /**
@@ -73,8 +78,8 @@ export class Client extends EventEmitter {
   get(key: Bytes, options?: GetOptions): Promise<Buffer | string | null>;
   async get(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('get', options);
-    const stored = this.#keys.stored(key);
-    return await traced(this, 'get', key, () => this.#get(stored, options, 0));
+    checkKey(key);
+    return await traced(this, 'get', key, () => this.#get(key, options, 0));
   }
 
   /** The key's value with its version; null if it is missing. */
@@ -84,8 +89,8 @@ export class Client extends EventEmitter {
   getEntry(key: Bytes, options?: GetOptions): Promise<Entry<Buffer | string> | null>;
   async getEntry(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('getEntry', options);
-    const stored = this.#keys.stored(key);
-    return await traced(this, 'getEntry', key, () => this.#get(stored, options, withVersion));
+    checkKey(key);
+    return await traced(this, 'getEntry', key, () => this.#get(key, options, withVersion));
   }
 
   /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
@@ -96,8 +101,8 @@ export class Client extends EventEmitter {
   async getMany(keys: KeyList, options: AnyEncoding<GetOptions> = {}): Promise<unknown[]> {
     checkOptions('getMany', options);
     checkIterable('keys', keys);
-    const stored = Array.from(keys, (key) => this.#keys.stored(key));
-    return await traced(this, 'getMany', undefined, () => Promise.all(stored.map((key) => this.#get(key, options, 0))));
+    const list = Array.from(keys, checkKey);
+    return await traced(this, 'getMany', undefined, () => Promise.all(list.map((key) => this.#get(key, options, 0))));
   }
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
@@ -107,21 +112,21 @@ export class Client extends EventEmitter {
     checkOptions('put', options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
-    const stored = this.#keys.stored(key);
+    checkKey(key);
     const bytes = encode('value', value, options.encoding);
     const calls = this.#calls;
-    return await traced(this, 'put', key, () => calls.run(calls.writes, stored, bytes.length, options, (timeout, id) =>
-      calls.native.put(stored, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable)));
+    return await traced(this, 'put', key, () => calls.run(calls.writes, key, bytes.length, options, (timeout, id) =>
+      calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
   }
 
   /** Removes a key, if it exists. */
   async remove(key: Bytes, options: RemoveOptions = {}): Promise<void> {
     checkOptions('remove', options);
     const { idempotencyKey, repeatable } = options;
-    const stored = this.#keys.stored(key);
+    checkKey(key);
     const calls = this.#calls;
-    await traced(this, 'remove', key, () => calls.run(calls.writes, stored, 0, options, (timeout, id) =>
-      calls.native.remove(stored, timeout, id, idempotencyKey, repeatable)));
+    await traced(this, 'remove', key, () => calls.run(calls.writes, key, 0, options, (timeout, id) =>
+      calls.native.remove(key, timeout, id, idempotencyKey, repeatable), key));
   }
 
   /**
@@ -132,14 +137,14 @@ export class Client extends EventEmitter {
   putMany(entries: Source<readonly [Bytes, Bytes]>, options?: PutManyOptions): Promise<BulkResult>;
   async putMany(entries: Source<unknown>, options: PutManyOptions = {}): Promise<BulkResult> {
     checkOptions('putMany', options);
-    const bulk = new Bulk('putMany', this.#keys, entries, { ...options });
+    const bulk = new Bulk('putMany', entries, { ...options });
     return await traced(this, 'putMany', undefined, () => bulk.run(this.#calls));
   }
 
   /** Removes any number of keys, in the way of `putMany`. */
   async removeMany(keys: Source<Bytes>, options: RemoveManyOptions = {}): Promise<BulkResult> {
     checkOptions('removeMany', options);
-    const bulk = new Bulk('removeMany', this.#keys, keys, { ...options });
+    const bulk = new Bulk('removeMany', keys, { ...options });
     return await traced(this, 'removeMany', undefined, () => bulk.run(this.#calls));
   }
 
@@ -159,8 +164,8 @@ export class Client extends EventEmitter {
   async update(key: Bytes, change: (value: never) => unknown,
                options: AnyEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
-    const stored = this.#keys.stored(key);
-    return await traced(this, 'update', key, () => update(this.#calls, stored, change, options));
+    checkKey(key);
+    return await traced(this, 'update', key, () => update(this.#calls, key, change, options));
   }
 
   /** Resolves once a node has answered or, with `allNodes`, every node. */
@@ -174,9 +179,9 @@ export class Client extends EventEmitter {
     return this;
   }
 
-  /** The shard that holds a key, with `keyPrefix` applied: an index of `cluster().leaders`. */
+  /** The shard that holds a key, with `keyPrefix` and the current `totalShards`: an index of `cluster().leaders`. */
   shardOf(key: Bytes): number {
-    return this.#calls.shardOf(this.#keys.stored(key));
+    return this.#calls.shardOf(checkKey(key));
   }
 
   /** What the client knows about nodes, members and leaders. */
@@ -191,6 +196,18 @@ export class Client extends EventEmitter {
   /** Yields the `topology` events until the client closes. Keeps the process alive. */
   watch(options: WatchOptions = {}): AsyncGenerator<TopologyEvent, void, undefined> {
     return this.#events.iterate('watch', options);
+  }
+
+  /**
+   * Yields the key's current state, then each change of its bytes or existence, and the start and end of each outage,
+   * until the client closes. It polls, so it can miss a value that is replaced within one interval. Keeps the process alive.
+   */
+  watchKey(key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent, void, undefined>;
+  watchKey(key: Bytes, options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<string>, void, undefined>;
+  watchKey<T = unknown>(key: Bytes, options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<T>, void, undefined>;
+  watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<Buffer | string>, void, undefined>;
+  watchKey(key: Bytes, options: AnyEncoding<WatchKeyOptions> = {}): AsyncGenerator<KeyEvent<unknown>, void, undefined> {
+    return watchKey(this.#events, key, options);
   }
 
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
@@ -239,13 +256,13 @@ export class Client extends EventEmitter {
     const { consistency, encoding } = options;
     const calls = this.#calls;
     const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
-      calls.native.get(key, timeout, id, encoding === undefined ? form : form + asText, consistency));
-    return encoding === 'json' ? parsed(found as Promise<string | Entry<string> | null>) : found;
+      calls.native.get(key, timeout, id, encoding === undefined ? form : form + asText, consistency), key);
+    return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>) : found;
   }
 }
 
-async function parsed(pending: Promise<string | Entry<string> | null>): Promise<unknown> {
+async function parsed(key: Bytes, pending: Promise<string | Entry<string> | null>): Promise<unknown> {
   const found = await pending;
   if (found === null) return null;
-  return typeof found === 'string' ? JSON.parse(found) : { ...found, value: JSON.parse(found.value) };
+  return typeof found === 'string' ? parse(key, found) : { ...found, value: parse(key, found.value) };
 }

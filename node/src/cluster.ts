@@ -27,6 +27,10 @@ export interface ClusterState {
   leaders: (string | null)[];
   /** Sorted by id, without those that have left. */
   members: Member[];
+  /** The number of shards that the client works with. `leaders` never shrinks, and is null from this index on. */
+  totalShards: number;
+  /** Whether the client still considers other numbers. */
+  totalShardsInDoubt: boolean;
 }
 
 export interface LeaderChange {
@@ -89,6 +93,10 @@ export interface Stats {
   attempts: number;
   /** Attempts other than the first of each call. */
   retries: number;
+  /** Repetitions of puts and removes that another program's write had replaced within the same commit. */
+  replacedWritesRepeated: number;
+  /** Such writes that succeeded without a further repetition; the other write may have undone them. */
+  replacedWritesGivenUp: number;
   /** Calls that have not ended. */
   pending: number;
   /** Those of `pending` that wait in the client's queue. */

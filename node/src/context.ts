@@ -3,7 +3,8 @@ import { AsyncResource } from 'node:async_hooks';
 import { addon } from './load';
 
 // Created through the add-on, because even this module may be loaded during a request.
-const root = addon.withoutContext(() => new AsyncResource('norikv'));
+// It lives for ever, so it is reported as destroyed at once: Jest would take it for an open handle.
+const root = addon.withoutContext(() => new AsyncResource('norikv', { requireManualDestroy: true }).emitDestroy());
 
 /** Runs `task` with every AsyncLocalStorage empty, for work that outlives the request that happens to begin it. */
 export function detached<T>(task: () => T): T {

@@ -50,6 +50,8 @@ export class NorikvError extends Error {
   readonly shard: number | null;
   /** The first and the latest requests. */
   readonly attempts: Attempt[];
+  /** The key as it was passed, if the error concerns one. */
+  declare readonly key?: Bytes;
 
   constructor(error: NativeError, options?: { cause?: unknown }) {
     super(error.message, options);
@@ -90,7 +92,7 @@ export interface BulkResult {
   failed: { index: number; key: Bytes; error: NorikvError }[];
   /** Entries that were skipped without effect: the call stopped, or their shard was not answering. */
   notTried: { index: number; key: Bytes }[];
-  /** The sum of the three above. If the call has stopped, the entries from this index on were not tried either. */
+  /** Entries taken from the source: the sum of the three above. If the call has stopped, the rest were not tried either. */
   taken: number;
 }
 
@@ -148,9 +150,12 @@ export function aborted(signal: AbortSignal, error = cancelled): AbortError {
 }
 
 /** Converts a `NativeError` to the matching error class. Returns any other value unchanged. */
-export function toError(error: unknown, signal?: AbortSignal): unknown {
+export function toError(error: unknown, signal?: AbortSignal, key?: Bytes): unknown {
   if (isError(error) || typeof error !== 'object' || error === null) return error;
-  const native = error as NativeError;
+  return Object.assign(errorOf(error as NativeError, signal), key === undefined ? {} : { key });
+}
+
+function errorOf(native: NativeError, signal: AbortSignal | undefined): NorikvError {
   switch (codeOf(native.code)) {
     case 'DEADLINE_EXCEEDED':
       return new TimeoutError(native);

@@ -9,6 +9,8 @@ import { onAbort } from './signals';
 import { setImmediate } from './timers';
 import { processWarnings } from './warnings';
 
+type Subscribe = (native: NativeClient, id: string, listener: (event: unknown) => void) => void;
+
 const names = ['topology', 'member', 'connection', 'warning'];
 /** Far more events than a change of a whole cluster causes. */
 const maxUnread = 10_000;
@@ -44,10 +46,15 @@ export class Events {
     });
   }
 
-  /** The iterator of the client's method `call`. Each has a subscription of its own, and so its own replay. */
+  /** The iterator of the client's method `call`. */
   async *iterate<Event>(call: 'watch' | 'members', options: WatchOptions): AsyncGenerator<Event, void, undefined> {
     checkOptions(call, options);
-    const { signal } = options;
+    const name = call === 'watch' ? 'topology' : 'member';
+    yield* this.follow<Event>(options.signal, (native, id, listener) => native.subscribe(id, name, listener, call === 'members'));
+  }
+
+  /** Yields the events of a subscription of its own, which has its own replay. */
+  async *follow<Event>(signal: AbortSignal | undefined, subscribe: Subscribe): AsyncGenerator<Event, void, undefined> {
     const events: Event[] = [];
     let overflowed = false;
     let resume = () => {};
@@ -55,11 +62,11 @@ export class Events {
     const forget = signal && onAbort(signal, wake);
     const id = `${++this.#lastIterator}`;
     try {
-      this.native.subscribe(id, call === 'watch' ? 'topology' : 'member', (event) => {
+      subscribe(this.native, id, (event) => {
         overflowed ||= events.length === maxUnread;
         if (!overflowed) events.push(event as Event);
         wake();
-      }, call === 'members');
+      });
       this.#iterators.add(wake);
       this.#hold();
       while (!signal?.aborted) {

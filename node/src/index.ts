@@ -3,5 +3,6 @@ export { AbortError, BulkError, NorikvError, PreconditionError, TimeoutError } f
 export type { Attempt, BulkResult, ErrorCode, ErrorReason } from './errors';
 export type * from './options';
 export type * from './cluster';
+export type { KeyEvent } from './key_watch';
 export type { CallTrace } from './tracing';
 export type { Vector, VectorMatch, Vectors } from './vectors';

@@ -1,25 +1,22 @@
 import type { ClusterState, Stats } from './cluster';
 import type { NativeError } from './errors';
 import type {
-  Bytes, Entry, GetOptions, IndexOptions, PutManyOptions, RetryOptions, SearchOptions, TokenReason, Version,
+  Bytes, ClientOptions, Entry, GetOptions, IndexOptions, PutManyOptions, SearchOptions, TlsOptions, TokenReason, Version,
 } from './options';
 
 /** Bit flags for the result of a get. */
 export const asText = 1;
 export const withVersion = 2;
 
-export interface NativeOptions {
+export interface NativeOptions extends Omit<ClientOptions, 'nodes' | 'tls' | 'token'> {
+  /** Replaces `nodes`. The other options override its parameters. */
+  url: string | undefined;
   nodes: readonly string[];
-  totalShards: number;
-  timeout: number;
-  maxEntrySize: number | undefined;
-  tls: { ca: string; cert: string | undefined; key: string | undefined; serverName: string | undefined } | undefined;
+  tls: Record<keyof TlsOptions, string | undefined> | false | undefined;
+  /** Called if TLS is used, and no option or parameter names an authority. */
+  defaultAuthorities: () => string;
   /** Must call `answer` once: with a token and its lifetime in milliseconds, or with undefined and a reason. */
   token: ((reason: TokenReason, answer: (token?: string, more?: number | string) => void) => void) | undefined;
-  allowPlaintextToken: boolean | undefined;
-  retry: RetryOptions | undefined;
-  repeatable: boolean | undefined;
-  combineWrites: boolean | undefined;
 }
 
 /** Answers a request for entries with keys and values in turn; `removeMany` ignores the values. Empty = the end. */
@@ -48,6 +45,8 @@ type IdempotencyKey = string | boolean | undefined;
  * 0 = not cancellable.
  */
 export interface NativeClient {
+  /** What the options and the URL amount to. */
+  readonly settings: { timeout: number; combinesWrites: boolean; ordersWrites: boolean };
   get(key: Bytes, timeout: number, call: number, form: number, consistency: GetOptions['consistency']): Promise<unknown>;
   /** `condition`: a version, null if the key has to be missing, or undefined. */
   put(key: Bytes, value: Bytes, timeout: number, call: number, ttl: number | undefined,
@@ -64,9 +63,13 @@ export interface NativeClient {
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
   cancel(call: number): void;
   cluster(): ClusterState;
+  totalShards(): number;
+  shardOf(key: Bytes): number;
   stats(): Omit<Stats, 'queued'>;
   /** Replaces the subscription with this id, if there is one. Does nothing on a closed client. */
   subscribe(id: string, event: string, listener: (event: unknown) => void, replay: boolean): void;
+  /** A subscription too. */
+  watchKey(id: string, key: Bytes, listener: (event: unknown) => void, interval: number | undefined): void;
   unsubscribe(id: string): void;
   /** Whether to keep the event loop alive without pending calls. */
   hold(hold: boolean): void;
@@ -76,7 +79,6 @@ export interface NativeClient {
 /** The exports of addon/module.cpp. */
 export interface Addon {
   NativeClient: new (options: NativeOptions) => NativeClient;
-  shardOf(key: Bytes, totalShards: number): number;
   /** Returns a function that ends the search without a result. */
   findTotalShards(options: NativeOptions, timeout: number | undefined, resolve: (count: number) => void,
                   reject: (error: NativeError) => void): () => void;

@@ -58,8 +58,13 @@ export interface RetryOptions {
 export interface ClientOptions {
   /** `host:port`, `[::1]:7447` or `unix:/path`. */
   nodes: string | readonly string[];
-  /** The server's number of shards; default 1024. `Client.connect` finds it. */
+  /**
+   * The server's number of shards; default 1024. The client corrects a number that the server proves too large. One
+   * from a URL finds any number by itself.
+   */
   totalShards?: number | undefined;
+  /** The client never changes `totalShards`. */
+  pinShards?: boolean | undefined;
   /** Milliseconds for each call, retries included; default 5000. */
   timeout?: number | undefined;
   /** Enables TLS; `true` uses the certificate authorities that Node trusts. */
@@ -82,6 +87,9 @@ export interface ClientOptions {
   combineWrites?: boolean | undefined;
 }
 
+/** Options that are given beside a URL, and override its parameters. */
+export type UrlClientOptions = Omit<ClientOptions, 'nodes'>;
+
 export interface ConnectOptions {
   /** Milliseconds for the whole search; default 60,000. */
   timeout?: number | undefined;
@@ -96,6 +104,13 @@ export interface ReadyOptions {
 export interface WatchOptions {
   /** Ends the loop with an AbortError. */
   signal?: AbortSignal | undefined;
+}
+
+export interface WatchKeyOptions extends WatchOptions {
+  /** The most milliseconds between two polls; default 1000. */
+  interval?: number | undefined;
+  /** Gives strings instead of Buffers. For `json`, see `JsonOptions`. */
+  encoding?: 'utf8' | undefined;
 }
 
 export interface CloseOptions {
@@ -172,7 +187,7 @@ export interface UpdateOptions extends CallOptions {
 /** An array, a Set, a generator, but not a string. */
 export type KeyList = Iterable<Bytes> & object;
 
-/** An array, a Map, a generator, a stream, but not a string. */
+/** An array, a Map, a generator, a stream of objects, but not a string or a stream of bytes. */
 export type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
 
 /** Numbers of entries so far. */

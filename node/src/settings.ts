@@ -3,21 +3,26 @@ import { readFileSync } from 'node:fs';
 import * as tls from 'node:tls';
 
 import { checkOptions } from './checks';
-import { messageOf } from './errors';
+import { invalid, messageOf } from './errors';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
 /** Converts the options for the add-on. Throws if they are invalid. */
-export function nativeOptions(options: ClientOptions): NativeOptions {
+export function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOptions {
   checkOptions('Client', options);
-  const { nodes = [], totalShards = 1024, timeout = 5000, maxEntrySize, allowPlaintextToken } = options;
+  if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
+  const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
   const { retry, repeatable, combineWrites } = options;
   return {
+    url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
     totalShards,
+    pinShards,
     timeout,
     maxEntrySize,
-    tls: options.tls ? nativeTls(options.tls === true ? {} : options.tls) : undefined,
+    keyPrefix,
+    tls: options.tls && nativeTls(options.tls === true ? {} : options.tls),
+    defaultAuthorities,
     token: nativeToken(options.token),
     allowPlaintextToken,
     retry,
@@ -28,7 +33,7 @@ export function nativeOptions(options: ClientOptions): NativeOptions {
 
 /**
  * The garbage collector can't see through the add-on, so a token function that captures its client would keep both for
- * ever. The caller must keep `options` for as long as it needs tokens.
+ * ever. The caller must keep `options.token` for as long as it needs tokens.
  */
 export function withWeakToken(options: NativeOptions): NativeOptions {
   if (options.token === undefined) return options;
@@ -40,7 +45,7 @@ function nativeTls(options: TlsOptions): NativeOptions['tls'] {
   checkOptions('tls', options);
   const { ca, cert, key, serverName } = options;
   return {
-    ca: ca === undefined ? defaultAuthorities() : [ca].flat().join('\n'),
+    ca: ca === undefined ? undefined : [ca].flat().join('\n'),
     cert: cert?.toString(),
     key: key?.toString(),
     serverName,

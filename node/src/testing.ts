@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
+import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
 
@@ -13,7 +14,7 @@ export interface ServeOptions {
   nodes?: number | undefined;
   /** Default 16. */
   totalShards?: number | undefined;
-  /** `norikv` behaves as NoriKV 0.1.0, `replicated` as a cluster of several nodes should; default `replicated`. */
+  /** As for `norikv serve`: `norikv` behaves as NoriKV 0.1.0, and `replicated`, the default, as a cluster should. */
   profile?: 'norikv' | 'replicated' | undefined;
   /** The program; default: the `norikv` in the PATH. */
   command?: string | undefined;
@@ -31,6 +32,7 @@ export interface Cluster {
 
 /** Starts `norikv serve` and resolves once its nodes answer. */
 export async function serve(options: ServeOptions = {}): Promise<Cluster> {
+  checkOptions('serve', options);
   const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = 'norikv' } = options;
   const flags = ['serve', '--port', '0', '--nodes', `${count}`, '--shards', `${totalShards}`, '--profile', profile,
     '--until-stdin-closes'];

@@ -4,7 +4,7 @@ import { decode, encode } from './codec';
 import { bound } from './context';
 import type { AnyEncoding, Bytes, Entry, UpdateOptions } from './options';
 
-/** `Client.update`, for a stored key. */
+/** `Client.update`. */
 export async function update(calls: Calls, key: Bytes, change: (value: never) => unknown,
                              options: AnyEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
   if (typeof change !== 'function') throw wrongType('change', 'a function', change);
@@ -16,7 +16,7 @@ export async function update(calls: Calls, key: Bytes, change: (value: never) =>
     // A combined update runs again if its group meets a conflict; only the last round counts.
     failure = undefined;
     try {
-      const value = change((latest === null ? null : decode(latest, encoding)) as never);
+      const value = change((latest === null ? null : decode(key, latest, encoding)) as never);
       if (value === undefined) return undefined;
       latest = encode('what `change` returned', value, encoding);
       return latest;
@@ -26,7 +26,7 @@ export async function update(calls: Calls, key: Bytes, change: (value: never) =>
     }
   });
   const version = await calls.run(calls.writes, key, 0, options, (timeout, id) =>
-    calls.native.update(key, step, timeout, id, ttl, idempotencyKey));
+    calls.native.update(key, step, timeout, id, ttl, idempotencyKey), key);
   if (failure !== undefined) throw failure.error;
-  return version === null || latest === null ? null : { value: decode(latest, encoding), version };
+  return version === null || latest === null ? null : { value: decode(key, latest, encoding), version };
 }

@@ -28,7 +28,7 @@ test('a source is opened during the call', { timeout: 60_000 }, async (t) => {
   const client = support.client(t, options);
   assert.equal((await client.removeMany(createInterface({ input: Readable.from(['a\nb\n']) }))).succeeded, 2);
   const cause = new Error('broken');
-  await assert.rejects(client.removeMany(new Readable().destroy(cause)), { cause });
+  await assert.rejects(client.removeMany(new Readable({ objectMode: true }).destroy(cause)), { cause });
   const keys = ['a'];
   const call = client.removeMany(keys);
   keys.length = 0;

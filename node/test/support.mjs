@@ -16,9 +16,10 @@ export async function cluster(options) {
   return started;
 }
 
-/** A client that is closed after the test `t`. */
-export function client(t, options) {
-  const created = new Client({ timeout: 60_000, ...options });
+/** A client that is closed after the test `t`. `target`: its options, or a URL that `more` options go with. */
+export function client(t, target, more) {
+  const isUrl = typeof target === 'string' || target instanceof URL;
+  const created = isUrl ? new Client(target, { timeout: 60_000, ...more }) : new Client({ timeout: 60_000, ...target });
   t.after(() => created.close({ grace: 0 }));
   return created;
 }
@@ -64,11 +65,12 @@ export async function maybeSecure(t, secure) {
 }
 
 /** Runs module source in a new Node process, with `settings` as JSON in argv[2]. Returns exit status and output. */
-export async function run(text, settings = {}, flags = [], timeout = 60_000) {
+export async function run(text, settings = {}, flags = [], timeout = 60_000, environment = {}) {
   const child = spawn(process.execPath, [...flags, '--input-type=module', '-e', text, '-', JSON.stringify(settings)], {
     cwd: import.meta.dirname ?? new URL('.', import.meta.url).pathname,
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout,
+    env: { ...process.env, ...environment },
   });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (data) => (output += data));

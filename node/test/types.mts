@@ -39,3 +39,13 @@ await client.put('a', { b: 1 });
 await client.removeMany('a');
 for await (const { change, reportedBy } of client.members()) change === 'failed' && reportedBy.length;
 (await client.vectors.search('index', [1], 1))[0]?.distance;
+
+new Client('norikv://a', { token: 'secret', pinShards: true }).stats().replacedWritesGivenUp;
+// @ts-expect-error: the URL names the nodes
+new Client('norikv://a', { nodes: 'b:1' });
+for await (const event of client.watchKey<{ name: string }>('a', { encoding: 'json', interval: 5 })) {
+  if (event.change === 'updated') event.before.value.name + event.after.value.name;
+  if (event.change === 'interrupted') event.error.code;
+  // @ts-expect-error: the key may be missing
+  event.after.value;
+}

@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { PassThrough, Readable } from 'node:stream';
+import { ReadableStream } from 'node:stream/web';
+import { test } from 'node:test';
+
+import { serve } from 'norikv/testing';
+
+import * as support from './support.mjs';
+
+const { options } = await support.cluster();
+const failure = (call) => call.then(() => assert.fail('the call has succeeded'), (error) => error);
+const json = { encoding: 'json' };
+
+test('a stream of bytes is no source, and a stream of objects is one', async (t) => {
+  const client = support.client(t, options);
+  const bytes = [new PassThrough().end('a\nb\n'), new PassThrough().setEncoding('utf8').end('a'), new ReadableStream({ type: 'bytes' })];
+  for (const source of bytes) await assert.rejects(client.removeMany(source), { name: 'TypeError', message: /stream of bytes/ });
+  for (const source of [Readable.from(['a', Buffer.from('b')]), Readable.toWeb(Readable.from(['a', 'b']))])
+    assert.equal((await client.removeMany(source)).succeeded, 2);
+});
+
+test('what JSON would lose is refused, at any depth', async (t) => {
+  const client = support.client(t, options);
+  const lost = [new Map([['a', 1]]), new Set([1]), new WeakMap(), /a/, new Error('a'), new Uint8Array(1), new ArrayBuffer(1),
+    [1].values(), Promise.resolve(), Number.NaN, Number.POSITIVE_INFINITY];
+  for (const value of lost) {
+    await assert.rejects(client.put('json', value, json), TypeError);
+    await assert.rejects(client.update('json', () => [{ part: value }], json), { name: 'TypeError', message: /'part'/ });
+  }
+  const withToJson = Object.assign(new Map(), { toJSON: () => 1 });
+  await client.put('json', [new Date(0), withToJson, new (class { a = 1; })(), Object.create(null), { b: undefined }], json);
+  assert.deepEqual(await client.get('json', json), ['1970-01-01T00:00:00.000Z', 1, { a: 1 }, {}, {}]);
+});
+
+test('a third element of an entry, half of a surrogate pair in a key, and a Map of options are refused', async (t) => {
+  const client = support.client(t, options);
+  const { result } = await failure(client.putMany([['third', 'x', { ttl: 5 }], ['\ud83d', 'x'], ['\u{1f600}', 'x']]));
+  assert.deepEqual([result.failed.map(({ key }) => key), result.succeeded], [['third', '\ud83d'], 1]);
+  assert.equal(await client.get('third'), null);
+  await assert.rejects(client.get('\udc00'), TypeError);
+  await assert.rejects(client.put('a', 'b', new Map([['ttl', 5]])), { code: 'INVALID_ARGUMENT' });
+});
+
+test('a stopped bulk call ends a stream that has nothing to give', async (t) => {
+  const client = support.client(t, options);
+  let cancelled = false;
+  const web = new ReadableStream({ start: (stream) => stream.enqueue('a'), cancel: () => { cancelled = true; } });
+  const stream = new PassThrough({ objectMode: true });
+  stream.write('a');
+  for (const source of [stream, web]) {
+    const controller = new AbortController();
+    const error = await failure(client.removeMany(source, { signal: controller.signal, progress: () => controller.abort('why') }));
+    assert.deepEqual([error.cause, error.result.succeeded, error.result.taken], ['why', 1, 1]);
+  }
+  assert.deepEqual([stream.destroyed, cancelled], [true, true]);
+});
+
+test('a stopped bulk call lists every entry that it has taken from its source', async (t) => {
+  const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1, keyPrefix: 'p/' });
+  let given = 0;
+  const endless = (function* () { for (;;) yield [`${given++}`, 'x'.repeat(5000)]; })();
+  const { result } = await failure(client.putMany(endless, { timeout: 50 }));
+  const listed = [...result.failed, ...result.notTried].sort((a, b) => a.index - b.index);
+  assert.deepEqual([result.taken, listed.map(({ key }) => key)], [given, Array.from({ length: given }, (_, index) => `${index}`)]);
+  const aborted = await failure(client.removeMany(Readable.from(['first', 'second']), { signal: AbortSignal.abort() }));
+  assert.deepEqual(aborted.result, { succeeded: 0, failed: [], notTried: [{ index: 0, key: 'first' }], taken: 1 });
+});
+
+test('errors name their key, without the prefix', async (t) => {
+  const client = support.client(t, { ...options, keyPrefix: 'named/' });
+  await client.putMany([['good', '{}'], ['bad', '']]);
+  const notJson = { name: 'SyntaxError', key: 'bad', message: /'bad'/ };
+  await assert.rejects(client.getMany(['good', 'bad'], json), notJson);
+  await assert.rejects(client.getEntry('bad', json), notJson);
+  await assert.rejects(client.update('bad', () => 1, json), notJson);
+  await assert.rejects(client.put('good', '', { ifAbsent: true }), { name: 'PreconditionError', key: 'good' });
+  const key = 'k'.repeat(1024);
+  for (const call of [() => client.getMany(['good', key]), () => client.remove(key), () => client.update(key, () => '')])
+    await assert.rejects(call, { code: 'INVALID_ARGUMENT', key });
+});
+
+test('serve checks its options', async () => {
+  for (const wrong of [{ nodes: '3' }, { nodes: 0 }, { shards: 4 }, { profile: 'real' }, { arguments: '--vectors' }])
+    await assert.rejects(serve(wrong), { code: 'INVALID_ARGUMENT' });
+});
+
+test('the package leaves no asynchronous resource that a test runner could take for an open handle', async () => {
+  assert.deepEqual(await support.run(`
+    import { createHook } from 'node:async_hooks';
+    const open = new Set();
+    createHook({ init: (id, type) => type === 'norikv' && open.add(id), destroy: (id) => open.delete(id) }).enable();
+    const client = new (await import('norikv')).Client(JSON.parse(process.argv[2]));
+    await client.get('a');
+    await client.close();
+    setTimeout(() => console.log(open.size), 50);`, options), { code: 0, signal: null, output: '0\n' });
+});

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+import { Client } from 'norikv';
+import { serve } from 'norikv/testing';
+
+import * as support from './support.mjs';
+
+const { options } = await support.cluster();
+const url = `norikv://${options.nodes[0]}`;
+
+test('a client from a URL combines its writes, unless the URL or an option says otherwise', async (t) => {
+  const attempts = async (client) => {
+    await client.put('combined', '');
+    const before = client.stats().attempts;
+    await Promise.all(Array.from({ length: 20 }, () => client.put('combined', 'x')));
+    return client.stats().attempts - before;
+  };
+  assert.ok(await attempts(support.client(t, new URL(url))) < 20);
+  assert.ok(await attempts(support.client(t, `${url}?writes=pipelined`)) >= 20);
+  assert.ok(await attempts(support.client(t, url, { combineWrites: false })) >= 20);
+});
+
+test('with writes=ordered any number of writes to a shard succeed, in their order', async (t) => {
+  const single = await serve({ totalShards: 1 });
+  t.after(() => single.close());
+  const client = support.client(t, `${single.options.nodes[0]}?writes=ordered&shards=1`);
+  const ended = [];
+  await Promise.all(Array.from({ length: 400 }, (_, index) => client.put(index < 300 ? 'busy' : `${index}`, '').then(() => ended.push(index))));
+  assert.deepEqual(ended, Array.from(ended.keys()));
+});
+
+test('the parameters of a URL apply, and options override them', async (t) => {
+  const plain = support.client(t, options);
+  const prefixed = support.client(t, `${url}?key_prefix=%ff/&shards=${options.totalShards}`);
+  const stored = Buffer.from('\xff/a', 'latin1');
+  await prefixed.put('a', 'x');
+  await support.client(t, `${url}?key_prefix=no/`, { keyPrefix: 'yes/' }).put('a', 'y');
+  assert.deepEqual(await plain.getMany([stored, 'yes/a', 'no/a'], { encoding: 'utf8' }), ['x', 'y', null]);
+  assert.equal(prefixed.shardOf('a'), plain.shardOf(stored));
+
+  const silent = new Client(`${await support.silentNode(t)}?timeout=20ms`);
+  t.after(() => silent.close());
+  await assert.rejects(silent.get('a', { signal: AbortSignal.timeout(4000) }), { code: /DEADLINE_EXCEEDED|UNAVAILABLE/ });
+});
+
+test('a wrong URL, and options that contradict it, are errors that name the cause', () => {
+  for (const [given, more, message] of [
+    [`${url}?timout=2s`, {}, /^URL parameter timout: unknown/],
+    [`${url}?transport=grpc`, {}, /^URL parameter transport/],
+    ['', {}, /^URL: it is empty/],
+    [url, { nodes: 'a:1' }, /a URL or nodes/],
+    [url, { shards: 4 }, /no option shards/],
+    ['norikvs://127.0.0.1:1', { tls: false }, /^tls is false/],
+  ]) assert.throws(() => new Client(given, more), { code: 'INVALID_ARGUMENT', message });
+  assert.throws(() => new Client(options, { timeout: 5 }), TypeError);
+});
+
+test('norikvs:// trusts the authority of a parameter, of an option, or of Node', async (t) => {
+  const files = support.certificate();
+  const [, file] = files.arguments;
+  writeFileSync(`${file}.token`, 'secret\n');
+  const cluster = await serve({ arguments: [...files.arguments, '--token', 'secret'] });
+  t.after(() => cluster.close().then(files.remove));
+  const secure = `norikvs://${cluster.options.nodes[0]}`;
+  await support.client(t, `${secure}?tls_ca=${file}&token_file=${file}.token`).put('a', 'x');
+  await support.client(t, secure, { tls: { ca: files.ca }, token: 'secret' }).put('a', 'y');
+  await assert.rejects(support.client(t, secure, { token: 'secret' }).get('a', { timeout: 500 }));
+  const { output } = await support.run(`
+    import { Client } from 'norikv';
+    console.log(await new Client(JSON.parse(process.argv[2]), { token: 'secret' }).get('a', { encoding: 'utf8' }));`,
+  secure, [], 60_000, { NODE_EXTRA_CA_CERTS: file });
+  assert.equal(output, 'y\n');
+});
