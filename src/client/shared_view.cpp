@@ -46,6 +46,8 @@ Stats SharedView::stats() const {
   stats.moved_attempts = counters.requests.moved_attempts.value();
   stats.confirmations = counters.writes.confirmations.value();
   stats.lost_writes_repeated = counters.writes.lost_writes_repeated.value();
+  stats.replaced_writes_repeated = counters.writes.replaced_writes_repeated.value();
+  stats.replaced_writes_given_up = counters.writes.replaced_writes_given_up.value();
   stats.shard_count_mismatches = counters.cluster.shard_count_mismatches.value();
   stats.operations = admission_.operations();
   stats.bytes = admission_.bytes();

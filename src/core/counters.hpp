@@ -19,7 +19,8 @@ struct Counters {
     util::Counter leader_changes, views, stream_reconnects, shard_count_mismatches;
   } cluster;
   struct {
-    util::Counter write_collisions, lanes_settling, confirmations, lost_writes_repeated;
+    util::Counter write_collisions, lanes_settling, confirmations, lost_writes_repeated, replaced_writes_repeated,
+        replaced_writes_given_up;
   } writes;
 };
 

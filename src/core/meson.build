@@ -38,6 +38,7 @@ norikv_core_sources = files(
     'writes/entry_owners.cpp',
     'writes/fate.cpp',
     'writes/write_fsm.cpp',
+    'writes/write_fsm_replaced.cpp',
     'writes/write_pipeline.cpp')
 norikv_core = static_library('norikv_core', norikv_core_sources,
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,

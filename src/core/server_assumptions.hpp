@@ -29,6 +29,11 @@ inline constexpr Duration read_back_window = commit_interval / 2;
 /// server would compare against an outdated version; that leaves 40 ms for its first read and a busy machine.
 inline constexpr Duration contention_jitter = std::chrono::milliseconds{60};
 
+/// The random pause before a replaced write is sent again. The last write of a commit stays, so a repetition should
+/// tend to follow the contended writes above.
+inline constexpr Duration shortest_repetition_pause = std::chrono::milliseconds{40};
+inline constexpr Duration longest_repetition_pause = std::chrono::milliseconds{120};
+
 /// For so long a read stands for the key's current state: keys change only at commits, and 14 of 15 such spans contain
 /// none.
 inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};

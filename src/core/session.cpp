@@ -70,6 +70,10 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   postpone_deadline(op.request(), now);
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
+  if (op.stage_effect() == Effect::write) {
+    if (std::optional<Success> result = op.write.try_give_way(write_context(now)))
+      return finish(op.id(), std::move(*result), now);
+  }
   // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
   if (op.stage_effect() == Effect::write) {

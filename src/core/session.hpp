@@ -192,7 +192,8 @@ class Session {
   void on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now);
   void execute(Operation& op, WriteStep&& next, TimePoint now);
   [[nodiscard]] WriteContext write_context(TimePoint now) {
-    return {env_, topology_.cluster(), writes_, confirmer_, now};
+    return {
+        env_, topology_.cluster(), writes_, confirmer_, now, closing_.begun ? closing_.grace_ends : TimePoint::max()};
   }
 
   // session_cluster.cpp: topology streams and changes of the cluster

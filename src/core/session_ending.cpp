@@ -1,3 +1,4 @@
+#include <utility>
 #include <vector>
 
 #include "core/session.hpp"
@@ -78,6 +79,8 @@ void Session::fail(const Operation& op, Ending ending, const Verdict& verdict, T
 
 /// Ends an operation for a reason other than a reply, wherever it waits.
 void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now) {
+  if (std::optional<Success> result = op.write.try_give_up(write_context(now)))
+    return finish(op.id(), std::move(*result), now);
   std::vector<CallRecord> unanswered;
   for (const CallId call : {op.in_flight.first(), op.in_flight.second()}) {
     if (call == CallId{}) continue;

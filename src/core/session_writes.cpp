@@ -9,9 +9,7 @@ namespace norikv::core {
 // --- lanes ---
 
 void Session::enter_lane(Operation& op, TimePoint now) {
-  const OpId id = op.id();
-  const WritePipeline::Write waiting{id, op.request().place(), op.request().deadline, op.request().is_exclusive()};
-  switch (writes_.enter(waiting, now)) {
+  switch (writes_.enter(op.request().as_queued(), now)) {
     case WritePipeline::Entry::started:
       return execute(op, op.write.start(write_context(now)), now);
     case WritePipeline::Entry::queued:

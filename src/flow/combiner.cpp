@@ -84,10 +84,22 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.submitted = first.submitted;
   request.deadline = deadline;
   request.clock_stopped = clock_stopped;
+  request.combined = &key;
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
+}
+
+void Combiner::Key::add_to(core::RepetitionBudget& budget, double turn, double next_turn) const {
+  const Request* leading = nullptr;  // the first member of a later group
+  for (const Member& member : members) {
+    if (!member.grouped && (leading == nullptr || !combines(*leading, member.request))) {
+      leading = &member.request;
+      turn = next_turn++;
+    }
+    budget.add(member.request.submitted, member.request.deadline, turn);
+  }
 }
 
 core::Callback Combiner::callback_of(Key& key, const Request& request) {

@@ -74,7 +74,9 @@ class Combiner {
     bool withdrawn = false;  // cancelled from here
     std::optional<Round> round{};
   };
-  struct Key {
+  struct Key final : core::CombinedWrites {
+    void add_to(core::RepetitionBudget& budget, double turn, double next_turn) const override;
+
     std::string name;
     Members members;
     Members::iterator next = members.end();  // whose function runs next

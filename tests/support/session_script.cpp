@@ -68,11 +68,13 @@ Submitted Script::submit(wire::Method method, std::uint32_t shard, const Write& 
   request.user_idempotency_key = write.users_idempotency;
   const std::string key = std::to_string(submitted_.size() + 1);
   const std::string token = request.has_idempotency_key ? "token " + key : "";
+  const auto ttl = static_cast<std::uint64_t>(write.ttl / std::chrono::milliseconds{1});
   request.payload =
-      std::make_shared<const std::string>(method == a_put ? wire::encode(wire::PutRequest{key, "value", 0, token, {}})
+      std::make_shared<const std::string>(method == a_put ? wire::encode(wire::PutRequest{key, "value", ttl, token, {}})
                                                           : wire::encode(wire::RemoveRequest{key, token, {}}));
   request.may_apply_twice = write.repeatable;
   request.expected = write.expected;
+  if (!write.ordered_as.empty()) request.key = key_hash(write.ordered_as);
   if (write.look_first) {
     request.conditional.emplace();
     request.conditional->kind = *write.look_first;

@@ -108,6 +108,8 @@ struct Write {
   std::optional<Version> expected{};
   std::uint32_t max_rounds = 8;
   bool repeatable = false;
+  std::string ordered_as{};  ///< Orders a put or remove as a write of this key; empty = of its own.
+  Duration ttl{0};
 };
 struct Read {
   Duration timeout = std::chrono::seconds{5};

@@ -48,6 +48,7 @@ unit_test_files = files(
   '../core/operations/service_status_test.cpp',
   '../core/session/conditional_test.cpp',
   '../core/session/confirm_test.cpp',
+  '../core/session/replaced_test.cpp',
   '../core/session/discovery_test.cpp',
   '../core/session/end_test.cpp',
   '../core/session/events_test.cpp',
@@ -75,6 +76,7 @@ unit_test_files = files(
   # src/flow
   '../flow/admission_test.cpp',
   '../flow/bulk_test.cpp',
+  '../flow/combined_repetition_test.cpp',
   '../flow/combiner_test.cpp',
   '../flow/scheduler_test.cpp',
   # src/watch

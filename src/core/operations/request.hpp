@@ -51,6 +51,7 @@ struct Request {
   /// for which neither `drain` nor the loop waits.
   enum class Origin : std::uint8_t { user, bulk, group, poll };
   Origin origin = Origin::user;
+  const CombinedWrites* combined = nullptr;  ///< Of a group; it outlives the operation.
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
   /// Whether it may be sent again after an attempt with an unknown outcome.
@@ -64,6 +65,7 @@ struct Request {
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
   [[nodiscard]] Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key, ordered_by_key}; }
+  [[nodiscard]] QueuedWrite as_queued() const { return {id, place(), deadline, is_exclusive(), submitted, combined}; }
   /// Whether the option `repeatable` can apply.
   [[nodiscard]] bool is_plain_write() const {
     return (method == wire::Method::put || method == wire::Method::remove) && !has_condition() && !user_idempotency_key;

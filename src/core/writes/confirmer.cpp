@@ -118,6 +118,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
+  finding.was_never_visible = finding.fate == Fate::replaced && was_never_visible(write, found, now);
   // Any change of the key shows that the shard stores writes. That ends a series of losses, and neither this write nor
   // one that overlaps it begins the next series. Without a first read, only the write's own bytes show a change.
   if (write.before ? write.before->version != version_of(found) : own) losses_[request.shard] = {.last = now};

@@ -76,7 +76,8 @@ class Confirmer {
   [[nodiscard]] bool was_slow(const CallRecord& read, TimePoint now) const;
   struct Finding {
     Fate fate{};
-    Version version{};  ///< For the user, if the write has succeeded.
+    Version version{};               ///< For the user, if the write has succeeded.
+    bool was_never_visible = false;  ///< With `Fate::replaced`.
   };
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
                               TimePoint now);

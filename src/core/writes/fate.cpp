@@ -75,4 +75,8 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
   return may_be_older && !conclusive ? Fate::unknown : Fate::replaced;
 }
 
+bool was_never_visible(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now) {
+  return is_conclusive(write, now) && !may_follow_at_once(write, found, now) && !may_have_expired(write, now);
+}
+
 }  // namespace norikv::core

@@ -38,7 +38,7 @@ struct WriteFacts {
 /// The outcome of a write according to its read-back.
 enum class Fate : std::uint8_t {
   kept,      ///< It is stored, or was until it expired.
-  replaced,  ///< Another write came right after it.
+  replaced,  ///< Another write is stored, from the same commit or a later one.
   lost,      ///< It did not take effect, and may be sent again.
   conflict,  ///< Another write is stored, so the condition does not hold.
   unknown,   ///< It is not visible, but may have taken effect.
@@ -68,5 +68,9 @@ enum class Fate : std::uint8_t {
 /// rare case that a missing key was written and removed meanwhile), kept if its own bytes are stored, and otherwise
 /// unknown, because another entry may have overwritten it.
 [[nodiscard]] Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool own, TimePoint now);
+
+/// Whether nobody can have seen a write whose fate is `replaced`, so that it may be sent again. It holds only where a
+/// conditional write would count as a conflict.
+[[nodiscard]] bool was_never_visible(const WriteFacts& write, const std::optional<Entry>& found, TimePoint now);
 
 }  // namespace norikv::core

@@ -3,6 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <norikv/types.hpp>
+
+#include "core/ids.hpp"
+
 namespace norikv::core {
 
 /// A lane is the write queue of one shard. Vectors are stored in shard 0 but have this lane, so that they do not wait
@@ -15,6 +19,18 @@ struct Place {
   std::uint64_t key = 0;  ///< The hash of the key.
   bool by_key = false;    ///< Its write is ordered by key only, whatever the client's options.
   friend bool operator==(const Place&, const Place&) = default;
+};
+
+class CombinedWrites;
+
+/// What the queue of a shard knows about a write.
+struct QueuedWrite {
+  OpId id{};
+  Place place;
+  TimePoint deadline = TimePoint::max();
+  bool exclusive = false;
+  TimePoint submitted{};
+  const CombinedWrites* combined = nullptr;
 };
 
 struct PlaceHash {

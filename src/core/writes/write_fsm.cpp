@@ -101,6 +101,8 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
 
 void WriteFsm::on_sent(const WriteContext& context) {
   history_.sent = context.now;
+  awaits_answer_ = true;
+  if (replaced_) context.env.counters.writes.replaced_writes_repeated.add();
   reserved_until_.reset();
   context.pipeline.sent(request_.place().lane, context.now);
   if (!trusts_leader(context)) context.confirmer.on_sent(context.now);
@@ -109,6 +111,7 @@ void WriteFsm::on_sent(const WriteContext& context) {
 WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                               std::optional<WatchId> stream) {
   applies_until_ = {};
+  awaits_answer_ = false;
   if (!is_of_key(request_.method)) return answer;  // vectors and administration are not confirmed
   const Version version = std::get<Version>(answer);
   context.pipeline.on_acknowledged(request_.place().lane, call.started,
@@ -155,9 +158,9 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
     case Fate::kept:
     case Fate::replaced:
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(call, context.now), cost_of_loss());
-      return succeed(finding.version);
+      return finding.fate == Fate::kept ? succeed(finding.version) : on_replaced(context, finding, found);
     case Fate::lost:
-      if (history_.acknowledged) return on_lost(context);
+      if (history_.acknowledged) return on_lost(context, found);
       read_at_ = context.now;
       return enter(Stage::request);  // the retry of an unanswered write, under its idempotency key
     case Fate::conflict:
@@ -180,11 +183,13 @@ void WriteFsm::discard_acknowledgement(const WriteContext& context) {
 }
 
 /// The write was acknowledged and had no effect, so it starts over.
-WriteStep WriteFsm::on_lost(const WriteContext& context) {
+WriteStep WriteFsm::on_lost(const WriteContext& context, const std::optional<Entry>& found) {
   const std::string& node = context.cluster.address(history_.acknowledged->node);
   losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
   discard_acknowledgement(context);
   context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
+  if (lost_by_) replaced_.reset();  // another node may still apply this repetition
+  if (replaced_) return repeat_replaced(context, found);
   renew_idempotency_key(context);
   WriteStep again = start(context);
 
@@ -202,6 +207,7 @@ WriteStep WriteFsm::on_lost(const WriteContext& context) {
 /// The write is not visible, but may have taken effect.
 WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found) {
   if (!history_.acknowledged) return step::Fail{*history_.unknown_outcome};
+  if (context.cluster.node_count() > 1) replaced_.reset();  // as in `on_lost`
   if (history_.acknowledged->leader_changed) {
     if (request_.may_apply_twice) return repeat(context);
     return abort_with(Ending::leader_changed);
@@ -209,6 +215,7 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
   // Either the write is lost or the server is overloaded: both call for a lower rate.
   if (server::may_lose_writes(history_.acknowledged->version))
     context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
+  if (replaced_) return give_up(context);
   step::Fail failure = request_.has_condition() ? fail_condition(found) : abort_with(Ending::not_visible);
   failure.ending = Ending::not_visible;
   if (request_.user_idempotency_key) {
@@ -248,6 +255,7 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
         return {Decision::Kind::finish};
       break;
     case Stage::request:
+      awaits_answer_ = false;
       return verdict.applied_unknown ? on_unknown_outcome(context, verdict, retry)
                                      : on_refusal(context, verdict, retry);
     case Stage::read_back:
@@ -263,6 +271,7 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
 /// The attempt certainly had no effect, so any retry is safe.
 Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry) {
   applies_until_ = {};
+  if (replaced_) return {Decision::Kind::finish};  // `on_no_retry` gives up
   if (request_.only_client_checks()) {
     // The key may change before the retry. After an unknown outcome the change may be this write.
     if (retry.kind != Decision::Kind::finish && !history_.unknown_outcome) enter(Stage::first_read);
@@ -277,6 +286,7 @@ Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdic
 /// The attempt may have taken effect, or may still do so. Only an idempotency key or `repeatable` permits a retry.
 Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry) {
   history_.unknown_outcome = verdict;
+  replaced_.reset();
   applies_until_ = context.now + context.env.options.writes.lane_settle;
   if (!request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
 
@@ -295,6 +305,7 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 
 /// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node) {
+  if (can_give_up()) return give_up(context);
   if (!confirms()) return step::Fail{verdict};
   // A token may only permit writing, but not one that has just read the key: that denial can be a proxy's error page.
   const bool has_read = stage_ == Stage::read_back && history_.before;

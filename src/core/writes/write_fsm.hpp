@@ -46,14 +46,16 @@ struct WriteContext {
   WritePipeline& pipeline;
   Confirmer& confirmer;
   TimePoint now;
+  TimePoint closes = TimePoint::max();  ///< When a close ends all operations.
 };
 
 /// The state machine of one write, from its start to its result: an event goes in, the next step comes out. It does no
 /// I/O and sets no timers of the write. The session chooses nodes and sends, as it does for a read.
 ///
 ///     start ──► first read ──► (update function) ──► request ──► read-back ──► result
-///       ▲                                               │            │
-///       └────────────── version mismatch ───────────────┴── lost, conflict, or repeatable
+///       ▲                                               │ ▲          │
+///       │                                               │ └ replaced ┤
+///       └────────────── version mismatch ───────────────┴────────────┴── lost, conflict, or repeatable
 class WriteFsm {
  public:
   /// An update stores the put of each round in `request`.
@@ -67,6 +69,8 @@ class WriteFsm {
   [[nodiscard]] WriteStep on_first_read(const WriteContext& context, std::optional<Entry> found);
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
   enum class Waited : std::uint8_t { for_slot, otherwise };
+  /// The result of a replaced write whose repetition no longer has time. Ask before `on_ready_to_send`.
+  [[nodiscard]] std::optional<Success> try_give_way(const WriteContext& context);
   /// The write request is about to be sent. The step may delay it, or go back to a read.
   [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, Waited waited);
   /// No node can take the current request now.
@@ -83,6 +87,8 @@ class WriteFsm {
                                     Decision retry);
   /// The failed request, which went to `node`, is not retried.
   [[nodiscard]] WriteStep on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node);
+  /// The write has to end now. Returns its result if it was replaced and no repetition of it can still be applied.
+  [[nodiscard]] std::optional<Success> try_give_up(const WriteContext& context);
 
   [[nodiscard]] bool has_place() const { return has_place_; }
   [[nodiscard]] Stage stage() const { return stage_; }
@@ -100,17 +106,25 @@ class WriteFsm {
 
  private:
   void discard_acknowledgement(const WriteContext& context);
-  [[nodiscard]] WriteStep on_lost(const WriteContext& context);
+  [[nodiscard]] WriteStep on_lost(const WriteContext& context, const std::optional<Entry>& found);
   [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
   step::Send repeat(const WriteContext& context);
   void renew_idempotency_key(const WriteContext& context);
   [[nodiscard]] Decision on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry);
   [[nodiscard]] Decision on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry);
 
+  // write_fsm_replaced.cpp
+  [[nodiscard]] WriteStep on_replaced(const WriteContext& context, const Confirmer::Finding& finding,
+                                      const std::optional<Entry>& found);
+  [[nodiscard]] WriteStep repeat_replaced(const WriteContext& context, const std::optional<Entry>& found);
+  [[nodiscard]] bool has_time_to_repeat(const WriteContext& context, TimePoint sends) const;
+  [[nodiscard]] bool can_give_up() const { return replaced_ && !awaits_answer_ && !history_.acknowledged; }
+  [[nodiscard]] Success give_up(const WriteContext& context) const;
+
   step::Send enter(Stage stage);
   [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
   [[nodiscard]] bool may_be_applied() const {
-    return history_.unknown_outcome || history_.acknowledged || lost_by_ || repeated_;
+    return history_.unknown_outcome || history_.acknowledged || lost_by_ || repeated_ || repetitions_ > 0;
   }
   [[nodiscard]] WritePace::Loss cost_of_loss() const {
     return request_.may_apply_twice ? WritePace::Loss::cheap : WritePace::Loss::costly;
@@ -126,6 +140,9 @@ class WriteFsm {
   bool unreadable_ = false;             // the server forbids reading the key, so an acknowledgement must be trusted
   std::uint32_t losses_ = 0;            // of its shard in a row, up to this write's last one
   std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
+  bool awaits_answer_ = false;          // a write request is in flight
+  std::uint32_t repetitions_ = 0;       // since it was first found replaced
+  std::optional<Version> replaced_;     // its result as a replaced write; none once a repetition has an unknown outcome
   wire::Payload get_;                   // of the key
   std::string idempotency_key_;
   WriteHistory history_;

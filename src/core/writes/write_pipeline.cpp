@@ -145,6 +145,52 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
   return {of_shard, of_key, std::min({paced, spaced, of_key * pipelined.in_flight_per_shard}), options_.combine};
 }
 
+Duration WritePipeline::sequential_write(std::uint32_t lane) const {
+  return std::max({write_duration(lane), server::commit_interval, options_.spacing});
+}
+
+void WritePipeline::add_to(RepetitionBudget& budget, const Write& repeated) const {
+  const auto add = [&](const Write& write, double turn, double next_turn) {
+    if (write.combined != nullptr) return write.combined->add_to(budget, turn, next_turn);
+    budget.add(write.submitted, write.deadline, turn);
+  };
+  const Lane& lane = lanes_.at(repeated.place.lane);
+  const std::list<Write>& of_key = places_.at(key_place(repeated.place)).waiting;
+  // A write in shard order that waits for the key also holds up all later writes in shard order.
+  const auto of_shard = places_.find(Place{repeated.place.lane});
+  const bool holds_up_shard = of_shard != places_.end() &&
+                              (in_shard_order(repeated.place) || std::ranges::any_of(of_key, [&](const Write& each) {
+                                 return in_shard_order(each.place);
+                               }));
+  const std::size_t in_shard = holds_up_shard ? of_shard->second.waiting.size() : 0;
+  const auto next_turn = static_cast<double>(std::max(of_key.size(), in_shard) + 1);
+  add(repeated, 0, next_turn);
+  double turn = 0;
+  for (const Write& write : of_key) {
+    ++turn;
+    if (!in_shard_order(write.place) || write.id == of_shard->second.holder) add(write, turn, next_turn);
+  }
+  if (holds_up_shard) {
+    turn = in_shard_order(repeated.place) ? 0 : 1;
+    for (const Write& write : of_shard->second.waiting) add(write, ++turn, next_turn);
+    budget.add_queue(lane.queued - lane.queued_by_key, options_.queued_per_shard);
+  }
+
+  // The writes that wait for the lane start as fast as its rate and its limit on writes in flight permit.
+  if (lane.ready.empty()) return;
+  const Place& first = lane.ready.front().place;
+  const double interval = std::chrono::duration<double>{distance(first.lane)} / budget.one_write();
+  const double step = unlimited() ? interval : std::max(interval, 1.0 / most_in_flight(first));
+  turn = 1;
+  for (const Write& write : lane.ready) {
+    add(write, turn, turn + 1);
+    turn += step;
+  }
+  if (unlimited()) return;
+  const bool by_key = first.by_key || options_.in_flight_per_shard == 1;
+  budget.add_queue(lane.ready.size(), by_key ? most_ready_by_key() : options_.queued_per_shard);
+}
+
 TimePoint WritePipeline::next_send(std::uint32_t lane) const {
   const auto found = lanes_.find(lane);
   return found == lanes_.end() ? TimePoint{} : found->second.next_send;
@@ -209,7 +255,7 @@ bool WritePipeline::is_full(const Lane& lane, const Place& place, bool key_is_fr
   if (in_shard_order(place)) return ordinary >= options_.queued_per_shard;
   // Pipelined writes that wait for their key do not count against the lane's queue limit.
   if (unlimited() || !key_is_free) return false;
-  if (place.by_key) return lane.ready.size() >= std::max(options_.queued_per_shard, pipelined.queued_per_shard);
+  if (place.by_key) return lane.ready.size() >= most_ready_by_key();
   return std::min(lane.ready.size(), ordinary) >= options_.queued_per_shard;
 }
 

@@ -14,6 +14,7 @@
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
 #include "core/writes/contention.hpp"
+#include "core/writes/repetition_budget.hpp"
 #include "core/writes/write_backlog.hpp"
 #include "core/writes/write_pace.hpp"
 
@@ -35,12 +36,7 @@ class WritePipeline {
                 std::pmr::memory_resource* memory = std::pmr::get_default_resource())
       : options_(options), timers_(timers), capacity_(capacity), lanes_(memory), places_(memory) {}
 
-  struct Write {
-    OpId id{};
-    Place place;
-    TimePoint deadline = TimePoint::max();
-    bool exclusive = false;
-  };
+  using Write = QueuedWrite;
 
   enum class Entry : std::uint8_t { started, queued, full, misses_deadline };
   /// Starts, queues or rejects a write. `misses_deadline`: it would time out in the queue.
@@ -73,6 +69,10 @@ class WritePipeline {
   [[nodiscard]] bool is_too_late(std::uint32_t lane, Duration left) const;
   /// How many writes may be pending for another one to end well within `timeout`.
   [[nodiscard]] WriteBacklog::Depth depth(Duration timeout) const;
+  /// The time that each of several writes of one place is expected to take, with a server that commits at intervals.
+  [[nodiscard]] Duration sequential_write(std::uint32_t lane) const;
+  /// Adds a write that is in flight, and all writes that its repetition would delay.
+  void add_to(RepetitionBudget& budget, const Write& repeated) const;
 
   /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
   /// blocked loop, several started writes would be sent together.
@@ -140,6 +140,10 @@ class WritePipeline {
   }
   [[nodiscard]] bool holds_places(const Write& write) const;
   [[nodiscard]] bool is_full(const Lane& lane, const Place& place, bool key_is_free) const;
+  /// The limit on `Lane::ready` for writes that are ordered by key.
+  [[nodiscard]] std::size_t most_ready_by_key() const {
+    return std::max(options_.queued_per_shard, pipelined.queued_per_shard);
+  }
   /// 0 = unlimited.
   [[nodiscard]] std::uint32_t most_in_flight(const Place& place) const;
   static void dequeue(Lane& lane, const Place& place);

@@ -62,11 +62,12 @@ TEST_CASE("A put that was acknowledged and lost is sent again, under another ide
   CHECK(script.warnings.empty());
 }
 
-TEST_CASE("A put that somebody else has replaced at once is a success, whose version fits nothing") {
+TEST_CASE("A put that somebody else may have overwritten is a success, whose version fits nothing") {
   Confirming script;
   const auto put = script.put(0);
   script.before(found("old", 3));
   script.acknowledge(4);
+  script.wait(76ms);
   script.read_back(found("other", 4));
   CHECK(put.succeeded());
   CHECK(put.version() == Version{});
