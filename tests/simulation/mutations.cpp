@@ -55,6 +55,17 @@ const OperationRecord* read_stale_value(const Policy& policy) {
   return nullptr;
 }
 
+/// Makes a write believe that its repetition would delay too many others.
+struct EndlessQueue final : core::CombinedWrites {
+  void add_to(core::RepetitionBudget& budget, double, double) const override { budget.add_queue(1, 0); }
+};
+/// Hides the deadlines of a write from the decision to repeat it.
+struct NoDeadlines final : core::CombinedWrites {
+  void add_to(core::RepetitionBudget&, double, double) const override {}
+};
+const EndlessQueue endless_queue;
+const NoDeadlines no_deadlines;
+
 constexpr Mutation all[] = {
     // --- Results and callbacks.
     {"a callback is dropped", "completion",
@@ -163,6 +174,19 @@ constexpr Mutation all[] = {
        if (answer.attempt.stage != Stage::confirm || !answer.attempt.succeeded() || write->value == missing) return;
        answer.reply.status = ok;
        answer.reply.body = encode_get_response(Entry{text_of(write->value), *write->version});
+     }},
+    {"a replaced write is not repeated", "replaced writes",
+     [](core::Request& request) { request.combined = &endless_queue; }},
+    {"a replaced write is repeated until it times out", "replaced writes",
+     [](core::Request& request) { request.combined = &no_deadlines; }},
+    {"a write that others have built on is repeated", "replaced writes",
+     [](Incoming& answer) {
+       // An entry with the write's own index counts as one of its commit, also on a server without a commit interval.
+       const AttemptRecord* const write = answer.operation.written();
+       const AttemptRecord& read = answer.attempt;
+       if (read.stage != Stage::confirm || !read.version || !write->succeeded() || read.value == write->value) return;
+       if (write->confirmation == Confirmation::kept)
+         answer.reply.body = encode_get_response(Entry{text_of(read.value), *write->version});
      }},
     {"keys are treated as unreadable", "confirmation",
      [](Incoming& answer) {

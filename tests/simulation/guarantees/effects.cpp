@@ -32,6 +32,12 @@ bool Effects::between(const ObservedOperation& operation, TimePoint after, TimeP
   });
 }
 
+bool Effects::written_during(const ObservedOperation& operation, Value value) const {
+  return std::ranges::any_of(keys_.at(operation.register_name()).effects, [&](const Effect& effect) {
+    return effect.write->value == value && effect.write->server->at >= operation.requests.front().started;
+  });
+}
+
 bool Effects::lost_between(const ObservedOperation& operation, TimePoint after, TimePoint before) const {
   return std::ranges::any_of(keys_.at(operation.register_name()).lost, [&](const ObservedOperation* lost) {
     return lost != &operation && lost->requests.front().started <= before && lost->told_at >= after;

@@ -19,6 +19,8 @@ class Effects {
   /// Whether another operation's write was applied to the same key within [after, before]. Writes that were reported as
   /// not applied are ignored: they were never visible.
   [[nodiscard]] bool between(const ObservedOperation& operation, TimePoint after, TimePoint before) const;
+  /// Whether `value` was written to the operation's key since its first request.
+  [[nodiscard]] bool written_during(const ObservedOperation& operation, Value value) const;
   /// Whether another operation on the key succeeded in that interval although its write was lost, because the client
   /// considered it overwritten.
   [[nodiscard]] bool lost_between(const ObservedOperation& operation, TimePoint after, TimePoint before) const;

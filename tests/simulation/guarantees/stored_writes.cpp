@@ -7,10 +7,21 @@
 namespace norikv::simulation {
 namespace {
 
+// Whether a read after an acknowledgement has found a concurrent write. The operation then counts as overwritten by it,
+// also if it was sent again without effect.
+bool was_overwritten(const ObservedOperation& operation, const Effects& effects) {
+  const auto acknowledged =
+      std::ranges::find_if(operation.requests, [](const auto& each) { return each.is_write() && each.succeeded(); });
+  return std::any_of(acknowledged, operation.requests.end(), [&](const ObservedRequest& read) {
+    return !read.is_write() && read.succeeded() && read.value != missing &&
+           effects.written_during(operation, read.value);
+  });
+}
+
 // Whether the key would be in the same state had the lost write been applied. Also true if the server denies reads: the
 // client then cannot detect the loss, and issues a warning.
 bool makes_no_difference(const ObservedOperation& operation, const Effects& effects) {
-  if (operation.read_denied()) return true;
+  if (operation.read_denied() || was_overwritten(operation, effects)) return true;
   const ObservedRequest* const read = operation.read_before(operation.end);
   if (read == nullptr || read->sent < operation.latest_write()->sent) return false;
   if (read->value == missing) return operation.method == wire::Method::remove || operation.ttl;

@@ -86,6 +86,7 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
   const bool interrupted = std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
     return &other > &write && other.ended && !other.succeeded();
   });
+  if (conclusive && !may_follow && !expired && !operation.users_key) return Confirmation::replaced;
   return conclusive || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
 }
 
@@ -151,7 +152,10 @@ void Policy::confirm(OperationRecord& operation, AttemptRecord& attempt) {
   }
   if (attempt.node != write->node) write->leader_changed = true;
   write->confirmation = outcome_of_acknowledged(operation, *write, attempt);
-  if (write->refuted() && members_.size() > 1) operation.lost_by = write->node;
+  write->others_may_have_it = members_.size() > 1;
+  const bool had_no_effect = write->refuted() || write->confirmation == Confirmation::replaced;
+  if (had_no_effect && members_.size() > 1) operation.lost_by = write->node;
+  attempt.precedes_repetition = had_no_effect && may_give_up(operation) != nullptr;
   if (write->confirmation == Confirmation::kept && write->value != missing && write->value == attempt.value) {
     const Duration took = write->arrived - write->started;
     usual_write_ = usual_write_ ? (*usual_write_ * 7 + took) / 8 : took;
@@ -163,7 +167,8 @@ void Policy::check_read(const OperationRecord& operation, Stage stage) const {
   const AttemptRecord* const write = operation.last_write();
   if (stage == Stage::confirm) {
     const Confirmation confirmation = operation.written()->confirmation;
-    if (confirmation == Confirmation::kept || confirmation == Confirmation::unknown)
+    if (confirmation == Confirmation::kept || confirmation == Confirmation::replaced ||
+        confirmation == Confirmation::unknown)
       fail("confirm", operation, "it reads its key again although its outcome is decided");
     return;
   }
@@ -185,13 +190,15 @@ void Policy::check_sent(const OperationRecord& operation) const {
   const bool confirmed = confirm == Confirm::always ||
                          (confirm == Confirm::automatic && scenario_.cluster.profile != testing::Profile::replicated);
   const bool reads = std::ranges::any_of(operation.attempts, [&](const auto& each) {
-    return each.stage == Stage::look && (earlier == nullptr || &each > earlier);
+    return (each.stage == Stage::look || each.precedes_repetition) && (earlier == nullptr || &each > earlier);
   });
   if (confirmed && !operation.wanted && !operation.unreadable() && !reads &&
       (earlier == nullptr || operation.starts_over(*earlier)))
     fail("confirm", operation, "it writes without having read its key");
   if (earlier != nullptr && earlier->refuted() && operation.looks != Looks::never && look < earlier)
     fail("look", operation, "it was lost, and is sent again without a new first read");
+
+  check_repetition(operation);
 
   const AttemptRecord* const written = operation.written();
   if (written != nullptr && written->confirmation == Confirmation::doubted && !operation.unreadable())
@@ -200,6 +207,7 @@ void Policy::check_sent(const OperationRecord& operation) const {
 
 /// A write that succeeded, or an update that stored something.
 void Policy::check_confirmed(const OperationRecord& operation) const {
+  if (const AttemptRecord* const replaced = may_give_up(operation)) return check_given_up(operation, *replaced);
   const AttemptRecord& write = *operation.written();
   switch (write.confirmation) {
     case Confirmation::none:
@@ -281,7 +289,7 @@ void Policy::check_dropped(const OperationRecord& operation) const {
 void Policy::check_losses_were_real() const {
   for (const OperationRecord& operation : operations_) {
     for (const AttemptRecord& write : operation.attempts) {
-      if (write.refuted() && write.server->took_effect())
+      if ((write.refuted() || write.confirmation == Confirmation::replaced) && write.server->took_effect())
         fail("confirm", operation, "it took effect, but is treated as lost");
     }
   }

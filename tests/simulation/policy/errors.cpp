@@ -37,6 +37,8 @@ void Policy::check_end(const OperationRecord& operation) const {
     if (operation.wrote() && !operation.is_vector()) check_confirmed(operation);
     return;
   }
+  if (may_give_up(operation) != nullptr)
+    fail("wrong-end", operation, "it was replaced, and fails although no repetition of it can be applied");
   check_secrets(operation);
   check_code(operation);
   check_attempts(operation);
@@ -113,7 +115,7 @@ void Policy::check_attempts(const OperationRecord& operation) const {
 }
 
 void Policy::check_maybe_applied(const OperationRecord& operation) const {
-  const bool unknown = operation.outcome_unknown() || operation.lost_by;
+  const bool unknown = operation.outcome_unknown() || operation.lost_by || operation.was_replaced();
   // The error cannot reflect a reply that arrived after the request was abandoned.
   const bool given_up = std::any_of(operation.attempts.begin(), operation.attempts.end(),
                                     [](const AttemptRecord& each) { return each.is_write() && each.given_up; });

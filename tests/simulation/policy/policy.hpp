@@ -189,6 +189,12 @@ class Policy {
   void check_losses_were_real() const;
   void check_refuted(const OperationRecord& operation) const;
 
+  // replaced_writes.cpp: checks on the repetitions of a replaced write
+  static constexpr std::ptrdiff_t most_repetitions = 8;
+  [[nodiscard]] static const AttemptRecord* may_give_up(const OperationRecord& operation);
+  void check_repetition(const OperationRecord& operation) const;
+  void check_given_up(const OperationRecord& operation, const AttemptRecord& replaced) const;
+
   // tokens.cpp
   struct KnownToken {
     std::string text;

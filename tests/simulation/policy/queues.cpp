@@ -27,7 +27,7 @@ void Policy::check_settled(const OperationRecord& operation) const {
   const Duration settle = writes.in_flight_per_shard == 0 && !operation.repeatable ? Duration{0} : writes.lane_settle;
   for (const AttemptRecord& earlier : operation.attempts) {
     if (!earlier.is_write()) continue;
-    if (earlier.meaning.success() && !operation.starts_over(earlier))
+    if (earlier.meaning.success() && !operation.starts_over(earlier) && earlier.confirmation != Confirmation::replaced)
       fail("repeated-after-success", operation, "it is sent again, and nothing says that it was lost");
     if (earlier.meaning.definite) continue;
     if (!operation.may_repeat())
@@ -101,7 +101,7 @@ bool Policy::holds_place(const OperationRecord& operation) const {
   if (last.is_write()) return last.confirmation == Confirmation::awaited && !operation.unreadable();
   if (last.stage == Stage::look) return will_write(operation);
   // After many losses it ends if another try may not fit: a pause of up to 16 commits, a read and a write.
-  if (operation.written()->confirmation != Confirmation::lost) return false;
+  if (operation.written()->confirmation != Confirmation::lost || last.precedes_repetition) return false;
   return operation.deadline - agenda_.now() > std::chrono::seconds{3} || unseen_writes(operation.shard) < many_losses;
 }
 

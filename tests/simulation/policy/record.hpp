@@ -24,6 +24,7 @@ enum class Confirmation : std::uint8_t {
   awaited,   ///< The key has not been read yet.
   kept,      ///< It took effect, or makes no difference.
   lost,      ///< It did not take effect, and may be sent again.
+  replaced,  ///< Another write of its commit is stored, so it may be sent again.
   conflict,  ///< It did not take effect, and its condition does not hold any more.
   unknown,   ///< The key does not hold the value, but may have held it.
   doubted,   ///< It was not answered, and its key has to be read before it is repeated.
@@ -44,6 +45,8 @@ struct AttemptRecord : ObservedRequest {
   bool leader_changed = false;  ///< Between its acknowledgement and the read-back.
   bool runs_on = false;         ///< A read that may open its shard. The client abandons it without cancelling it.
   Confirmation confirmation = Confirmation::none;
+  bool others_may_have_it = false;   ///< A write that was read back while there were other nodes.
+  bool precedes_repetition = false;  ///< A read-back that is also the look of a replaced write's repetition.
 
   /// Whether it is a write that may have been applied, as far as is known.
   [[nodiscard]] bool outcome_unknown() const {
@@ -76,6 +79,7 @@ struct OperationRecord : ObservedOperation {
   [[nodiscard]] const AttemptRecord* look_answered() const {
     for (auto attempt = attempts.rbegin(); attempt != attempts.rend(); ++attempt) {
       if (repeatable && attempt->is_write() && !attempt->refuted() && starts_over(*attempt)) break;
+      if (attempt->precedes_repetition) return &*attempt;
       if (attempt->stage == Stage::look && attempt->succeeded() && !attempt->given_up) return &*attempt;
     }
     return nullptr;
@@ -128,6 +132,9 @@ struct OperationRecord : ObservedOperation {
   /// Whether any of its write attempts has an unknown outcome.
   [[nodiscard]] bool outcome_unknown() const {
     return std::any_of(attempts.begin(), attempts.end(), [](const auto& each) { return each.outcome_unknown(); });
+  }
+  [[nodiscard]] bool was_replaced() const {
+    return std::ranges::count(attempts, Confirmation::replaced, &AttemptRecord::confirmation) > 0;
   }
   /// How often it was acknowledged and then found to be lost.
   [[nodiscard]] std::ptrdiff_t losses() const {
