@@ -101,10 +101,9 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   const bool is_next = admitted_at == node || !calls_.has_queue(node);
   if (!is_next || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
-    // A bulk write has had its wait in the scheduler. Behind a long queue of reads it would wait again for each stage,
-    // each repetition and each send interval that it misses.
-    if (op.writes() && op.request().clock_stopped) return calls_.enqueue_first(node, op.id(), op.shard());
-    return calls_.enqueue(node, op.id(), op.shard());
+    const bool is_bulk_write = op.writes() && op.request().clock_stopped;
+    return calls_.enqueue(node, op.id(), op.shard(),
+                          is_bulk_write ? SlotQueue::Group::bulk_writes : SlotQueue::Group::others);
   }
   if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));
   launch(op, node, op.take_reason(), now);

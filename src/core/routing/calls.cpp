@@ -130,27 +130,21 @@ bool Calls::has_slot(std::size_t index, TimePoint now) const {
   return breaker_closed(index) || node.trials < env_.options.retry.breaker.failures;
 }
 
-void Calls::enqueue(std::size_t node, OpId operation, std::uint32_t shard) {
-  nodes_[node].queue.push_back({operation, shard});
-  update_queue_gauge(node);
-  mark_changed(node);
-}
-
-void Calls::enqueue_first(std::size_t node, OpId operation, std::uint32_t shard) {
-  nodes_[node].queue.push_front({operation, shard});
+void Calls::enqueue(std::size_t node, OpId operation, std::uint32_t shard, SlotQueue::Group group) {
+  nodes_[node].queue.add(operation, shard, group);
   update_queue_gauge(node);
   mark_changed(node);
 }
 
 void Calls::leave_queue(std::size_t node, OpId operation) {
-  erase_waiter(nodes_[node].queue, operation, &Node::Queued::id);
+  nodes_[node].queue.erase(operation);
   update_queue_gauge(node);
   mark_changed(node);  // its timer may no longer be needed
 }
 
 std::vector<OpId> Calls::take_queue(std::size_t node) {
   std::vector<OpId> operations;
-  for (const Node::Queued& queued : std::exchange(nodes_[node].queue, {})) operations.push_back(queued.id);
+  nodes_[node].queue.take_if([](std::uint32_t) { return true; }, operations);
   update_queue_gauge(node);
   return operations;
 }
@@ -159,11 +153,7 @@ std::vector<OpId> Calls::take_queued(const std::unordered_set<std::uint32_t>& sh
   std::vector<OpId> operations;
   for (std::size_t node = 0; node < nodes_.size(); ++node) {
     if (nodes_[node].queue.empty()) continue;
-    std::erase_if(nodes_[node].queue, [&](const Node::Queued& queued) {
-      if (!shards.contains(queued.shard)) return false;
-      operations.push_back(queued.id);
-      return true;
-    });
+    nodes_[node].queue.take_if([&](std::uint32_t shard) { return shards.contains(shard); }, operations);
     update_queue_gauge(node);
   }
   return operations;
@@ -176,8 +166,7 @@ std::optional<Calls::Grant> Calls::next_grant(TimePoint now) {
     drop_settled(node.settling, now);
     env_.timers.cancel(node.timer);
     if (!node.queue.empty() && has_slot(index, now)) {
-      const OpId next = node.queue.front().id;
-      node.queue.pop_front();
+      const OpId next = node.queue.take_next();
       update_queue_gauge(index);
       return Grant{next, index};
     }

@@ -16,6 +16,7 @@
 #include "core/operations/status_policy.hpp"
 #include "core/routing/breaker.hpp"
 #include "core/routing/node_counters.hpp"
+#include "core/routing/slot_queue.hpp"
 #include "core/writes/place.hpp"
 
 namespace norikv::core {
@@ -102,9 +103,8 @@ class Calls {
   // Slots.
   [[nodiscard]] bool has_slot(std::size_t node, TimePoint now) const;
   [[nodiscard]] bool has_queue(std::size_t node) const { return !nodes_[node].queue.empty(); }
-  void enqueue(std::size_t node, OpId operation, std::uint32_t shard);
-  /// The same, but ahead of all others.
-  void enqueue_first(std::size_t node, OpId operation, std::uint32_t shard);
+  void enqueue(std::size_t node, OpId operation, std::uint32_t shard,
+               SlotQueue::Group group = SlotQueue::Group::others);
   void leave_queue(std::size_t node, OpId operation);
   /// Removes and returns the operations in the node's queue, in order.
   [[nodiscard]] std::vector<OpId> take_queue(std::size_t node);
@@ -133,12 +133,8 @@ class Calls {
     std::size_t in_flight = 0;         ///< Requests in flight, including abandoned ones.
     std::size_t trials = 0;            ///< Trial requests in flight.
     std::deque<TimePoint> settling{};  ///< When the slots of writes whose outcome is unknown become free, in order.
-    struct Queued {
-      OpId id{};
-      std::uint32_t shard = 0;
-    };
-    std::deque<Queued> queue{};  ///< Operations that wait for a slot.
-    TimerId timer{};             ///< For the next settling slot, while the queue is not empty.
+    SlotQueue queue{};
+    TimerId timer{};  ///< For the next settling slot, while the queue is not empty.
     std::shared_ptr<NodeCounters> counters = std::make_shared<NodeCounters>();
   };
 

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "core/ids.hpp"
+
+namespace norikv::core {
+
+/// The operations that wait for a slot at one node. Bulk writes and the other operations each keep their order, and
+/// get the free slots alternately.
+///
+/// A bulk write has had its wait in the scheduler. In one queue with thousands of reads it would wait again for each
+/// stage, each repetition and each send interval that it misses.
+class SlotQueue {
+ public:
+  enum class Group : std::uint8_t { bulk_writes, others };
+
+  [[nodiscard]] std::size_t size() const { return groups_[0].size() + groups_[1].size(); }
+  [[nodiscard]] bool empty() const { return size() == 0; }
+
+  void add(OpId id, std::uint32_t shard, Group group) {
+    groups_[static_cast<std::size_t>(group)].push_back({id, shard});
+  }
+  void erase(OpId id) {
+    for (std::deque<Waiter>& group : groups_) {
+      if (erase_waiter(group, id, &Waiter::id)) return;
+    }
+  }
+
+  /// Requires that the queue is not empty.
+  [[nodiscard]] OpId take_next() {
+    if (!groups_[1 - last_].empty()) last_ = 1 - last_;
+    const OpId id = groups_[last_].front().id;
+    groups_[last_].pop_front();
+    return id;
+  }
+  /// Moves the operations whose shard satisfies `is_wanted` to the end of `taken`.
+  template <class Predicate>
+  void take_if(Predicate is_wanted, std::vector<OpId>& taken) {
+    for (std::deque<Waiter>& group : groups_) {
+      std::erase_if(group, [&](const Waiter& waiter) {
+        if (!is_wanted(waiter.shard)) return false;
+        taken.push_back(waiter.id);
+        return true;
+      });
+    }
+  }
+
+ private:
+  struct Waiter {
+    OpId id{};
+    std::uint32_t shard = 0;
+  };
+
+  std::array<std::deque<Waiter>, 2> groups_;
+  std::size_t last_ = 1;  // the group that got the latest slot
+};
+
+}  // namespace norikv::core
