@@ -209,6 +209,7 @@ class Admission {
   static constexpr std::size_t max_quotas = 256;
   struct Quota {
     std::atomic<std::size_t> operations{0};
+    std::atomic<std::size_t> beyond{0};  // the part of `operations` that does not count against the client's limit
     std::atomic<std::size_t> bytes{0};
   };
   [[nodiscard]] Quota& quota(const Ticket& ticket) {
@@ -219,8 +220,11 @@ class Admission {
     Quota& taken = quota(ticket);
     const std::size_t before = taken.operations.fetch_add(1, std::memory_order_relaxed);
     const std::size_t bytes = taken.bytes.fetch_add(ticket.bytes, std::memory_order_relaxed) + ticket.bytes;
-    ticket.beyond = before >= limits_.in_flight_per_node;
-    const bool too_many = ticket.beyond && before - limits_.in_flight_per_node >= limits_.queued_per_node;
+    const bool must_queue = before >= limits_.in_flight_per_node;
+    const bool too_many = must_queue && before - limits_.in_flight_per_node >= limits_.queued_per_node;
+    // A ticket stays `beyond` after its operation has left the queue, so these tickets need a limit of their own.
+    ticket.beyond = must_queue && taken.beyond.fetch_add(1, std::memory_order_relaxed) < limits_.queued_per_node;
+    if (must_queue && !ticket.beyond) taken.beyond.fetch_sub(1, std::memory_order_relaxed);
     const bool too_large = before > 0 && bytes > limits_.bytes - limits_.bytes / 2;
     if (!too_many && !too_large) return std::nullopt;
     release_quota(ticket);
@@ -228,6 +232,7 @@ class Admission {
   }
   void release_quota(const Ticket& ticket) {
     quota(ticket).operations.fetch_sub(1, std::memory_order_relaxed);
+    if (ticket.beyond) quota(ticket).beyond.fetch_sub(1, std::memory_order_relaxed);
     quota(ticket).bytes.fetch_sub(ticket.bytes, std::memory_order_relaxed);
   }
 

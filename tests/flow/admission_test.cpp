@@ -338,4 +338,17 @@ TEST_CASE("The size estimate for waiters forgets a large operation") {
   CHECK(told == 1);
 }
 
+TEST_CASE("At most queued_per_node operations of a node are exempt from the client's limit") {
+  LeaderTable leaders{1};
+  leaders.set(0, 0);
+  Admission admission{{.operations = 2, .in_flight_per_node = 2, .queued_per_node = 2}, leaders, 2};
+  const Ticket first = admission.try_admit(1, 0).value();
+  const Ticket second = admission.try_admit(1, 0).value();
+  for (int i = 0; i < 2; ++i) REQUIRE(admission.try_admit(1, 0).value().beyond);
+  admission.release(first);
+  admission.release(second);
+  for (int i = 0; i < 2; ++i) CHECK_FALSE(admission.try_admit(1, 0).value().beyond);
+  CHECK_FALSE(admission.has_room());
+}
+
 }  // namespace norikv::core_admission_test
