@@ -154,8 +154,7 @@ void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
 Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   ShardQueue& queue = queue_of(job);
   if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
-  const bool has_stalled =
-      queue.silence.at(shard_time(queue, now)) >= job.demand.timeout - margin_of(job.demand.timeout);
+  const bool has_stalled = silence_of(job, now) >= job.demand.timeout - margin_of(job.demand.timeout);
   // A silence of all shards does not prove that the cluster is dead: the entries of one dead shard can fill the
   // read-ahead of a source, which leaves the other shards without work. Then those have answered since this shard fell
   // silent, or since this job started.
@@ -189,11 +188,16 @@ void Scheduler::vacate(ShardQueue& queue, Job& job, TimePoint now) {
 
 // --- 4. expire ---
 
-Duration Scheduler::time_left(const Job& job, TimePoint now) const {
+/// For how long the job's shard or the whole cluster has been silent, whichever is longer.
+Duration Scheduler::silence_of(const Job& job, TimePoint now) const {
   Duration silence = silence_.at(cluster_time(now));
   if (const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect)); found != queues_.end())
     silence = std::max(silence, found->second.silence.at(shard_time(found->second, now)));
-  return job.demand.timeout - std::min(silence, client_time(now) - job.since_);
+  return silence;
+}
+
+Duration Scheduler::time_left(const Job& job, TimePoint now) const {
+  return job.demand.timeout - std::min(silence_of(job, now), client_time(now) - job.since_);
 }
 
 void Scheduler::check(TimePoint now) {

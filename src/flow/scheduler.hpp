@@ -102,6 +102,7 @@ class Scheduler {
   [[nodiscard]] Duration time_left(const Job& job, TimePoint now) const;
   void collect_expired(ShardQueue& queue, TimePoint now);
   [[nodiscard]] Stall stall_of_expired(const Job& job, TimePoint now) const;
+  [[nodiscard]] Duration silence_of(const Job& job, TimePoint now) const;
 
   [[nodiscard]] static std::uint64_t key_of(std::uint32_t shard, core::Effect effect);
   [[nodiscard]] ShardQueue& queue_of(const Job& job);

@@ -298,4 +298,19 @@ TEST_CASE("A bulk call in a client that stays full ends with overloaded after on
   CHECK((world.elapsed() >= 5s && world.elapsed() < 5100ms));
 }
 
+// The entries start with the rest of their timeout, so their shard has been silent for less than a timeout when they
+// fail. The source has no other entry waiting then.
+TEST_CASE("A bulk call on a dead cluster stops after one timeout, although a full client has delayed its entries") {
+  ClientOptions options = one_node();
+  options.limits.operations = 8;
+  World world{options};
+  world.serve = [](const Seen&) { return Service{std::nullopt}; };
+  for (int i = 0; i < 8; ++i) world.submit(Effect::write, {std::to_string(i), ""}, 2s, [](const Error*) {});
+  flow::BulkOrder order = world.order({{"100", ""}});
+  order.ask = [] {};
+  const BulkResult result = world.run(std::move(order));
+  CHECK(result.stopped.value().code == ErrorCode::deadline_exceeded);
+  CHECK(world.elapsed() < 5500ms);
+}
+
 }  // namespace norikv::flow_test
