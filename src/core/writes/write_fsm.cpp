@@ -220,8 +220,9 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
   failure.ending = Ending::not_visible;
   if (request_.user_idempotency_key) {
     failure.why.do_not_retry = true;  // the server skips further writes with this idempotency key
-  } else if (!found) {
-    // A shard that drops writes answers too slowly to prove the loss of a new key.
+  } else if (!found && context.now - history_.acknowledged->at <= server::slowest_prompt_answer) {
+    // A shard that drops writes answers too slowly to prove the loss of a new key. A still later read is not even a
+    // sign of a loss, because another client may have removed the key.
     const std::string& node = context.cluster.address(history_.acknowledged->node);
     losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
   }

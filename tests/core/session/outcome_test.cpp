@@ -245,6 +245,23 @@ TEST_CASE("A shard that drops new keys is noticed although it answers too slowly
   CHECK(script.warnings.size() == 1);
 }
 
+TEST_CASE("Keys that a very late read-back does not find are no sign of a shard that drops writes") {
+  Led script{confirming(1)};
+  for (int i = 1; i <= 6; ++i) {
+    script.claims(0, {0});  // or the stream falls silent
+    const auto put = script.put(0);
+    while (script.quiet()) script.wait(10ms);
+    script.answer(script.unanswered().at(0), missing());
+    while (script.unanswered().empty()) script.wait(10ms);
+    script.answer(script.unanswered().at(0), written(9));
+    script.wait(500ms);
+    script.answer(script.unanswered().at(0), missing());
+    CHECK(put.error().maybe_applied);
+    CHECK(put.error().message.find("never stored") == std::string::npos);
+  }
+  CHECK(script.warnings.empty());
+}
+
 TEST_CASE("A slow read-back postpones the verdict on an unanswered write by exactly lane_settle") {
   Led script{confirming(1)};
   const Duration settle = WriteOptions{}.lane_settle;
