@@ -47,6 +47,18 @@ TEST_CASE("Seed 56490: an update is applied once across restarts of the server")
 // A former leader answered a retry from its memory of idempotency keys, and the client sent its next write there.
 TEST_CASE("Seed 93832: a node that recognises an idempotency key is not taken for the leader") { check_seed(93832); }
 
+// Bulk writes got every free slot, the newest first, and the entries of one shard waited for a whole timeout.
+TEST_CASE("Seed 68522: no operation starves in the queue of a node") { check_flow_seed(68522); }
+
+// A key that another client had removed before a late read-back counted as a dropped write.
+TEST_CASE("Seed 72773: an error counts only writes that were never stored") { check_seed(72773); }
+
+// More than `queued_per_node` operations of a node were exempt from the client's limit.
+TEST_CASE("Seed 79645: a full client with several nodes accepts no further operation") { check_seed(79645); }
+
+// Entries that had waited in a full client timed out before their shard counted as stalled.
+TEST_CASE("Seed 99370: a bulk call that starts late on a dead cluster ends in time") { check_flow_seed(99370); }
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.
@@ -60,6 +72,9 @@ TEST_CASE("Seed 45751: an unanswered write is read back after its retry was lost
 
 // An overdue second request started at the moment at which an opening request was given up and replaced.
 TEST_CASE("Seed 64027: two requests may start at once after the loop was blocked") { check_seed(64027); }
+
+// The server applied a write twice. The check asked of the second application whether the first had been overtaken.
+TEST_CASE("Seed 87254: only the first application of a write is conditional") { check_seed(87254); }
 
 // The check expected a second request at the new leader while another request might still open the shard there.
 TEST_CASE("Seed 73654: a read waits for the request that opens its shard at the new leader") { check_seed(73654); }

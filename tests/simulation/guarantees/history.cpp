@@ -185,11 +185,13 @@ Access::Kind Histories::kind_of(const ObservedOperation& operation) const {
   return operation.expected && compared ? Kind::replace : Kind::put;
 }
 
-// Whether another write of the key took effect between this operation's last comparison and its write.
+// Whether another write of the key took effect between this operation's last comparison and its write. Of a write that
+// the server has applied more than once only the first application can be conditional (`repeats_of`).
 bool Histories::may_be_overtaken(const ObservedOperation& operation) const {
   const ObservedRequest* write = nullptr;
   for (const ObservedRequest& request : operation.requests) {
-    if (writes_last(operation, request) && request.server->applied > 0) write = &request;
+    if (!writes_last(operation, request) || request.server->applied == 0) continue;
+    if (write == nullptr || request.server->place < write->server->place) write = &request;
   }
   if (write == nullptr) return false;
   // The server checks a write's expected version; NoriKV 0.1.0 does so on arrival.
