@@ -151,8 +151,13 @@ class Members(Case):
 
         self.start("node3", fourth.port)
         self.step("node3", "joined", "Member joined: node3")
+        # A probe that was sent just before the restart can time out after it. The nodes then suspect node2 anew.
+        count = len(self.expected["node2"])
         for name, watcher in self.watchers.items():
-            self.assertEqual([change for change, _ in watcher.events["node2"]], self.expected["node2"], name)
+            changes = [change for change, _ in watcher.events["node2"]]
+            suspected_anew = any(node.times_of(r"suspected: node2 \(incarnation [1-9]") for node in self.listed)
+            self.assertEqual(changes[:count], self.expected["node2"], name)
+            self.assertEqual(changes[count:], ["suspected", "recovered"][: len(changes) - count] if suspected_anew else [], name)
 
 
 if __name__ == "__main__":
