@@ -128,7 +128,9 @@ Entry status_entry(CLI::App& program) {
   own.add_json(app);
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
-            return Status{settings.target(own, timeout), is_given(watch)};
+            Status status{settings.target(own, timeout), is_given(watch)};
+            status.target.base.key_prefix.clear();  // it would move the key that is read out of shard 0
+            return status;
           }};
 }
 
@@ -155,6 +157,7 @@ Entry serve_entry(CLI::App& program) {
             if (is_given(settings.program().nodes)) {
               throw UsageError{"--nodes before serve names addresses: write serve --nodes N for a number of nodes"};
             }
+            if (is_given(settings.program().url)) throw UsageError{"--url is for clients: serve takes --port"};
             if (settings.program().asks_for_security()) {
               throw UsageError{"--tls and --token before serve are for clients: write them after serve"};
             }
@@ -197,10 +200,12 @@ Entry shard_entry(CLI::App& program) {
                                 ->allow_extra_args();
   const CLI::Option* hex = add_flag(app, "--hex", "Keys are given as hex digits");
   SharedOptions own;
+  own.add_url(app);
   own.add_shards(app);
   own.add_json(app);
   return {&app, own, [=](const Settings& settings) -> Command {
-            Shard shard{{}, is_given(hex), settings.shards(own)};
+            Shard shard = settings.placement(own);
+            shard.hex = is_given(hex);
             for (const std::string& word : keys->results()) {
               const std::string key = unshield(word);
               shard.keys.push_back({key, shard.hex ? checked("--hex", parse_hex(key)) : key});
@@ -227,6 +232,8 @@ Entry bench_entry(CLI::App& program) {
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Bench bench{settings.target(own)};
+            if (const TransportKind named = bench.target.base.connection.transport; named != TransportKind::automatic)
+              bench.transport = named;
             const auto number = [](const CLI::Option* option, std::uint32_t& into, std::uint32_t least,
                                    std::uint32_t most) {
               if (const auto text = given(option)) {
@@ -269,7 +276,7 @@ class Grammar {
   }
 
   Invocation parse(const std::vector<std::string>& arguments, const Environment& environment) {
-    const Shielded shielded = shield(arguments, {"--nodes", "--shards", "--timeout", "--tls-ca", "--tls-cert",
+    const Shielded shielded = shield(arguments, {"--url", "--nodes", "--shards", "--timeout", "--tls-ca", "--tls-cert",
                                                  "--tls-key", "--tls-server-name", "--token", "--token-file"});
     try {
       app_.parse(std::vector<std::string>{shielded.words.rbegin(), shielded.words.rend()});  // CLI11 reads from the end

@@ -7,12 +7,15 @@ inline constexpr const char* program =
     R"(Talks to a NoriKV cluster from a shell, and serves one for tests (`norikv serve`).)";
 
 inline constexpr const char* program_more =
-    R"(--nodes, --shards, --timeout and --json may appear before or after the command.
+    R"(--url, --nodes, --shards, --timeout and --json may appear before or after the command.
 A key or value that begins with a dash goes after `--`: norikv put -- -key -value
 TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
 --shards auto runs count-shards first, which takes seconds and can create shards.
+The other options override the parts of a URL. With a URL the number of shards is found while the
+command works, unless the URL pins it with shards=N.
 
 Environment (options take precedence; empty = not set):
+  NORIKV_URL      URL as --url; it replaces NORIKV_NODES and NORIKV_SHARDS
   NORIKV_NODES    HOST:PORT,... as --nodes
   NORIKV_SHARDS   N as --shards, also for `serve`
   NORIKV_TOKEN    TEXT as --token

@@ -18,7 +18,7 @@ namespace norikv::cli {
 /// The cluster to talk to.
 struct Target {
   std::vector<std::string> nodes;
-  std::string nodes_source;  ///< For error messages: "--nodes", "NORIKV_NODES" or "the default".
+  std::string nodes_source;  ///< For error messages: an option, a variable or "the default".
   std::uint32_t shards = 1024;
   Duration timeout = std::chrono::seconds{5};
   std::optional<TlsOptions> tls{};  ///< Certificates and keys are given as file paths.
@@ -29,6 +29,8 @@ struct Target {
   std::string token_file{};
   bool token_in_plaintext = false;
   bool find_shards = false;  ///< --shards auto: `shards` is replaced before the command runs.
+  /// The options of the URL, or the library's defaults. The fields above override theirs.
+  ClientOptions base{};
 };
 
 struct Put {
@@ -104,6 +106,7 @@ struct Shard {
   std::vector<Key> keys;
   bool hex = false;
   std::uint32_t shards = 1024;
+  std::string key_prefix{};
 };
 
 /// --help and --version.

@@ -3,12 +3,17 @@
 #include <algorithm>
 
 #include <norikv/options.hpp>
+#include <norikv/url.hpp>
 
 namespace norikv::cli {
 namespace {
 
 /// The limit of both the client and the test cluster.
 constexpr std::uint32_t most_shards = 1U << 20U;
+
+ClientOptions checked_url(std::string_view source, std::string_view url) {
+  return checked(source, options_from_url(url).map_error([](const Error& error) { return error.message; }));
+}
 
 }  // namespace
 
@@ -27,7 +32,12 @@ std::optional<std::string> given(const CLI::Option* option) {
   return unshield(option->results().back());
 }
 
+void SharedOptions::add_url(CLI::App& app) {
+  url = add_text(app, "--url", "URL", "The cluster, as in norikv://a:7447,b?timeout=2s [NORIKV_URL]");
+}
+
 void SharedOptions::add_nodes(CLI::App& app) {
+  add_url(app);
   nodes = add_text(app, "--nodes", "HOST:PORT,...", "The cluster's nodes [NORIKV_NODES; 127.0.0.1:7447]");
 }
 
@@ -73,12 +83,42 @@ std::uint32_t Settings::shards(const SharedOptions& own) const {
                : ClientOptions{}.total_shards;
 }
 
-Target Settings::target(const SharedOptions& own, Duration timeout) const {
-  Target target{{"127.0.0.1:7447"}, "the default", ClientOptions{}.total_shards, timeout};
-  const auto count = look_up(own.shards, program_.shards, "--shards", "NORIKV_SHARDS");
-  target.find_shards = count && trimmed(count->text) == "auto";
-  if (!target.find_shards) target.shards = shards(own);
-  if (const auto found = look_up(own.nodes, program_.nodes, "--nodes", "NORIKV_NODES")) {
+/// Options come before variables, so a command with --nodes takes nothing from NORIKV_URL.
+std::optional<Settings::Found> Settings::url(const SharedOptions& own) const {
+  std::optional<Found> url = look_up(own.url, program_.url, "--url", "NORIKV_URL");
+  const std::optional<Found> nodes = look_up(own.nodes, program_.nodes, "--nodes", "NORIKV_NODES");
+  if (!url || !nodes) return url;
+  const bool is_option = url->source == "--url";
+  if (is_option == (nodes->source == "--nodes"))
+    throw UsageError{fmt::format("{} and {} both name a cluster: give one of them", url->source, nodes->source)};
+  return is_option ? url : std::nullopt;
+}
+
+Shard Settings::placement(const SharedOptions& own) const {
+  const std::optional<Found> found = url(own);
+  if (!found) return {{}, false, shards(own)};
+  const ClientOptions options = checked_url(found->source, found->text);
+  if (is_given(own.shards) || is_given(program_.shards)) return {{}, false, shards(own), options.key_prefix};
+  if (options.shard_count == ShardCount::pinned) return {{}, false, options.total_shards, options.key_prefix};
+  throw UsageError{found->source + ": this command asks no server, so it needs shards=N in the URL, or --shards"};
+}
+
+Target Settings::target(const SharedOptions& own, std::optional<Duration> timeout) const {
+  Target target{{"127.0.0.1:7447"}, "the default"};
+  const std::optional<Found> address = url(own);
+  if (address) target.base = checked_url(address->source, address->text);
+  target.shards = target.base.total_shards;
+  target.timeout = timeout.value_or(target.base.timeout);
+  target.tls = target.base.tls;
+  if (const auto count = look_up(own.shards, program_.shards, "--shards", address ? nullptr : "NORIKV_SHARDS")) {
+    target.base.shard_count = ShardCount::automatic;
+    target.find_shards = trimmed(count->text) == "auto";
+    if (!target.find_shards) target.shards = shards(own);
+  }
+  if (address) {
+    target.nodes = target.base.nodes;
+    target.nodes_source = address->source;
+  } else if (const auto found = look_up(own.nodes, program_.nodes, "--nodes", "NORIKV_NODES")) {
     target.nodes = split_nodes(found->text);
     if (target.nodes.empty())
       throw UsageError{found->source + " names no node: write HOST:PORT, or several separated by commas"};
@@ -92,7 +132,7 @@ Target Settings::target(const SharedOptions& own, Duration timeout) const {
 }
 
 void Settings::secure(Target& target, const SharedOptions& own) const {
-  TlsOptions tls;
+  TlsOptions tls = target.tls.value_or(TlsOptions{});
   bool wanted = is_given(own.tls) || is_given(program_.tls);
   const auto take = [&](const CLI::Option* option, const CLI::Option* program, const char* name, std::string& text) {
     const auto found = look_up(option, program, name, nullptr);
@@ -112,14 +152,17 @@ void Settings::secure(Target& target, const SharedOptions& own) const {
     target.token_file = found->text;
     target.token_source = found->source;
   }
-  const auto token = look_up(own.token, program_.token, "--token", "NORIKV_TOKEN");
+  const bool url_has_token = target.base.tokens.source != nullptr;
+  if (url_has_token && target.token_file.empty()) target.token_source = target.nodes_source;
+  const auto token = look_up(own.token, program_.token, "--token", url_has_token ? nullptr : "NORIKV_TOKEN");
   if (token && target.token_file.empty() && !token->text.empty()) {
     target.token = checked(token->source, parse_token(token->text));
     target.token_source = token->source;
   }
   if (token && token->source == "--token" && !target.token_file.empty())
     throw UsageError{"--token and --token-file: give one of them"};
-  target.token_in_plaintext = is_given(own.token_in_plaintext) || is_given(program_.token_in_plaintext);
+  target.token_in_plaintext =
+      is_given(own.token_in_plaintext) || is_given(program_.token_in_plaintext) || target.base.tokens.allow_plaintext;
   if (!target.token_source.empty() && !target.tls && !target.token_in_plaintext) {
     throw UsageError{fmt::format(
         "{}: a token is not sent in plain text: add --tls (or --tls-ca FILE), or --token-in-plaintext to allow it",

@@ -36,6 +36,7 @@ CLI::Option* add_flag(CLI::App& app, const std::string& name, const std::string&
 
 /// The options of the program itself, and of most commands. Null where a command does not have one.
 struct SharedOptions {
+  const CLI::Option* url = nullptr;
   const CLI::Option* nodes = nullptr;
   const CLI::Option* shards = nullptr;
   const CLI::Option* timeout = nullptr;
@@ -49,6 +50,8 @@ struct SharedOptions {
   const CLI::Option* token_file = nullptr;
   const CLI::Option* token_in_plaintext = nullptr;
 
+  void add_url(CLI::App& app);
+  /// Adds --url too.
   void add_nodes(CLI::App& app);
   void add_shards(CLI::App& app);
   void add_timeout(CLI::App& app, const char* help = "How long to try, retries included [5s]");
@@ -61,13 +64,17 @@ struct SharedOptions {
 };
 
 /// Resolves shared options. In order of precedence: after the subcommand, before it, environment variable, default.
+/// A URL takes the place of the variables and the defaults.
 class Settings {
  public:
   Settings(const SharedOptions& program, const Environment& environment)
       : program_(program), environment_(environment) {}
 
   [[nodiscard]] std::uint32_t shards(const SharedOptions& own) const;
-  [[nodiscard]] Target target(const SharedOptions& own, Duration timeout = ClientOptions{}.timeout) const;
+  /// `timeout` is the default of a command that gives --timeout a meaning of its own; it overrides that of the URL.
+  [[nodiscard]] Target target(const SharedOptions& own, std::optional<Duration> timeout = {}) const;
+  /// What `shard` needs: the number of shards and the key prefix.
+  [[nodiscard]] Shard placement(const SharedOptions& own) const;
   [[nodiscard]] const SharedOptions& program() const { return program_; }
 
  private:
@@ -75,6 +82,7 @@ class Settings {
     std::string source;
     std::string text;
   };
+  [[nodiscard]] std::optional<Found> url(const SharedOptions& own) const;
   void secure(Target& target, const SharedOptions& own) const;
   [[nodiscard]] std::optional<Found> look_up(const CLI::Option* own, const CLI::Option* program, const char* name,
                                              const char* variable) const;

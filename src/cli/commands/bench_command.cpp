@@ -28,9 +28,8 @@ constexpr auto progress_interval = std::chrono::milliseconds{500};
 constexpr std::size_t bytes_beside_value = 2048;
 
 ClientOptions options_of(const Bench& bench) {
-  ClientOptions options;
+  ClientOptions options = options_for_writes(bench.target, bench.allow_large);
   options.connection.transport = bench.transport;
-  options.limits = limits_of(bench.allow_large);
   options.writes = pipelined;
   options.writes.repeatable = bench.repeatable;
   if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;

@@ -53,10 +53,10 @@ Failure connect_failure(Error error, const Target& target) {
 
 }  // namespace
 
-LimitOptions limits_of(bool allow_large) {
-  LimitOptions limits;
-  if (allow_large) limits.entry_bytes = max_key_size + max_value_size;
-  return limits;
+ClientOptions options_for_writes(const Target& target, bool allow_large) {
+  ClientOptions options = target.base;
+  if (allow_large) options.limits.entry_bytes = max_key_size + max_value_size;
+  return options;
 }
 
 Outcome<Target> with_reusable_token(Target target) {
@@ -74,7 +74,7 @@ Outcome<Target> with_shard_count(const Target& target) {
   Outcome<Target> resolved = with_reusable_token(target);
   if (!resolved) return resolved;
   const ConnectOptions how{.timeout = std::max(target.timeout, ConnectOptions{}.timeout)};
-  Result<std::uint32_t> shards = Client::find_total_shards(options_for(*resolved, {}), how);
+  Result<std::uint32_t> shards = Client::find_total_shards(options_for(*resolved, target.base), how);
   if (!shards) {
     Failure failure = connect_failure(shards.error(), target);
     if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(shards.error().message);
@@ -83,6 +83,8 @@ Outcome<Target> with_shard_count(const Target& target) {
   resolved->shards = *shards;
   return resolved;
 }
+
+Outcome<Client> connect(const Target& target) { return connect(target, target.base); }
 
 Outcome<Client> connect(const Target& target, ClientOptions options) {
   // Read the token file now: the client's token source can neither block on a pipe nor report a usage error.

@@ -7,8 +7,8 @@
 
 namespace norikv::cli {
 
-/// The client's limits. `allow_large` raises the entry size to the maximum that any server accepts.
-[[nodiscard]] LimitOptions limits_of(bool allow_large);
+/// `Target::base`. `allow_large` raises the entry size to the maximum that any server accepts.
+[[nodiscard]] ClientOptions options_for_writes(const Target& target, bool allow_large);
 
 /// Checks the token file. If it can be read only once (a pipe), stores the token in the target instead, so that several
 /// clients can use it. Fails if the token is unreadable or invalid.
@@ -17,8 +17,9 @@ namespace norikv::cli {
 /// Finds the number of shards, if the target asks for that.
 [[nodiscard]] Outcome<Target> with_shard_count(const Target& target);
 
-/// Creates a client with its own thread. The settings of `target` override those in `options`. Fails if the target is
-/// invalid.
-[[nodiscard]] Outcome<Client> connect(const Target& target, ClientOptions options = {});
+/// Creates a client with its own thread. Fails if the target is invalid.
+[[nodiscard]] Outcome<Client> connect(const Target& target);
+/// The same with `options`, an adjusted copy of `Target::base`.
+[[nodiscard]] Outcome<Client> connect(const Target& target, ClientOptions options);
 
 }  // namespace norikv::cli

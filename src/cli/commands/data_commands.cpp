@@ -35,11 +35,12 @@ PutOptions options_of(const Put& put, TimePoint deadline) {
 Outcome<void> run(const Put& put, Format format) {
   Outcome<std::string> value = put.value ? Outcome<std::string>{*put.value} : read_stdin(max_value_size);
   if (!value) return tl::unexpected(std::move(value.error()));
-  if (auto too_large = check_entry(put.key.size() + value->size(), put.allow_large)) {
+  if (auto too_large =
+          check_entry(put.target.base.key_prefix.size() + put.key.size() + value->size(), put.allow_large)) {
     return tl::unexpected(std::move(*too_large));
   }
   const TimePoint deadline = deadline_of(put.target);
-  Outcome<Client> client = connect(put.target, {.limits = limits_of(put.allow_large)});
+  Outcome<Client> client = connect(put.target, options_for_writes(put.target, put.allow_large));
   if (!client) return tl::unexpected(std::move(client.error()));
   const auto written = future::put(*client, put.key, *value, options_of(put, deadline)).get();
   if (!written) return tl::unexpected(client_failure(written.error(), put.target));

@@ -63,7 +63,7 @@ NodeCheck::NodeCheck(std::string address, Duration timeout, std::shared_ptr<Read
 
 Outcome<NodeCheck> NodeCheck::start(const Target& target) {
   auto reads = std::make_shared<Reads>();
-  ClientOptions options;
+  ClientOptions options = target.base;
   options.observer = reads;
   Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));

@@ -13,8 +13,8 @@ namespace norikv::cli {
 Outcome<void> run(const Shard& shard, Format format) {
   std::string lines;
   for (const Shard::Key& key : shard.keys) {
-    const std::uint64_t hash = key_hash(key.bytes);
-    const std::uint32_t number = shard_of(key.bytes, shard.shards);
+    const std::uint64_t hash = key_hash(shard.key_prefix + key.bytes);
+    const std::uint32_t number = shard_of(shard.key_prefix + key.bytes, shard.shards);
     if (format == Format::json) {
       JsonObject json;
       (shard.hex ? json.text("key_hex", key.given) : json.bytes("key", key.given))

@@ -61,8 +61,8 @@ std::string opening_message(const Error& error, const Target& target) {
 std::string unreachable_message(Error error, const Target& target) {
   std::erase_if(error.attempts, [](const Attempt& attempt) { return !failed_to_connect(attempt); });
   if (std::all_of(error.attempts.begin(), error.attempts.end(), was_refused)) {
-    return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with --nodes",
-                       fmt::join(target.nodes, ", "));
+    return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with {}",
+                       fmt::join(target.nodes, ", "), target.base.nodes.empty() ? "--nodes" : "--url");
   }
   if (const Attempt& last = error.attempts.back(); is_from_proxy(last))
     return fmt::format("{}: {}", last.node, last.detail);

@@ -81,6 +81,43 @@ TEST_CASE("an option after the command overrides one before it, which overrides 
   CHECK(parsed<Get>({"--nodes", "out:1", "get", "k", "--nodes", "in:1"}, variables).target.nodes == Words{"in:1"});
 }
 
+TEST_CASE("a URL gives the options, and the other options override its parts") {
+  const std::string url = "norikvs://a:1,b?timeout=3s&shards=4&key_prefix=p/&tls_server_name=n";
+  const Target plain = parsed<Get>({"--url", url, "get", "k"}, {{"NORIKV_SHARDS", "8"}}).target;
+  CHECK(plain.nodes == Words{"a:1", "b:7447"});
+  CHECK(plain.timeout == 3s);
+  CHECK(plain.shards == 4);
+  CHECK(plain.base.shard_count == ShardCount::pinned);
+  CHECK(plain.base.key_prefix == "p/");
+  const Target changed =
+      parsed<Get>({"get", "k", "--timeout", "1s", "--shards", "2", "--tls-ca", "ca"}, {{"NORIKV_URL", url}}).target;
+  CHECK(changed.timeout == 1s);
+  CHECK(changed.shards == 2);
+  CHECK(changed.base.shard_count == ShardCount::automatic);
+  CHECK(changed.tls->ca.file == "ca");
+  CHECK(changed.tls->server_name == "n");
+  CHECK(parsed<Get>({"get", "k", "--url", "a"}).target.base.shard_count == ShardCount::unknown);
+  CHECK(complaint({"get", "k"}, {{"NORIKV_URL", "a?colour=red"}}).starts_with("NORIKV_URL: "));
+}
+
+TEST_CASE("an option that names a cluster overrides both variables, and two of a kind are refused") {
+  const Variables both{{"NORIKV_URL", "u:1?key_prefix=p"}, {"NORIKV_NODES", "n:1"}};
+  CHECK(parsed<Get>({"get", "k", "--url", "a:1"}, both).target.nodes == Words{"a:1"});
+  CHECK(parsed<Get>({"get", "k", "--nodes", "a:1"}, both).target.base.key_prefix.empty());
+  CHECK(contains(complaint({"get", "k"}, both), "NORIKV_URL and NORIKV_NODES"));
+  CHECK(contains(complaint({"--url", "a:1", "get", "k", "--nodes", "a:1"}), "--url and --nodes"));
+}
+
+TEST_CASE("shard takes the number and the prefix from a URL, and status ignores prefix and timeout") {
+  const auto shard = parsed<Shard>({"shard", "k"}, {{"NORIKV_URL", "a?shards=4&key_prefix=p"}});
+  CHECK(shard.shards == 4);
+  CHECK(shard.key_prefix == "p");
+  CHECK(contains(complaint({"shard", "k", "--url", "a"}), "shards=N"));
+  const Target status = parsed<Status>({"status", "--url", "a?key_prefix=p&timeout=9s"}).target;
+  CHECK(status.base.key_prefix.empty());
+  CHECK(status.timeout == 2s);
+}
+
 TEST_CASE("TLS is used when one of its options is given") {
   CHECK_FALSE(parsed<Get>({"get", "k"}).target.tls);
   CHECK(parsed<Get>({"--tls", "get", "k"}).target.tls);
