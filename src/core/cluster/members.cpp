@@ -67,10 +67,17 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
   Report& report = source.reports[entry.id];
   if (report.view == source.views) return;  // listed twice
   const bool is_self = entry.id == source.id;
-  const MemberState state = is_self ? MemberState::alive : state_of_role(entry.role);
-  const Report before = std::exchange(report, {state, true, source.views, entry.address, is_self});
   const auto [place, is_new] = members_.try_emplace(entry.id);
   Member& member = place->second;
+  const MemberState listed_as = is_self ? MemberState::alive : state_of_role(entry.role);
+  if (is_self || (report.of_this_stream && listed_as < report.listed_as)) member.lost_address.clear();
+  const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
+  const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listed_as;
+  const Report before = std::exchange(report, {state, true, source.views, entry.address, is_self, listed_as});
+  // A node that has just started lists all members that there ever were, as alive. And the suspicions in a first view
+  // can be of any age.
+  const bool is_starting = now < source.first_view + server::gossip_delay;
+  if (before.view == 0 && !is_starting && state == MemberState::alive) take_address(source, entry);
   const bool has_moved = before.address != entry.address;
   if (is_self ? has_moved || !before.of_this_stream : !before.of_this_stream && member.state == MemberState::left) {
     member.address = entry.address;
@@ -88,9 +95,6 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
     const bool is_still_there = member.state != MemberState::left && now >= member.spread_by;
     if (!before.of_this_stream || source.is_down || is_still_there) change(*place, state, now);
   } else if (state != before.state) {
-    // A node that has just started lists all members that there ever were, as alive. And the suspicions in a first view
-    // can be of any age.
-    const bool is_starting = now < source.first_view + server::gossip_delay;
     const bool outdated = is_starting && (state == MemberState::alive || is_reporter(entry.id));
     if (before.of_this_stream)
       on_changed_report(*place, reporter, before.state, state, now);
@@ -98,6 +102,16 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
       on_changed_report(*place, reporter, MemberState::left, state, now);
   }
   if (state != before.state || !before.of_this_stream) review(*place, now);
+}
+
+/// NoriKV 0.1.0 probes addresses, not ids, so it lists a member as alive for ever if another one takes its address
+/// within a few seconds.
+void Members::take_address(const Reporter& source, const wire::Node& newcomer) {
+  if (newcomer.address.starts_with("0.0.0.0:") || newcomer.address.starts_with("[::]:")) return;  // many can have it
+  for (const auto& [id, report] : source.reports) {
+    if (id != newcomer.id && report.address == newcomer.address && report.state == MemberState::alive)
+      members_.at(id).lost_address = report.address;
+  }
 }
 
 void Members::drop_unlisted(const std::string& reporter, TimePoint now) {
@@ -183,6 +197,7 @@ void Members::change(Entry& member, MemberState state, TimePoint now) {
   known.last_change = util::change_between(std::exchange(known.state, state), state);
   known.spread_by = now + server::gossip_delay;
   known.up_to_date.clear();
+  if (state == MemberState::left) known.lost_address.clear();
   events_.push_back({EventKind::change, known.last_change, view_of(member)});
   changed_ = true;
 }

@@ -49,7 +49,8 @@ class Members {
     bool of_this_stream = false;
     std::uint64_t view = 0;  // the last one that had it
     std::string address{};
-    bool is_own = false;  // the member was the reporter
+    bool is_own = false;                        // the member was the reporter
+    MemberState listed_as = MemberState::left;  // `state`, unless the member has lost its address
   };
   struct Reporter {
     std::string id;
@@ -62,7 +63,8 @@ class Members {
   };
   struct Member {
     std::string address;
-    std::string moved_to;  // a peer's newer address for it; used once the member sends no views itself
+    std::string moved_to;      // a peer's newer address for it; used once the member sends no views itself
+    std::string lost_address;  // a newer member has it, and answers the probes for this one
     MemberState state = MemberState::left;
     MemberChange last_change = MemberChange::left;
     // Until then the last change may still be spreading, and only the reporters that have it are believed.
@@ -72,6 +74,7 @@ class Members {
   using Entry = std::pair<const std::string, Member>;
 
   void on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now);
+  void take_address(const Reporter& source, const wire::Node& newcomer);
   void drop_unlisted(const std::string& reporter, TimePoint now);
   void on_changed_report(Entry& member, const std::string& reporter, MemberState from, MemberState to, TimePoint now);
   void review(Entry& member, TimePoint now);

@@ -208,6 +208,21 @@ TEST_CASE("Members: what a peer said before its own restart revives no replaced 
   CHECK(hosts.list() == "b alive B;y alive A;");
 }
 
+TEST_CASE("Members: one that peers keep alive at the address of a newer one has failed, until it refutes a suspicion") {
+  Hosts hosts;
+  const std::string address = GENERATE("10.0.0.1:8447", "0.0.0.0:8447");
+  const bool is_shared = address == "0.0.0.0:8447";
+  const auto says = [&](const char* role) {
+    return hosts.view("B", {{"b", "B", "unknown"}, {"x", address, role}, {"y", address, "follower"}});
+  };
+  hosts.start("B", {{"b", "B", "unknown"}, {"x", address, "follower"}});
+  CHECK(says("follower") == "y joined " + address + ";");
+  CHECK(says("follower") == (is_shared ? "" : "x failed " + address + ";"));
+  CHECK(says("follower").empty());
+  says("suspect");
+  CHECK(says("follower") == "x recovered " + address + ";");
+}
+
 TEST_CASE("Members: two that swap their addresses are both alive at the new ones") {
   Hosts hosts;
   hosts.start("A", {{"x", "A", "unknown"}});
