@@ -141,6 +141,12 @@ ClientOptions Cluster::client_options() const {
   return options;
 }
 
+std::string Cluster::url() const {
+  std::string nodes;
+  for (const std::string& address : addresses()) nodes.append(nodes.empty() ? "" : ",").append(address);
+  return "norikv://" + nodes + "?shards=" + std::to_string(config().total_shards);
+}
+
 void Cluster::seed(std::string_view key, std::string_view value) { impl_->engine.seed(key, value); }
 
 std::optional<std::string> Cluster::stored(std::string_view key) const { return impl_->engine.stored(key); }

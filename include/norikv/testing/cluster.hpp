@@ -137,6 +137,8 @@ class Cluster {
   [[nodiscard]] NORIKV_EXPORT const ClusterConfig& config() const noexcept;
   /// Client options for this cluster: its nodes, its shard count, and `LimitOptions::entry_bytes` at its maximum.
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
+  /// "norikv://127.0.0.1:port,...?shards=N", for `Client::from_url`. Append further parameters with "&".
+  [[nodiscard]] NORIKV_EXPORT std::string url() const;
 
   /// Stores a value directly on every node, bypassing the network and all faults, as if it predated the start. A shard
   /// that has had no request yet still holds its election on the first one.

@@ -46,6 +46,8 @@ class Server {
   [[nodiscard]] NORIKV_EXPORT std::string http_address() const;
   /// Default options with the server's address and number of shards.
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
+  /// "norikv://127.0.0.1:port?shards=N", for `Client::from_url`. Append further parameters with "&".
+  [[nodiscard]] NORIKV_EXPORT std::string url() const;
   /// Contains `norikv.yaml`, `data/`, and `server.log` with the output since the last start.
   [[nodiscard]] NORIKV_EXPORT const std::string& folder() const noexcept;
   /// For signals of your own, such as SIGSTOP. Unset after `stop`, `kill` and a failed `restart`.

@@ -107,6 +107,10 @@ ClientOptions Server::client_options() const {
   return {.nodes = {address()}, .total_shards = impl_->config.total_shards};
 }
 
+std::string Server::url() const {
+  return "norikv://" + address() + "?shards=" + std::to_string(impl_->config.total_shards);
+}
+
 const std::string& Server::folder() const noexcept { return impl_->workspace.folder(); }
 
 std::optional<int> Server::process_id() const noexcept { return impl_->workspace.child(); }
