@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints how large programs are that use norikv, and how long they run: docs/performance.md.
 
-usage: NORIKV_NODE=HOST:PORT footprint.py PROGRAM...
+usage: NORIKV_URL=HOST:PORT footprint.py PROGRAM...
 
 A program counts with its copy of libnorikv, both stripped. Its other libraries are those that the dynamic linker loads.
 """

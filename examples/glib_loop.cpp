@@ -27,7 +27,7 @@ GSource* attach_libuv() {
 int main() {
   auto cluster = norikv::testing::Cluster::start({});
   if (!cluster) return 1;
-  auto client = norikv::Client::create(uv_default_loop(), cluster->client_options());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
   if (!client) return 1;
   client->ref();                             // otherwise the timeout is 0 while the client is idle
   uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // registers libuv's descriptors

@@ -7,6 +7,7 @@
 #include <norikv/blocking.hpp>
 #include <norikv/prometheus.hpp>
 #include <norikv/testing/cluster.hpp>
+#include <norikv/url.hpp>
 
 #include <prometheus/exposer.h>
 
@@ -18,7 +19,7 @@ int main() {
   prometheus::Exposer exposer{"127.0.0.1:0", 1};
   exposer.RegisterCollectable(exporter);
 
-  norikv::ClientOptions options = cluster->client_options();
+  norikv::ClientOptions options = norikv::options_from_url(cluster->url()).value();
   options.observer = exporter->observer({{"client", "orders"}});
   auto client = norikv::blocking::Client::create(options);
   if (!client) return std::cerr << client.error().describe() << '\n', 1;

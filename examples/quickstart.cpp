@@ -8,8 +8,8 @@
 void complain(const norikv::Error& error) { std::cerr << error.describe() << '\n'; }
 
 int main() {
-  const char* node = std::getenv("NORIKV_NODE");
-  auto client = norikv::Client::create(uv_default_loop(), {.nodes = {node ? node : "127.0.0.1:7447"}});
+  const char* url = std::getenv("NORIKV_URL");
+  auto client = norikv::Client::from_url(uv_default_loop(), url ? url : "norikv://127.0.0.1:7447");
   if (!client) return complain(client.error()), 1;
 
   int status = 1;

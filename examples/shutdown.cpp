@@ -43,7 +43,7 @@ struct Service {
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::create(uv_default_loop(), cluster->client_options());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   Service service{*client};

@@ -35,7 +35,7 @@ void show(const norikv::TopologyEvent& event) {
 int main() {
   auto cluster = norikv::testing::Cluster::start({.nodes = 3, .profile = norikv::testing::Profile::replicated});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::create(uv_default_loop(), cluster->client_options());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   client->ref();

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <map>
+#include <chrono>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -19,39 +19,20 @@ class Collector {
   /// Accepts `SENSOR=VALUE`. False if it is malformed, or too many readings wait.
   bool add(const std::string& reading) {
     const auto equals = reading.find('=');
-    if (equals == std::string::npos || waiting_.size() >= 100'000) return false;
-    waiting_["sensor:" + reading.substr(0, equals)] = reading.substr(equals + 1);
-    advance();
+    if (equals == std::string::npos || !client_.has_room()) return false;
+    const std::string key = "sensor:" + reading.substr(0, equals);
+    client_.put(key, reading.substr(equals + 1), {.scope = scope_}, [this, key](const auto& written) {
+      log_ << key << ": " << (written ? "stored" : written.error().describe()) << std::endl;
+    });
     return true;
   }
 
-  /// Writes what is left, then closes the client.
-  void stop() {
-    stopping_ = true;
-    advance();
-  }
+  /// Finishes the pending writes, then closes the client.
+  void stop() { client_.close({.grace = std::chrono::seconds{10}}); }
 
  private:
-  void advance() {
-    if (writing_) return;
-    if (!waiting_.empty()) return write();
-    if (stopping_) client_.close();
-  }
-
-  void write() {
-    writing_ = true;
-    client_.put_many(std::exchange(waiting_, {}), {.scope = scope_}, [this](const norikv::BulkResult& result) {
-      log_ << "stored " << result.succeeded << std::endl;
-      if (!result) log_ << "dropped the rest: " << result.error().describe() << std::endl;
-      writing_ = false;
-      advance();
-    });
-  }
-
   norikv::Client client_;
   std::ostream& log_;
-  std::map<std::string, std::string> waiting_;
-  bool writing_ = false, stopping_ = false;
   norikv::Subscription members_;
   norikv::Scope scope_;
 };

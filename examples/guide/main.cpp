@@ -34,11 +34,9 @@ void on_signal(uv_signal_t* signal, int) {
 }
 
 int main(int argc, char** argv) {
-  if (argc != 3) return std::cerr << "usage: collector NODE UDP-PORT\n", 2;
-  const auto shards = norikv::Client::find_total_shards({.nodes = {argv[1]}});
-  if (!shards) return std::cerr << shards.error().describe() << '\n', 1;
+  if (argc != 3) return std::cerr << "usage: collector URL UDP-PORT\n", 2;
   uv_loop_t* loop = uv_default_loop();
-  auto client = norikv::Client::create(loop, {.nodes = {argv[1]}, .total_shards = *shards});
+  auto client = norikv::Client::from_url(loop, argv[1]);
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
   Service service{.collector{std::move(*client), std::cout}};
   loop->data = &service;

@@ -18,7 +18,7 @@ namespace {
 struct World {
   Cluster cluster = Cluster::start({.nodes = 3, .profile = Profile::replicated}).value();
   LoopRunner runner;
-  norikv::Client client = norikv::Client::create(runner.loop(), cluster.client_options()).value();
+  norikv::Client client = norikv::Client::from_url(runner.loop(), cluster.url()).value();
   Guestbook guestbook{client};
 
   ~World() {

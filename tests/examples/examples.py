@@ -78,7 +78,7 @@ class Examples(unittest.TestCase):
         if norikv is None:
             self.skipTest("the command norikv is not built")
         with served() as node:
-            self.assertEqual(run("example_quickstart", NORIKV_NODE=node), (0, "user:alice = hello\n", ""))
+            self.assertEqual(run("example_quickstart", NORIKV_URL=f"norikv://{node}"), (0, "user:alice = hello\n", ""))
             shell = subprocess.run([norikv, "get", "user:alice"], capture_output=True, timeout=PATIENCE,
                                    env=environment({"NORIKV_NODES": node}))
             self.assertEqual((shell.returncode, shell.stdout), (0, b"hello"))
@@ -102,15 +102,15 @@ class Examples(unittest.TestCase):
     def test_quickstart_alone(self):
         """the quickstart without a server says why it ends, and fails"""
         # Nothing listens on port 1, or this machine is a museum.
-        code, out, err = run("example_quickstart", NORIKV_NODE="127.0.0.1:1")
+        code, out, err = run("example_quickstart", NORIKV_URL="127.0.0.1:1")
         self.assertEqual((code, out), (1, ""))
         self.assertRegex(err, r"\Anothing listens at 127\.0\.0\.1:1: .*\(unavailable\).*127\.0\.0\.1:1 unavailable")
 
     def test_quickstart_misled(self):
-        """the quickstart with a malformed address names it"""
-        code, out, err = run("example_quickstart", NORIKV_NODE="nowhere")
+        """the quickstart with a malformed address says what is wrong"""
+        code, out, err = run("example_quickstart", NORIKV_URL="norikv://127.0.0.1:port")
         self.assertEqual((code, out), (1, ""))
-        self.assertIn('ClientOptions::nodes[0] "nowhere"', err)
+        self.assertIn("URL: node 1: the port is not a number", err)
 
     def test_coroutines(self):
         """coroutines stores and reads a value, and the loop ends"""
@@ -179,7 +179,7 @@ class Examples(unittest.TestCase):
     def test_error_handling(self):
         """error_handling shows each kind of failure with the right advice"""
         self.check("error_handling",
-                   "an option that can't be right", r'  invalid_argument: .*"localhost".*', "  advice: do_not_retry",
+                   "an option that can't be right", "  invalid_argument: URL parameter timeout: the value has no unit.*", "  advice: do_not_retry",
                    "a key that is too long", "  invalid_argument: .*2000 bytes.*", "  advice: do_not_retry",
                    "a key that is not there", "  no error: a result without entry",
                    "a condition on it", "  precondition_failed: .*", "  advice: retry_now",
@@ -208,7 +208,7 @@ class Guide(unittest.TestCase):
             with socket.socket(type=socket.SOCK_DGRAM) as free:
                 free.bind(("127.0.0.1", 0))
                 address = free.getsockname()
-            with subprocess.Popen([programs / "example_collector", node, str(address[1])], stdout=subprocess.PIPE,
+            with subprocess.Popen([programs / "example_collector", f"norikv://{node}", str(address[1])], stdout=subprocess.PIPE,
                                   stderr=subprocess.PIPE, text=True) as service:
                 try:
                     self.assertEqual(service.stdout.readline(), "node0 joined\n")
