@@ -1,7 +1,9 @@
-# The scripts drive two small users of the installed libraries. The suite `real` needs NORIKV_SERVER.
+# The scripts drive small users of the installed libraries. The suite `real` needs NORIKV_SERVER.
 real_host = executable('host', 'host.cpp', build_by_default: false, override_options: test_options,
   dependencies: norikv_testing_package_dep)
 real_caller = executable('caller', 'caller.cpp', build_by_default: false, override_options: test_options,
+  dependencies: [norikv_dep, threads_dep])
+real_recorder = executable('recorder', 'recorder.cpp', build_by_default: false, override_options: test_options,
   dependencies: [norikv_dep, threads_dep])
 real_env = {'NORIKV_TEST_BUILD': meson.project_build_root()}
 real_programs = [real_host, real_caller, norikv_command]
@@ -17,6 +19,8 @@ foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
     test('real @0@ over @1@'.format(part, transport), python, args: files(part + '_test.py'), env: over,
       depends: real_programs + (part == 'conformance' ? [conformance_tests] : []), suite: ['real', 'long'], timeout: 300)
   endforeach
+  test('real histories over ' + transport, python, args: files('histories_test.py'), env: over,
+    depends: real_programs + real_recorder, suite: ['real', 'long'], timeout: 300)
 endforeach
 test('real command and Node', python, args: files('programs_test.py'),
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"time"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// The known limits (docs/server.md, "Limits of confirmation").
+const (
+	// A put or remove was replaced within its commit, and its client has counted that it gave up repeating it.
+	gaveUp = "gave_up"
+	// Conditional writes of two programs have succeeded on one version.
+	oneVersion = "one_version"
+	// The same fault of the server with a put or remove as the first write: a condition was compared before that
+	// write's commit, and the conditional write came into a later one. No read-back can show this.
+	laterCommit = "later_commit"
+)
+
+// The answers of one commit come within the server's poll of 50 ms, those of the next at least 100 ms later.
+const betweenCommits = int64(75 * time.Millisecond)
+
+// possibleLimit names the limit whose preconditions an operation meets.
+func possibleLimit(op *record, history []*record) string {
+	if op.Kind != "swap" {
+		if op.GaveUp {
+			return gaveUp
+		}
+		return ""
+	}
+	limit := ""
+	for _, other := range history {
+		if other.Program == op.Program || other.Kind == "get" || other.Return < op.Decided || op.Return < other.Call {
+			continue
+		}
+		if other.Kind == "swap" && other.Seen == op.Seen {
+			return oneVersion
+		}
+		if other.Kind != "swap" && other.Return+betweenCommits < op.Return {
+			limit = laterCommit
+		}
+	}
+	return limit
+}
+
+// explain checks the history of one key. If it is linearizable only under known limits, the operations that need one
+// keep it in their field, and none of them could do without.
+func explain(history []*record) porcupine.CheckResult {
+	if result := check(history); result != porcupine.Illegal {
+		return result
+	}
+	for _, op := range history {
+		op.limit = possibleLimit(op, history)
+	}
+	if result := check(history); result != porcupine.Ok {
+		return result
+	}
+	// The limit with the weakest evidence is withdrawn first.
+	for _, limit := range []string{laterCommit, oneVersion, gaveUp} {
+		for _, op := range history {
+			if op.limit != limit {
+				continue
+			}
+			op.limit = ""
+			if check(history) != porcupine.Ok {
+				op.limit = limit
+			}
+		}
+	}
+	return porcupine.Ok
+}

@@ -1,0 +1,179 @@
+"""Three programs read and write six keys of the real server, and Porcupine checks their history (checker/).
+
+NORIKV_TEST_HISTORIES repeats each case. A history that fails is kept in the build folder.
+"""
+
+import functools
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from collections import Counter
+from pathlib import Path
+
+from programs import BUILD, PATIENCE, TRANSPORT, Case, client, environment, main, real_server
+
+FOLDER = BUILD / "tests" / "real"
+HISTORIES = int(os.environ.get("NORIKV_TEST_HISTORIES", "1"))
+SECONDS, KEYS = 12, 6
+MIXED = ("put", "put", "remove", "update", "update", "conditional")
+ANOMALIES = ("unexplained", "undecided", "gave_up", "one_version", "later_commit")
+
+
+@functools.cache
+def checker() -> Path:
+    if shutil.which("go") is None:
+        raise unittest.SkipTest("Porcupine needs Go 1.21 or later, and there is no command go")
+    source, program = Path(__file__).parent / "checker", FOLDER / f"checker-{TRANSPORT}"
+    fetched = subprocess.run(["go", "mod", "download"], cwd=source, capture_output=True, text=True, check=False)
+    if fetched.returncode != 0:
+        raise unittest.SkipTest(f"Go can't download Porcupine: {fetched.stderr.strip()[-300:]}")
+    subprocess.run(["go", "build", "-buildvcs=false", "-o", program.resolve()], cwd=source, check=True)
+    return program
+
+
+def check(history: str) -> Counter[str]:
+    return Counter(json.loads(subprocess.check_output([checker()], input=history, text=True)))
+
+
+def anomalies(counts: Counter[str]) -> dict[str, int]:
+    return {name: counts[name] for name in ANOMALIES if counts[name]}
+
+
+def pause_at_random(processes: list[int], seconds: float) -> None:
+    """The pauses range from a part of a commit to several commits."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        time.sleep(random.uniform(0.2, 0.8))
+        process = random.choice(processes)
+        os.kill(process, signal.SIGSTOP)
+        try:
+            time.sleep(0.03 * 2 ** random.uniform(0, 5))
+        finally:
+            os.kill(process, signal.SIGCONT)
+
+
+class Recording:
+    """One run of recorder.cpp."""
+
+    def __init__(self, *arguments: object) -> None:
+        self.output = tempfile.TemporaryFile("w+")
+        self.process = subprocess.Popen([FOLDER / "recorder", *map(str, arguments)], stdout=self.output, stderr=subprocess.PIPE,
+                                        text=True, env=environment())
+
+    def finish(self, counts: Counter[str]) -> str:
+        with self.output, self.process:
+            try:
+                _, errors = self.process.communicate(timeout=SECONDS + PATIENCE)
+            finally:
+                self.process.kill()
+            assert self.process.returncode == 0, errors
+            counts.update(dict(zip(("repeated", "given up"), map(int, errors.split()[-2:]))))
+            self.output.seek(0)
+            return self.output.read()
+
+
+class Histories(Case):
+    def setUp(self) -> None:
+        checker()
+        self.server = self.use(real_server())
+        with client(self.server, seconds=30) as first:  # two programs that open a shard at once can lose data
+            for key in range(32):
+                self.expect(first.call("get", key), "ok")
+
+    def record(self, style: str, kinds: tuple[str, ...], writers: int, confirm: str = "confirm",
+               pauses: bool = False) -> tuple[str, Counter[str]]:
+        url = f"norikv://{self.server.address}?transport={TRANSPORT}&key_prefix={os.urandom(4).hex()}"
+        if style == "plain":
+            url += f"&shards={self.server.shards}"
+        counts: Counter[str] = Counter()
+        history = Recording("first", url, style, "confirm", 0, KEYS, 0, "put").finish(counts)
+        programs = [Recording(name, url, style, confirm, SECONDS, KEYS, writers, *kinds) for name in "abc"]
+        if pauses:
+            pause_at_random([self.server.pid, *(program.process.pid for program in programs)], SECONDS - 2)
+        history += "".join([program.finish(counts) for program in programs])
+        history += Recording("last", url, style, "confirm", 0, KEYS, 0, "get").finish(counts)
+        counts.update(check(history))
+        print(f"\n{dict(sorted(counts.items()))}", file=sys.stderr)
+        return history, counts
+
+    def expect_linearizable(self, style: str, kinds: tuple[str, ...], writers: int, pauses: bool = False) -> None:
+        total: Counter[str] = Counter()
+        for _ in range(HISTORIES):
+            history, counts = self.record(style, kinds, writers, pauses=pauses)
+            if counts["unexplained"] or counts["undecided"]:
+                kept = FOLDER / f"history-{TRANSPORT}-{self._testMethodName}.jsonl"
+                kept.write_text(history)
+                self.fail(f"{anomalies(counts)}: see {kept}")
+            total += counts
+        if HISTORIES > 1:
+            print(f"all {HISTORIES}: {dict(sorted(total.items()))}", file=sys.stderr)
+        self.assertGreater(total["get ok"], 200)
+        self.assertGreater(total["put ok"] + total["remove ok"], 10)
+        self.assertEqual(total["swap ok"] > 5, "update" in kinds)
+        # Measured: 1 in 5,000 conditional writes. Without their read-back it is more than 1 in 10.
+        self.assertLessEqual(total["one_version"] + total["later_commit"], 2 + total["swap ok"] // 100)
+
+    def test_plain(self) -> None:
+        """puts, removes, updates and conditional puts with default options are linearizable within the known limits"""
+        self.expect_linearizable("plain", MIXED, writers=2)
+
+    def test_url(self) -> None:
+        """so are those of clients from a URL, which pipeline and combine them"""
+        self.expect_linearizable("url", MIXED, writers=4)
+
+    def test_plain_with_pauses(self) -> None:
+        """with default options, also while the server and the programs are paused at random"""
+        self.expect_linearizable("plain", MIXED, writers=2, pauses=True)
+
+    def test_url_with_pauses(self) -> None:
+        """from a URL, also while the server and the programs are paused at random"""
+        self.expect_linearizable("url", MIXED, writers=4, pauses=True)
+
+    def test_control(self) -> None:
+        """without confirmation there are anomalies that no known limit explains"""
+        _, counts = self.record("url", MIXED, writers=4, confirm="never")
+        self.assertGreater(counts["unexplained"], 0)
+
+
+class Checker(unittest.TestCase):
+    def anomalies_of(self, *operations: str) -> dict[str, int]:
+        """An operation is `PROGRAM KIND SEEN>VALUE CALL RETURN [VERDICT | gave_up]`, in milliseconds. The key begins as 0."""
+        lines = []
+        for operation in ("first put >0 -2 -1", *operations):
+            program, kind, values, call, end, *more = operation.split()
+            seen, value = values.split(">")
+            lines.append(json.dumps({"program": program, "kind": kind, "key": "key", "seen": seen, "value": value,
+                                     "call": int(call) * 10**6, "decided": int(call) * 10**6, "return": int(end) * 10**6,
+                                     "gave_up": more == ["gave_up"], "verdict": "ok" if more in ([], ["gave_up"]) else more[0]}))
+        return anomalies(check("\n".join(lines)))
+
+    def test_verdicts(self) -> None:
+        """a successful write must show, an unknown one may show at any later time, and a failed one must not"""
+        self.assertEqual(self.anomalies_of("a put >1 0 150", "b get 0> 200 201"), {"unexplained": 1})
+        self.assertEqual(self.anomalies_of("a put >1 0 150 unknown", "b get 0> 200 201", "b get 1> 300 301"), {})
+        self.assertEqual(self.anomalies_of("a put >1 0 150 failed", "b get 1> 200 201"), {"unexplained": 1})
+
+    def test_undone(self) -> None:
+        """a put or remove that an update of its commit undoes is a known limit only if it has given up"""
+        for write in ("a put >1 0 150", "a remove > 0 150"):
+            rest = ("b swap 0>2 20 170", "c get 2> 400 401")
+            self.assertEqual(self.anomalies_of(write, *rest), {"unexplained": 1})
+            self.assertEqual(self.anomalies_of(write + " gave_up", *rest), {"gave_up": 1})
+
+    def test_comparison(self) -> None:
+        """an outdated comparison is a known limit only beside a write of another program"""
+        self.assertEqual(self.anomalies_of("a swap 0>1 0 150", "b swap 0>2 100 300", "c get 2> 400 401"), {"one_version": 1})
+        self.assertEqual(self.anomalies_of("a put >1 0 150", "b swap 0>2 100 300", "c get 2> 400 401"), {"later_commit": 1})
+        self.assertEqual(self.anomalies_of("a swap 0>1 0 150", "a swap 0>2 100 300"), {"unexplained": 1})
+        self.assertEqual(self.anomalies_of("a swap 0>1 0 150", "b swap 0>2 200 300"), {"unexplained": 1})
+
+
+if __name__ == "__main__":
+    main()

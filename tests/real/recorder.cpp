@@ -1,0 +1,153 @@
+// Reads and writes a few keys from several threads, and prints each operation with its times as a line of JSON, for
+// checker/. Every value is written by one operation only, so a read shows which write it has seen.
+//
+//   recorder NAME URL plain|url confirm|never SECONDS KEYS WRITERS KIND...
+//
+// `plain` has the defaults of `ClientOptions` where a URL has others. A writer chooses among the KINDs: put,
+// remove, update and conditional. Without writers, each KIND (get too) is done once for each key.
+#include <atomic>
+#include <chrono>
+#include <iostream>
+#include <mutex>
+#include <optional>
+#include <random>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <norikv/blocking.hpp>
+#include <norikv/url.hpp>
+
+namespace {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;  // the same in all processes of a machine
+using Found = std::optional<norikv::Entry>;
+
+/// An empty value stands for a missing key.
+struct Record {
+  std::string kind;  ///< get, put, remove or swap, which stores `value` if the key holds `seen`.
+  std::string key;
+  std::string seen{}, value{};
+  Clock::time_point call = Clock::now();
+  Clock::time_point decided = call;  ///< When a swap had read `seen`.
+  bool gave_up = false;              ///< Some write of this client gave up its repetitions during the call.
+};
+
+class Recorder {
+ public:
+  Recorder(std::string name, norikv::blocking::Client client) : name_(std::move(name)), client_(std::move(client)) {}
+
+  void run(const std::string& kind, const std::string& key) {
+    if (kind == "get") get(key);
+    if (kind == "put" || kind == "remove") write(kind, key);
+    if (kind == "update") update(key);
+    if (kind == "conditional") put_conditionally(key);
+  }
+
+  void print_counts() const {
+    const norikv::Stats stats = client_.client().stats();
+    std::cerr << stats.replaced_writes_repeated << ' ' << stats.replaced_writes_given_up << '\n';
+  }
+
+ private:
+  Found get(const std::string& key) {
+    Record record{"get", key};
+    const norikv::Result<Found> found = client_.get(key);
+    if (found && *found) record.seen = (*found)->value;
+    print(record, found);
+    return found.value_or(std::nullopt);
+  }
+
+  void write(const std::string& kind, const std::string& key) {
+    Record record{kind, key};
+    const std::uint64_t before = given_up();
+    const auto finish = [&](const auto& result) {
+      record.gave_up = given_up() > before;
+      print(record, result);
+    };
+    if (kind == "remove") return finish(client_.remove(key));
+    record.value = new_value();
+    finish(client_.put(key, record.value));
+  }
+
+  /// A missing key is left alone, because the protocol has no condition for it.
+  void update(const std::string& key) {
+    Record record{"get", key};
+    const auto updated = client_.update(key, [&](const Found& entry) {
+      if (entry) record = {"swap", key, entry->value, new_value(), record.call, Clock::now()};
+      if (!entry) record = {"get", key, "", "", record.call};
+      return entry ? norikv::Change::store(record.value) : norikv::Change::keep();
+    });
+    print(record, updated);
+  }
+
+  void put_conditionally(const std::string& key) {
+    const Found entry = get(key);
+    if (!entry) return;
+    const Record record{"swap", key, entry->value, new_value()};
+    print(record, client_.put(key, record.value, {.precondition = norikv::at(entry->version)}));
+  }
+
+  std::string new_value() { return name_ + std::to_string(++values_); }
+  [[nodiscard]] std::uint64_t given_up() const { return client_.client().stats().replaced_writes_given_up; }
+
+  template <class Result>
+  void print(const Record& record, const Result& result) {
+    const auto number = [](Clock::time_point time) { return time.time_since_epoch() / 1ns; };
+    const Clock::time_point end = Clock::now();
+    const char* const verdict = result ? "ok" : result.error().maybe_applied ? "unknown" : "failed";
+    const std::lock_guard lock(output_);
+    std::cout << R"({"program":")" << name_ << R"(","kind":")" << record.kind << R"(","key":")" << record.key
+              << R"(","seen":")" << record.seen << R"(","value":")" << record.value << R"(","verdict":")" << verdict
+              << R"(","call":)" << number(record.call) << R"(,"decided":)" << number(record.decided) << R"(,"return":)"
+              << number(end) << R"(,"gave_up":)" << std::boolalpha << record.gave_up << "}\n";
+  }
+
+  std::string name_;
+  norikv::blocking::Client client_;
+  std::atomic<int> values_{0};
+  std::mutex output_;
+};
+
+std::string key_of(std::size_t number) { return "key" + std::to_string(number); }
+
+/// The pauses are random, so that calls fall on all moments of the server's commit interval.
+void work(Recorder& recorder, const std::vector<std::string>& kinds, std::size_t keys, Clock::time_point end,
+          std::chrono::microseconds longest_pause) {
+  std::mt19937 random{std::random_device{}()};
+  while (Clock::now() < end) {
+    recorder.run(kinds[random() % kinds.size()], key_of(random() % keys));
+    std::this_thread::sleep_for(std::chrono::microseconds{random() % longest_pause.count()});
+  }
+}
+
+}  // namespace
+
+int main(int count, char** arguments) {
+  const std::vector<std::string> words(arguments + 1, arguments + count);
+  if (words.size() < 8) return 2;
+  norikv::Result<norikv::ClientOptions> options = norikv::options_from_url(words[1]);
+  if (!options) return std::cerr << options.error().describe() << '\n', 2;
+  if (words[2] == "plain") {
+    options->writes = {};
+    options->shard_count = norikv::ClientOptions{}.shard_count;
+  }
+  if (words[3] == "never") options->writes.confirm = norikv::Confirm::never;
+  auto client = norikv::blocking::Client::create(*options);
+  if (!client) return std::cerr << client.error().describe() << '\n', 2;
+
+  Recorder recorder{words[0], std::move(*client)};
+  const Clock::time_point end = Clock::now() + std::chrono::seconds{std::stoi(words[4])};
+  const std::size_t keys = std::stoul(words[5]), writers = std::stoul(words[6]);
+  const std::vector<std::string> kinds(words.begin() + 7, words.end());
+  for (std::size_t key = 0; key < keys && writers == 0; ++key) {
+    for (const std::string& kind : kinds) recorder.run(kind, key_of(key));
+  }
+  std::vector<std::thread> threads(writers);
+  for (std::thread& thread : threads) thread = std::thread([&] { work(recorder, kinds, keys, end, 100ms); });
+  work(recorder, {"get"}, keys, end, 20ms);
+  for (std::thread& thread : threads) thread.join();
+  recorder.print_counts();
+}
