@@ -20,6 +20,7 @@ from pathlib import Path
 
 import chart
 import scale
+import ycsb
 from harness import MIB, Workload, median, number, run, servers
 
 BASELINE = "raw-callback-stub"
@@ -281,12 +282,17 @@ def main(words):
             compared[workload] = found
         if len(compared) > 1:
             show_summary(compared)
-        if options.depth or not (options.quick or options.open_loop or options.rate or options.scale or options.op or options.in_flight or options.value_bytes):
+        everything = not (options.quick or options.open_loop or options.rate or options.scale or options.op or options.in_flight or options.value_bytes)
+        if options.depth or everything:
             found = bench.depth()
             rows += found
             show_depth(found)
     if options.json:
         options.json.write_text(json.dumps(rows, indent=1) + "\n", encoding="utf-8")
+    if everything and not options.depth:
+        if os.environ.get("NORIKV_SERVER"):
+            return ycsb.main([str(options.build)])
+        print("\nskipped: YCSB needs the real server, whose program NORIKV_SERVER names")
     return 0
 
 

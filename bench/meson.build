@@ -15,10 +15,11 @@ endif
 # `./dev bench --scale` measures both internals and the whole client.
 bench_programs += executable('scale', files('allocations.cpp', 'scale.cpp'), build_by_default: false,
   dependencies: [norikv_client_dep, proto_dep, uv_dep, threads_dep])
-# Bulk and combined writes on the real server, which NORIKV_SERVER names.
+# Bulk and combined writes, and YCSB, on the real server, which NORIKV_SERVER names.
 if testing_enabled
   bench_programs += executable('many_writes', 'many_writes.cpp', build_by_default: false,
     dependencies: [norikv_testing_package_dep, threads_dep])
+  bench_programs += executable('ycsb', 'ycsb.cpp', build_by_default: false, dependencies: norikv_testing_package_dep)
 endif
 alias_target('bench', bench_programs)
 
