@@ -7,9 +7,7 @@
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  norikv::ClientOptions options = cluster->client_options();
-  options.writes.combine = true;
-  auto client = norikv::blocking::Client::create(options);
+  auto client = norikv::blocking::Client::from_url(cluster->url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   // The client pulls entries as it needs them. A vector or a map works too.
@@ -23,7 +21,7 @@ int main() {
     std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
   if (result.stopped) return std::cerr << result.stopped->describe() << '\n', 1;
 
-  // With `combine`, these updates need a few commits instead of a thousand.
+  // The client combines these updates, so they need a few commits instead of a thousand.
   const auto increment = [](const std::optional<norikv::Entry>& entry) {
     return norikv::Change::store(std::to_string(entry ? std::stoi(entry->value) + 1 : 1));
   };
