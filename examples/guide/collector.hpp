@@ -28,7 +28,7 @@ class Collector {
   }
 
   /// Finishes the pending writes, then closes the client.
-  void stop() { client_.close({.grace = std::chrono::seconds{10}}); }
+  void stop() { client_.close({.grace = std::chrono::seconds{10}}, {}); }
 
  private:
   norikv::Client client_;
