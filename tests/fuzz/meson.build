@@ -7,7 +7,7 @@ fuzz_targets = {
   'reply': [norikv_wire_dep, proto_dep],
   'request': [norikv_wire_dep, proto_dep],
   'status': norikv_core_dep,
-  'token_file': [norikv_public_dep, fmt_dep],
+  'token_file': norikv_util_dep,
   'trace_context': norikv_util_dep,
   'url': norikv_util_dep,
   'view': [norikv_wire_dep, proto_dep],
@@ -17,7 +17,7 @@ if h2_enabled
 endif
 
 # Only the command's parsers, which need neither CLI11 nor the test cluster.
-fuzz_sources = {'command_line': files('../../src/cli/arguments/parse.cpp'), 'token_file': files('../../src/cli/arguments/parse.cpp')}
+fuzz_sources = {'command_line': files('../../src/cli/arguments/parse.cpp')}
 fuzz_sources += {'url': url_parser_sources}
 
 # Runs a target without libFuzzer.

@@ -1,13 +1,14 @@
 #include <algorithm>
 #include <string>
 
-#include "cli/arguments/parse.hpp"
 #include "fuzz/property.hpp"
+#include "url/token_lines.hpp"
 
 // Token files: a token is one trimmed, printable line of the file, and an error reveals at most one character.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace norikv::cli;
   using norikv::fuzz::require;
+  using norikv::url::parse_token_lines;
+  using norikv::util::trimmed;
   const std::string_view text = norikv::fuzz::text_of(data, size);
   require(trimmed(trimmed(text)) == trimmed(text));
   const auto lines = parse_token_lines(text);

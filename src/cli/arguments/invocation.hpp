@@ -27,6 +27,7 @@ struct Target {
   /// A token, or the file that holds one, which is read whenever a token is needed.
   std::string token{};
   std::string token_file{};
+  TokenSource tokens_of_file{};  ///< Set by `with_reusable_token`.
   bool token_in_plaintext = false;
   bool find_shards = false;  ///< --shards auto: `shards` is replaced before the command runs.
   /// The options of the URL, or the library's defaults. The fields above override theirs.

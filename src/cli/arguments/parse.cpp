@@ -11,19 +11,10 @@
 
 #include <fmt/format.h>
 
+#include "util/duration_text.hpp"
+
 namespace norikv::cli {
 namespace {
-
-struct Unit {
-  std::string_view name;
-  Duration length;
-};
-
-constexpr std::array<Unit, 5> units{{{"d", std::chrono::hours{24}},
-                                     {"h", std::chrono::hours{1}},
-                                     {"m", std::chrono::minutes{1}},
-                                     {"s", std::chrono::seconds{1}},
-                                     {"ms", std::chrono::milliseconds{1}}}};
 
 constexpr std::string_view node_separators = ",; \t\r\n\v\f";
 
@@ -57,20 +48,9 @@ Parsed<Choice> parse_choice(std::string_view text, std::string_view what, const 
 }  // namespace
 
 Parsed<Duration> parse_duration(std::string_view text) {
-  const auto wrong = [text](std::string_view why) {
-    return tl::unexpected(
-        fmt::format("{} {}: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d", in_quotes(text), why));
-  };
-  const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  const auto unit = std::find_if(units.begin(), units.end(),
-                                 [&](const Unit& candidate) { return candidate.name == text.substr(digits); });
-  if (digits == 0) return wrong("is not a duration");
-  if (digits == text.size()) return wrong("has no unit");
-  if (unit == units.end()) return wrong("is not a duration");
-  const auto count = parse_digits<std::int64_t>(text.substr(0, digits));
-  if (!count || *count > max_duration / unit->length) return wrong("is longer than ten years");
-  if (*count == 0) return wrong("must be greater than zero");
-  return *count * unit->length;
+  return util::parse_duration(text).map_error([text](std::string_view why) {
+    return fmt::format("{} {}: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d", in_quotes(text), why);
+  });
 }
 
 Parsed<Version> parse_version(std::string_view text) {
@@ -130,14 +110,6 @@ Parsed<std::string> parse_token(std::string_view text) {
   return std::string{token};
 }
 
-Parsed<TokenLines> parse_token_lines(std::string_view text) {
-  const std::string_view lines = trimmed(text);
-  const std::size_t end = std::min(lines.find_first_of("\r\n"), lines.size());
-  return parse_token(lines.substr(0, end)).map([&](std::string token) {
-    return TokenLines{std::move(token), end < lines.size()};
-  });
-}
-
 std::vector<std::string> split_nodes(std::string_view list) {
   std::vector<std::string> nodes;
   const auto skip = [&list](std::string_view letters) {
@@ -156,7 +128,7 @@ std::vector<std::string> split_nodes(std::string_view list) {
 std::string to_text(Version version) { return fmt::format("{}:{}", version.term, version.index); }
 
 std::string to_text(Duration duration) {
-  for (const Unit& unit : units) {
+  for (const util::TimeUnit& unit : util::time_units) {
     if (duration % unit.length == Duration{0}) return fmt::format("{}{}", duration / unit.length, unit.name);
   }
   return fmt::format("{}ms", std::chrono::ceil<std::chrono::milliseconds>(duration).count());

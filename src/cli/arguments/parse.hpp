@@ -42,13 +42,6 @@ using util::trimmed;
 /// Returns the trimmed text if it is a valid token. An error names the invalid character, never the token.
 [[nodiscard]] Parsed<std::string> parse_token(std::string_view text);
 
-/// The content of a token file.
-struct TokenLines {
-  std::string token;  ///< The first line that is not blank.
-  bool has_more = false;
-};
-[[nodiscard]] Parsed<TokenLines> parse_token_lines(std::string_view text);
-
 /// Splits a list such as "a:1, b:2" at commas, semicolons and white space. A path after "unix:" may contain spaces and
 /// semicolons. The client validates the addresses.
 [[nodiscard]] std::vector<std::string> split_nodes(std::string_view list);

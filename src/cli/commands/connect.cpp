@@ -16,27 +16,13 @@ TokenSource always(std::string token) {
   return [token = std::move(token)](TokenReason, const TokenReply& reply) { reply.succeed({token}); };
 }
 
-/// Reads the file whenever a token is needed, so that a renewed one is used at once.
-TokenSource from_file(std::string path) {
-  return [path = std::move(path), last = std::string{}](TokenReason why, const TokenReply& reply) mutable {
-    Outcome<TokenFile> read = read_token_file(path, Duration{0});
-    if (!read) return reply.fail(read.error().message);
-    if (why == TokenReason::refused && read->has_more_lines && read->token == last) {
-      return reply.fail(fmt::format("--token-file: the server refused the first line of {}, and a token is one line",
-                                    in_quotes(path)));
-    }
-    last = read->token;
-    reply.succeed({std::move(read->token)});
-  };
-}
-
 ClientOptions options_for(const Target& target, ClientOptions options) {
   options.nodes = target.nodes;
   options.total_shards = target.shards;
   options.timeout = target.timeout;
   options.tls = target.tls;
   if (!target.token.empty()) options.tokens.source = always(target.token);
-  if (!target.token_file.empty()) options.tokens.source = from_file(target.token_file);
+  if (target.tokens_of_file) options.tokens.source = target.tokens_of_file;
   options.tokens.allow_plaintext = target.token_in_plaintext;
   return options;
 }
@@ -60,12 +46,10 @@ ClientOptions options_for_writes(const Target& target, bool allow_large) {
 }
 
 Outcome<Target> with_reusable_token(Target target) {
-  if (target.token_file.empty()) return target;
-  Outcome<TokenFile> read = read_token_file(target.token_file, target.timeout);
-  if (!read) return tl::unexpected(std::move(read.error()));
-  if (read->is_regular) return target;
-  target.token_file.clear();
-  target.token = std::move(read->token);
+  if (target.token_file.empty() || target.tokens_of_file) return target;
+  Outcome<TokenSource> source = read_token_file(target.token_file, target.timeout);
+  if (!source) return tl::unexpected(std::move(source.error()));
+  target.tokens_of_file = std::move(*source);
   return target;
 }
 

@@ -10,8 +10,8 @@ namespace norikv::cli {
 /// `Target::base`. `allow_large` raises the entry size to the maximum that any server accepts.
 [[nodiscard]] ClientOptions options_for_writes(const Target& target, bool allow_large);
 
-/// Checks the token file. If it can be read only once (a pipe), stores the token in the target instead, so that several
-/// clients can use it. Fails if the token is unreadable or invalid.
+/// Reads the token file, unless that has been done. The clients of the returned target share the result, because a pipe
+/// can be read only once. Fails if the token is unreadable or invalid.
 [[nodiscard]] Outcome<Target> with_reusable_token(Target target);
 
 /// Finds the number of shards, if the target asks for that.

@@ -49,6 +49,16 @@ Failure failure_of(const std::string& path, Duration time_limit = 1s) {
   return read.error();
 }
 
+/// The token that a source gives, or its message.
+std::string answer_of(const TokenSource& source, TokenReason reason = TokenReason::first) {
+  std::promise<std::string> promise;
+  std::future<std::string> answer = promise.get_future();
+  source(reason, TokenReply{[promise = std::move(promise)](const tl::expected<Token, std::string>& token) mutable {
+           promise.set_value(token ? token->text : token.error());
+         }});
+  return answer.get();
+}
+
 }  // namespace
 
 TEST_CASE("a token is the first line of its file that is not blank, without white space around it") {
@@ -59,13 +69,23 @@ TEST_CASE("a token is the first line of its file that is not blank, without whit
     file.write(text);
     const auto read = read_token_file(file.path, 1s);
     REQUIRE(read);
-    CHECK(read->token == "sesame");
-    CHECK(read->is_regular);
-    CHECK_FALSE(read->has_more_lines);
+    CHECK(answer_of(*read) == "sesame");
+    CHECK(answer_of(*read, TokenReason::refused) == "sesame");
   }
   file.write("open sesame\nand more\n");
-  CHECK(read_token_file(file.path, 1s)->token == "open sesame");
-  CHECK(read_token_file(file.path, 1s)->has_more_lines);
+  const TokenSource source = read_token_file(file.path, 1s).value();
+  CHECK(answer_of(source) == "open sesame");
+  CHECK(answer_of(source, TokenReason::refused).find("a token is one line") != std::string::npos);
+}
+
+TEST_CASE("a regular file is read again for each token") {
+  const Scratch file;
+  file.write("old");
+  const TokenSource source = read_token_file(file.path, 1s).value();
+  file.write("new");
+  CHECK(answer_of(source) == "new");
+  REQUIRE(::unlink(file.path.c_str()) == 0);
+  CHECK(answer_of(source).find("No such file") != std::string::npos);
 }
 
 TEST_CASE("the error for a file without a valid token names the file and the reason, but not the content") {
@@ -89,7 +109,7 @@ TEST_CASE("the error for an unreadable file gives the reason") {
   CHECK(failure_of("/dev/zero").exit_code == ExitCode::usage);
 }
 
-TEST_CASE("a pipe is read up to its first line, and is not reported as a regular file") {
+TEST_CASE("a pipe is read up to its first line, and only once") {
   const Scratch pipe;
   REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
   std::promise<void> done;
@@ -103,8 +123,8 @@ TEST_CASE("a pipe is read up to its first line, and is not reported as a regular
   done.set_value();
   writer.join();
   REQUIRE(read);
-  CHECK(read->token == "sesame");
-  CHECK_FALSE(read->is_regular);
+  CHECK(answer_of(*read) == "sesame");
+  CHECK(answer_of(*read, TokenReason::refused) == "sesame");
 }
 
 TEST_CASE("reading a pipe without a writer times out") {
@@ -112,7 +132,7 @@ TEST_CASE("reading a pipe without a writer times out") {
   REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
   const Failure failure = failure_of(pipe.path, 20ms);
   CHECK(failure.exit_code == ExitCode::unreachable);
-  CHECK(failure.message.find("within 20ms") != std::string::npos);
+  CHECK(failure.message.find("within 20 ms") != std::string::npos);
 }
 
 }  // namespace norikv::token_file_test
