@@ -55,7 +55,7 @@ void Session::on_write_answer(Operation& op, const CallRecord& call, Success&& a
   confirmer_.on_read(call, now);
   auto& found = std::get<std::optional<Entry>>(answer);
   if (op.stage() == Stage::first_read) return execute(op, op.write.on_first_read(context, std::move(found)), now);
-  execute(op, op.write.on_read_back(context, call, found), now);
+  execute(op, op.write.on_read_back(context, call, found, streams_.stream_to(call.node)), now);
 }
 
 void Session::on_decided(Decide decided, Result<Change> change, std::string_view idempotency_key, TimePoint now) {

@@ -13,6 +13,41 @@ constexpr Duration loop_check_interval = std::chrono::milliseconds{25};
 // better chance, and its writes would time out.
 constexpr std::uint32_t most_commits_for_a_group = 3;
 
+wire::Stored stored_by(const Request& request) {
+  return request.method == wire::Method::remove ? wire::Stored{} : wire::stored_by(*request.payload);
+}
+
+/// All but the time to live and the typical latency.
+WriteFacts facts_of(const Request& request, const WriteHistory& history) {
+  const Acknowledgement acknowledged = history.acknowledged.value_or(Acknowledgement{});
+  WriteFacts write;
+  write.answered = history.acknowledged.has_value();
+  write.removes = request.method == wire::Method::remove;
+  write.conditional = request.has_condition();
+  write.has_user_key = request.user_idempotency_key;
+  write.interrupted = acknowledged.interrupted;
+  write.leader_changed = acknowledged.leader_changed;
+  write.version = acknowledged.version;
+  write.before = history.before;
+  if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
+  write.sent = history.sent;
+  write.at = acknowledged.at;
+  write.round_trip = acknowledged.round_trip;
+  // A server that loses no writes may commit at once, so other clients may already have used the value.
+  write.may_be_built_on = history.unknown_outcome || !server::may_lose_writes(acknowledged.version);
+  return write;
+}
+
+/// Stands in for a skipped first read: an entry that is older than the write counts as unchanged, any other as new.
+/// None if a restart may have changed the offset, unless the entry is exactly what the write has stored.
+std::optional<Before> inferred_before(const IndexOffset& known, Version acknowledged, const std::optional<Entry>& found,
+                                      bool own, std::optional<WatchId> stream) {
+  if (!found) return Before{};
+  const std::int64_t offset = offset_between(acknowledged, found->version);
+  if (stream != known.stream && !(own && offset == known.value)) return std::nullopt;
+  return offset < known.value ? before_of(found) : Before{};
+}
+
 }  // namespace
 
 bool Confirmer::trusts(std::optional<std::size_t> leader) const {
@@ -33,6 +68,11 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
   if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))
     contention = std::max(contention, 2U);
   return contention == 0 || is_reliable(leader) ? 0 : contention;
+}
+
+std::optional<IndexOffset> Confirmer::offset_for(const Request& request, TimePoint now) const {
+  const std::optional<IndexOffset> known = request.may_apply_twice ? offsets_.known(request.shard, now) : std::nullopt;
+  return known && stored_by(request).ttl_ms == 0 ? known : std::nullopt;
 }
 
 // --- the requests of a write ---
@@ -83,31 +123,22 @@ bool Confirmer::detect_stall(const CallRecord& read, TimePoint now) {
 }
 
 Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& history,
-                                    const std::optional<Entry>& found, TimePoint now) {
+                                    const std::optional<Entry>& found, TimePoint now, std::optional<WatchId> stream) {
   const Acknowledgement acknowledged = history.acknowledged.value_or(Acknowledgement{});
-  WriteFacts write;
-  write.answered = history.acknowledged.has_value();
-  write.removes = request.method == wire::Method::remove;
-  write.conditional = request.has_condition();
-  write.has_user_key = request.user_idempotency_key;
-  write.interrupted = acknowledged.interrupted;
-  write.leader_changed = acknowledged.leader_changed;
-  write.version = acknowledged.version;
-  write.before = history.before;
-  if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
-  write.sent = history.sent;
-  write.at = acknowledged.at;
-  write.typical_latency = typical_latency_.value_or(server::commit_interval);
-  write.round_trip = acknowledged.round_trip;
-  // A server that loses no writes may commit at once, so other clients may already have used the value.
-  write.may_be_built_on = history.unknown_outcome || !server::may_lose_writes(acknowledged.version);
-  const wire::Stored stored = write.removes ? wire::Stored{} : wire::stored_by(*request.payload);
+  const wire::Stored stored = stored_by(request);
+  WriteFacts write = facts_of(request, history);
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
+  write.typical_latency = typical_latency_.value_or(server::commit_interval);
   bool own = !write.removes && found && found->value == stored.value;
-  // Only a conditional write needs to know who stored equal bytes. `EntryOwners` must not learn from an entry that may
+  if (history.offset) {
+    write.before = inferred_before(*history.offset, write.version, found, own, stream);
+    if (!write.before) return {Fate::unknown};
+  }
+  // Only a conditional write needs to know who stored equal bytes. Nothing must be learned from an entry that may
   // predate this attempt: the first read's, or any after an unknown outcome or under a user's idempotency key.
   const bool is_new = own && write.before && write.before->version != found->version;
-  if (is_new && write.conditional && !write.has_user_key && !history.unknown_outcome && !write.leader_changed) {
+  const bool is_evidence = is_new && !write.has_user_key && !history.unknown_outcome && !write.leader_changed;
+  if (is_evidence && write.conditional) {
     const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
@@ -125,6 +156,8 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   if (finding.fate == Fate::kept && own && write.answered) {
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
+    if (is_evidence && acknowledged.stream && server::may_lose_writes(write.version))
+      offsets_.learn(request.shard, {offset_between(write.version, found->version), *acknowledged.stream}, write.at);
   }
   return finding;
 }

@@ -12,6 +12,7 @@
 #include "core/writes/collision_detector.hpp"
 #include "core/writes/entry_owners.hpp"
 #include "core/writes/fate.hpp"
+#include "core/writes/index_offsets.hpp"
 
 namespace norikv::core {
 
@@ -29,6 +30,7 @@ struct Acknowledgement {
 /// What the requests of one write have shown.
 struct WriteHistory {
   std::optional<Before> before;                 ///< What the first read found.
+  std::optional<IndexOffset> offset;            ///< It stands in for the first read, which was skipped.
   TimePoint sent{};                             ///< Of the last write request.
   std::optional<Verdict> unknown_outcome;       ///< The last failure of an attempt that may have been applied.
   std::optional<Acknowledgement> acknowledged;  ///< Until a read-back disproves it.
@@ -45,7 +47,10 @@ class Confirmer {
 
   void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
-  void on_leader_change(std::uint32_t shard) { owners_.forget(shard); }
+  void on_leader_change(std::uint32_t shard) {
+    owners_.forget(shard);
+    offsets_.forget(shard);
+  }
 
   /// Whether writes to this leader, which may be unknown, need no confirmation.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
@@ -53,6 +58,10 @@ class Confirmer {
   /// window from its past conflicts.
   [[nodiscard]] std::uint32_t commits_to_spread(const Request& request, std::optional<std::size_t> leader,
                                                 std::uint32_t contention, TimePoint now) const;
+
+  /// The offset with which the write can do without its first read, if any. It must be repeatable, because its outcome
+  /// is unknown if the offset turns out to be outdated. An entry with a time to live can uncover one of any age.
+  [[nodiscard]] std::optional<IndexOffset> offset_for(const Request& request, TimePoint now) const;
 
   // The requests of a write.
   /// A write was sent that will be read back.
@@ -79,8 +88,9 @@ class Confirmer {
     Version version{};               ///< For the user, if the write has succeeded.
     bool was_never_visible = false;  ///< With `Fate::replaced`.
   };
+  /// `stream`: the topology stream to the node that has answered the read-back.
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
-                              TimePoint now);
+                              TimePoint now, std::optional<WatchId> stream = {});
   /// Counts an acknowledged write that its read-back does not show. Returns how many writes of the shard were lost in a
   /// row, and warns if they are many. Writes that overlap count once, because they may have collided.
   [[nodiscard]] std::uint32_t count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now);
@@ -113,6 +123,7 @@ class Confirmer {
   Environment& env_;
   std::vector<Node> nodes_;
   EntryOwners owners_;
+  IndexOffsets offsets_;
   CollisionDetector collisions_;
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed

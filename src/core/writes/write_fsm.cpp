@@ -18,14 +18,17 @@ step::Fail abort_with(Ending ending) { return {verdict_of(ErrorCode::aborted), e
 // --- 1. start ---
 
 WriteStep WriteFsm::start(const WriteContext& context) {
-  has_place_ = true;
+  const bool starts_over = std::exchange(has_place_, true);
   // The server acknowledges a write before it applies it, and a snapshot discards unapplied writes.
   const Duration settle = context.env.options.writes.lane_settle;
   if (request_.method == wire::Method::snapshot_shard && settle > Duration{0}) return step::Send{context.now + settle};
 
   // A put with an expected version needs no first read: the server compares it.
   const bool needs_before = is_of_key(request_.method) && !request_.expected && !unreadable_ && !trusts_leader(context);
-  enter(request_.conditional || needs_before ? Stage::first_read : Stage::request);
+  // A write that starts over reads first, so that a wrong offset can't make it lose again, and is corrected.
+  history_.offset.reset();
+  const bool skips = needs_before && !starts_over && try_skip_first_read(context);
+  enter(request_.conditional || (needs_before && !skips) ? Stage::first_read : Stage::request);
 
   // If other clients compete with the write, it picks one of the next commits at random.
   const std::uint32_t commits =
@@ -35,6 +38,13 @@ WriteStep WriteFsm::start(const WriteContext& context) {
   const auto skipped = static_cast<int>(context.env.random.below(commits));
   return step::Send{context.now + skipped * server::commit_interval +
                     context.env.random.jitter(server::contention_jitter)};
+}
+
+/// With a wrong number of shards, the keys of one shard of the client have the offsets of several of the server.
+bool WriteFsm::try_skip_first_read(const WriteContext& context) {
+  history_.offset = context.confirmer.offset_for(request_, context.now);
+  if (history_.offset && context.cluster.has_wrong_shard_count()) history_.offset.reset();
+  return history_.offset.has_value();
 }
 
 // --- 2. the first read, and the function of an update ---
@@ -74,6 +84,9 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   // That can't be predicted for a write whose timeout does not run while a slow link carries it.
   const bool has_waited = !request_.clock_stopped && left < context.now - request_.submitted;
   if (has_waited && !may_be_applied() && context.pipeline.is_too_late(lane, left)) return {request_.deadline};
+
+  // The offset may have become uncertain while the write waited.
+  if (history_.offset && !try_skip_first_read(context)) return enter(Stage::first_read);
 
   // The write requests of a shard are sent an interval apart. A write that has spent its interval on reading the key
   // again (below) does not wait for a second one. If another write was sent meanwhile, the two may collide, which is
@@ -140,8 +153,8 @@ std::optional<step::Fail> WriteFsm::on_leader_change(const WriteContext& context
   return std::nullopt;
 }
 
-WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& call,
-                                 const std::optional<Entry>& found) {
+WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& call, const std::optional<Entry>& found,
+                                 std::optional<WatchId> stream) {
   if (history_.acknowledged) {
     if (call.node != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
   } else if (context.confirmer.detect_stall(call, context.now) || may_still_apply(context.now)) {
@@ -149,7 +162,7 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
     applies_until_ = context.now + context.env.options.writes.lane_settle;
     return step::Send{applies_until_};
   }
-  const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now);
+  const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now, stream);
   // The first read of a new leader can be stale, so an entry from before this write need not be a concurrent one.
   if (finding.fate == Fate::replaced && context.cluster.node_count() > 1 &&
       found->version.index < history_.acknowledged->version.index)
@@ -308,8 +321,8 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node) {
   if (can_give_up()) return give_up(context);
   if (!confirms()) return step::Fail{verdict};
-  // A token may only permit writing, but not one that has just read the key: that denial can be a proxy's error page.
-  const bool has_read = stage_ == Stage::read_back && history_.before;
+  // A token may only permit writing, but not one that has just read a key: that denial can be a proxy's error page.
+  const bool has_read = stage_ == Stage::read_back && (history_.before || history_.offset);
   if (verdict.code == ErrorCode::permission_denied && !has_read) {
     unreadable_ = true;
     context.confirmer.warn_unconfirmed(request_.shard, context.cluster.address(node));

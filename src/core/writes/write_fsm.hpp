@@ -81,7 +81,7 @@ class WriteFsm {
                                     std::optional<WatchId> stream);
   [[nodiscard]] std::optional<step::Fail> on_leader_change(const WriteContext& context);
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
-                                       const std::optional<Entry>& found);
+                                       const std::optional<Entry>& found, std::optional<WatchId> stream = {});
   /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.
   [[nodiscard]] Decision on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
                                     Decision retry);
@@ -122,6 +122,7 @@ class WriteFsm {
   [[nodiscard]] Success give_up(const WriteContext& context) const;
 
   step::Send enter(Stage stage);
+  [[nodiscard]] bool try_skip_first_read(const WriteContext& context);
   [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
   [[nodiscard]] bool may_be_applied() const {
     return history_.unknown_outcome || history_.acknowledged || lost_by_ || repeated_ || repetitions_ > 0;
