@@ -79,6 +79,7 @@ void Host::on_stream_end(core::StreamEnd end) {
     // The status of a cancelled stream is ignored.
     if (end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
     if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
+    policy_.stream_ends(end.id);
     session_.on_stream_end(end, agenda_.now());
   });
 }
@@ -125,7 +126,10 @@ void Host::input(const std::function<void()>& change) {
     if (const auto* retain = std::get_if<core::Retain>(&action))
       policy_.retains(retain->addresses, *session_.cluster());
     if (const auto* given_up = std::get_if<core::CancelCall>(&action)) policy_.given_up(given_up->id);
-    if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) replaced_.insert(replaced->id);
+    if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) {
+      replaced_.insert(replaced->id);
+      policy_.stream_ends(replaced->id);
+    }
     actions_.push_back({std::move(action), operation});
   }
   policy_.believes(*before, *session_.cluster());

@@ -13,7 +13,7 @@ simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.c
   'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp', 'world.cpp',
   'policy/cluster_view.cpp', 'policy/confirmation.cpp', 'policy/errors.cpp', 'policy/first_reads.cpp',
   'policy/openings.cpp', 'policy/policy.cpp', 'policy/queues.cpp', 'policy/replaced_writes.cpp',
-  'policy/retries.cpp', 'policy/routing.cpp',
+  'policy/retries.cpp', 'policy/routing.cpp', 'policy/skipped_reads.cpp',
   'policy/tokens.cpp', include_directories: tests_include, build_by_default: false,
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])

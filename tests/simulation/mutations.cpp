@@ -188,6 +188,19 @@ constexpr Mutation all[] = {
        if (write->confirmation == Confirmation::kept)
          answer.reply.body = encode_get_response(Entry{text_of(read.value), *write->version});
      }},
+    {"without a first read, an older entry counts as newer", "skipped reads",
+     [](Incoming& answer) {
+       const AttemptRecord* const write = answer.operation.written();
+       const AttemptRecord& read = answer.attempt;
+       if (read.stage != Stage::confirm || !read.version || !write->offset || !write->refuted()) return;
+       answer.reply.body = encode_get_response(Entry{text_of(read.value), {0, read.version->index + 1000}});
+     }},
+    {"without a first read, a newer entry counts as older", "skipped reads",
+     [](Incoming& answer) {
+       const AttemptRecord& read = answer.attempt;
+       if (read.stage != Stage::confirm || !read.version || !answer.operation.written()->offset) return;
+       answer.reply.body = encode_get_response(Entry{text_of(read.value), {0, read.version->index - 1}});
+     }},
     {"keys are treated as unreadable", "confirmation",
      [](Incoming& answer) {
        if (answer.attempt.stage == Stage::confirm && answer.attempt.succeeded()) fail(answer.reply, permission_denied);

@@ -50,8 +50,14 @@ bool Policy::needs_confirmation(const OperationRecord& operation, const AttemptR
 Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, const AttemptRecord& write,
                                              const AttemptRecord& read) const {
   const AttemptRecord* const look = operation.look_answered();
-  const std::optional<Version> before = look != nullptr ? look->version : operation.wanted;
-  const bool unchanged = (look != nullptr || operation.wanted) && read.version == before;
+  std::optional<Version> before = look != nullptr ? look->version : operation.wanted;
+  if (write.offset && read.version) {
+    const auto offset = static_cast<std::int64_t>(read.version->index - write.version->index);
+    const bool is_its_entry = read.value == write.value && offset == write.offset->value;
+    if (read.stream != write.offset->stream && !is_its_entry) return Confirmation::unknown;
+    if (offset < write.offset->value) before = read.version;
+  }
+  const bool unchanged = (look != nullptr || operation.wanted || write.offset) && read.version == before;
   const bool gone = read.value == missing;
   const bool unsure = !operation.repeatable && std::ranges::any_of(operation.attempts, [&](const AttemptRecord& other) {
     return &other != &write && other.is_write() && other.ended && !other.meaning.definite;
@@ -79,7 +85,7 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
   const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
   if (is_conditional(operation)) return conclusive && !may_follow ? Confirmation::conflict : Confirmation::unknown;
   if (gone) return conclusive ? not_applied : Confirmation::unknown;
-  if (look == nullptr) return Confirmation::unknown;
+  if (look == nullptr && !write.offset) return Confirmation::unknown;
   // The look may have been stale.
   if (members_.size() > 1 && read.version->index < write.version->index) return Confirmation::unknown;
   // A restarted server may return the old value under another version, or an expired entry.
@@ -87,7 +93,8 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
     return &other > &write && other.ended && !other.succeeded();
   });
   if (conclusive && !may_follow && !expired && !operation.users_key) return Confirmation::replaced;
-  return conclusive || (read.value != look->value && !interrupted) ? Confirmation::kept : Confirmation::unknown;
+  const bool has_old_bytes = look != nullptr && read.value == look->value;
+  return conclusive || (!has_old_bytes && !interrupted) ? Confirmation::kept : Confirmation::unknown;
 }
 
 void Policy::note_leaders(const ClusterView& before, const ClusterView& after) {
@@ -159,6 +166,7 @@ void Policy::confirm(OperationRecord& operation, AttemptRecord& attempt) {
   if (write->confirmation == Confirmation::kept && write->value != missing && write->value == attempt.value) {
     const Duration took = write->arrived - write->started;
     usual_write_ = usual_write_ ? (*usual_write_ * 7 + took) / 8 : took;
+    learn_offset(operation, *write, attempt);
   }
 }
 
@@ -175,7 +183,7 @@ void Policy::check_read(const OperationRecord& operation, Stage stage) const {
   if (operation.looks != Looks::never) return check_look(operation);
   if (operation.is_vector() || operation.wanted || scenario_.options.writes.confirm == Confirm::never)
     fail("confirm", operation, "it reads its key unnecessarily");
-  if (write != nullptr && !operation.starts_over(*write))
+  if (write != nullptr && !operation.starts_over(*write) && !write->offset)
     fail("confirm", operation, "it reads its key behind a write that was not acknowledged");
 }
 
@@ -192,7 +200,7 @@ void Policy::check_sent(const OperationRecord& operation) const {
   const bool reads = std::ranges::any_of(operation.attempts, [&](const auto& each) {
     return (each.stage == Stage::look || each.precedes_repetition) && (earlier == nullptr || &each > earlier);
   });
-  if (confirmed && !operation.wanted && !operation.unreadable() && !reads &&
+  if (confirmed && !operation.wanted && !operation.unreadable() && !reads && !offset_for(operation) &&
       (earlier == nullptr || operation.starts_over(*earlier)))
     fail("confirm", operation, "it writes without having read its key");
   if (earlier != nullptr && earlier->refuted() && operation.looks != Looks::never && look < earlier)

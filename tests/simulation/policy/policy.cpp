@@ -141,6 +141,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
       (belief.source == LeaderSource::view || state.has_led(*state.known_leader(entry.shard), entry.shard));
   attempt.runs_on = entry.runs_on;
   if (is_write) {
+    attempt.offset = offset_for(operation);
     Lane& lane = lanes_[operation.lane()];
     lane.writes.push_back({operation.number, operation.attempts.size()});
     lane.last_sent = agenda_.now();
@@ -199,6 +200,7 @@ void Policy::end_attempt(const OnWire& entry, const core::Reply& reply, std::opt
   AttemptRecord& attempt = entry.operation->attempts[entry.attempt];
   attempt.ended = agenda_.now();
   attempt.answered = agenda_.stamp();
+  attempt.stream = stream_to(attempt.node);
   attempt.arrived = std::max(attempt.started, std::min(agenda_.now(), due.value_or(agenda_.now())));
   attempt.meaning = meaning_of(reply, entry.method);
   // A node can have led without the client's knowledge. It has then waited for the commit before it refused.

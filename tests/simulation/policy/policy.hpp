@@ -49,6 +49,8 @@ class Policy {
   void timers_run(const core::ClusterState& state);
   /// A stream that has had views has ended.
   void stream_lost(std::size_t node);
+  /// Any stream has ended or was cancelled.
+  void stream_ends(core::WatchId id);
   /// Checks the client's cluster view before and after an input. A known leader ends the search for it, and a leader
   /// change must produce a new generation, so that subscribers are notified.
   void believes(const ClusterView& before, const ClusterView& after);
@@ -195,6 +197,16 @@ class Policy {
   void check_repetition(const OperationRecord& operation) const;
   void check_given_up(const OperationRecord& operation, const AttemptRecord& replaced) const;
 
+  // skipped_reads.cpp: checks on writes without a first read
+  struct Offsets {
+    Offset latest{};
+    std::size_t agreeing = 0;
+    TimePoint seen{};
+  };
+  [[nodiscard]] std::optional<core::WatchId> stream_to(std::size_t node) const;
+  void learn_offset(const OperationRecord& operation, const AttemptRecord& write, const AttemptRecord& read);
+  [[nodiscard]] std::optional<Offset> offset_for(const OperationRecord& operation) const;
+
   // tokens.cpp
   struct KnownToken {
     std::string text;
@@ -266,6 +278,8 @@ class Policy {
   std::map<std::uint32_t, std::uint64_t> last_stored_;  // by shard: stamp of a read-back that found a change
   std::set<std::uint32_t> said_to_drop_;                // shards
   std::map<std::size_t, std::uint32_t> silent_;         // by node: consecutive requests without an answer
+  std::map<std::uint32_t, Offsets> offsets_;            // by shard
+  std::map<std::size_t, core::WatchId> open_streams_;   // by node
   std::vector<BudgetStep> budget_steps_;
   std::optional<TimePoint> closes_at_;
   TimePoint last_turn_{};                        // of the client's loop, before this one

@@ -31,6 +31,13 @@ enum class Confirmation : std::uint8_t {
   absent,    ///< It was not answered, and its key is as it was before: it may be repeated.
 };
 
+/// A shard's index of an entry less that of its acknowledgement, and the topology stream during which it was seen.
+struct Offset {
+  std::int64_t value = 0;
+  core::WatchId stream{};
+  friend bool operator==(const Offset&, const Offset&) = default;
+};
+
 /// A request as the client is expected to see it, which can differ from what was observed: for example, a request that
 /// the client no longer waits for has ended here.
 struct AttemptRecord : ObservedRequest {
@@ -45,8 +52,10 @@ struct AttemptRecord : ObservedRequest {
   bool leader_changed = false;  ///< Between its acknowledgement and the read-back.
   bool runs_on = false;         ///< A read that may open its shard. The client abandons it without cancelling it.
   Confirmation confirmation = Confirmation::none;
-  bool others_may_have_it = false;   ///< A write that was read back while there were other nodes.
-  bool precedes_repetition = false;  ///< A read-back that is also the look of a replaced write's repetition.
+  bool others_may_have_it = false;      ///< A write that was read back while there were other nodes.
+  bool precedes_repetition = false;     ///< A read-back that is also the look of a replaced write's repetition.
+  std::optional<Offset> offset;         ///< Of a write that may do without a look.
+  std::optional<core::WatchId> stream;  ///< To its node, when it was answered.
 
   /// Whether it is a write that may have been applied, as far as is known.
   [[nodiscard]] bool outcome_unknown() const {
