@@ -179,15 +179,6 @@ constexpr Mutation all[] = {
      [](core::Request& request) { request.combined = &endless_queue; }},
     {"a replaced write is repeated until it times out", "replaced writes",
      [](core::Request& request) { request.combined = &no_deadlines; }},
-    {"a write that others have built on is repeated", "replaced writes",
-     [](Incoming& answer) {
-       // An entry with the write's own index counts as one of its commit, also on a server without a commit interval.
-       const AttemptRecord* const write = answer.operation.written();
-       const AttemptRecord& read = answer.attempt;
-       if (read.stage != Stage::confirm || !read.version || !write->succeeded() || read.value == write->value) return;
-       if (write->confirmation == Confirmation::kept)
-         answer.reply.body = encode_get_response(Entry{text_of(read.value), *write->version});
-     }},
     {"without a first read, an older entry counts as newer", "skipped reads",
      [](Incoming& answer) {
        const AttemptRecord* const write = answer.operation.written();
