@@ -3,7 +3,9 @@
 //
 // This cluster compares and writes atomically. NoriKV 0.1.0 does not (see docs/server.md): there the client reads its
 // write back, and can't always distinguish it from the same number written by another client. With a writer id in the
-// value ("42 by host-7") every successful increment is counted.
+// value ("42 by host-7") it is rare that two writes on one version both succeed. The counter is created first, because
+// the server has no condition for a missing key. A plain put that resets it can be undone if it gives up
+// (`Client::put`).
 #include <functional>
 #include <iostream>
 #include <string>

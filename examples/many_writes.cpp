@@ -21,9 +21,14 @@ int main() {
     std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
   if (result.stopped) return std::cerr << result.stopped->describe() << '\n', 1;
 
+  // Create a counter before programs share it: two updates of a missing key can both succeed. Rarely, so can two
+  // updates of one version, and an update can undo a put that has given up (see `Client::update`).
+  if (const auto created = client->put("visits", "0"); !created)
+    return std::cerr << created.error().describe() << '\n', 1;
+
   // The client combines these updates, so they need a few commits instead of a thousand.
   const auto increment = [](const std::optional<norikv::Entry>& entry) {
-    return norikv::Change::store(std::to_string(entry ? std::stoi(entry->value) + 1 : 1));
+    return entry ? norikv::Change::store(std::to_string(std::stoi(entry->value) + 1)) : norikv::Change::keep();
   };
   for (int i = 0; i < 1000; ++i) {
     client->client().update("visits", increment, [](const norikv::Result<norikv::Updated>& updated) {

@@ -125,6 +125,9 @@ class Client {
   /// Stores `value` under `key`. Both are copied before the call returns and may hold any bytes. The callback receives
   /// the version once the value has been read back (see `WriteOptions::confirm`). Errors: see ErrorCode;
   /// `Error::maybe_applied` says whether the write may have taken effect.
+  /// A put or remove that another client's write has replaced within its commit is sent again, up to 8 times, because
+  /// that write may be an update of the older value. It gives up and succeeds (`Stats::replaced_writes_given_up`) if it
+  /// or the writes behind it lack the time, if it was read back late, or if it has an idempotency key of your own.
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutOptions options, PutCallback callback);
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutCallback callback);
 
@@ -169,8 +172,11 @@ class Client {
   /// condition that the key is unchanged. On a conflict it starts over, for at most `UpdateOptions::max_rounds` rounds.
   /// One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an unknown
   /// outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result.
-  /// Several clients may update one key. If they store identical bytes concurrently, as plain counters do, NoriKV 0.1.0
-  /// can lose one of the updates: include a writer id in the value.
+  /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
+  /// - Two updates of one version can both succeed, and one is lost. That is rare unless they store identical bytes, as
+  ///   plain counters do: include a writer id in the value.
+  /// - Two updates of a missing key can both succeed, because the server has no such condition: create the key first.
+  /// - An update can undo a put or remove of the same commit that has given up (see `put`).
   /// Errors: as `put`; `precondition_failed` if no round succeeded; `invalid_argument` if `function` returns an invalid
   /// value or TTL.
   NORIKV_EXPORT Operation update(std::string_view key, UpdateOptions options, UpdateFunction function,

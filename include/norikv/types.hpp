@@ -77,13 +77,15 @@ struct Precondition {
 };
 
 /// The write takes effect only if the key exists with this version. NoriKV 0.1.0 does not compare and write atomically:
-/// rarely, two writes on one version both succeed (docs/server.md, "Limits of confirmation").
+/// rarely, two writes on one version both succeed, or this write undoes a put or remove of the same commit that has
+/// given up (`Client::put`; docs/server.md, "Limits of confirmation").
 [[nodiscard]] constexpr Precondition at(Version version) noexcept { return Precondition{version, false}; }
 
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
-/// writes, and reads it again to see whose value is stored. If acknowledgements are trusted (`WriteOptions::confirm` is
-/// `never`, or the server's versions have a term) it does not read again, and overwrites what another client has
-/// written in between.
+/// writes, and reads it again to see whose value is stored. So two clients that create a key at the same moment can
+/// both succeed, and this write can undo a put that has given up (`Client::put`). If acknowledgements are trusted
+/// (`WriteOptions::confirm` is `never`, or the server's versions have a term) it does not read again, and overwrites
+/// what another client has written in between.
 inline constexpr Precondition absent{std::nullopt, true};
 
 /// What `ClientOptions::total_shards` means. Without `ConnectionOptions::watch_topology` the number never changes.
@@ -97,6 +99,7 @@ enum class ShardCount : std::uint8_t {
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
 /// verify that the write was stored. Servers whose versions have a nonzero term do not lose acknowledged writes.
+/// In a series of repeatable writes, as in `put_many`, most do without the first read.
 enum class Confirm : std::uint8_t {
   automatic,  ///< Confirm while acknowledgements carry term 0, as with NoriKV 0.1.0, which loses writes.
   always,     ///< Confirm regardless of the term.
