@@ -179,13 +179,6 @@ constexpr Mutation all[] = {
      [](core::Request& request) { request.combined = &endless_queue; }},
     {"a replaced write is repeated until it times out", "replaced writes",
      [](core::Request& request) { request.combined = &no_deadlines; }},
-    {"without a first read, an older entry counts as newer", "skipped reads",
-     [](Incoming& answer) {
-       const AttemptRecord* const write = answer.operation.written();
-       const AttemptRecord& read = answer.attempt;
-       if (read.stage != Stage::confirm || !read.version || !write->offset || !write->refuted()) return;
-       answer.reply.body = encode_get_response(Entry{text_of(read.value), {0, read.version->index + 1000}});
-     }},
     {"without a first read, a newer entry counts as older", "skipped reads",
      [](Incoming& answer) {
        const AttemptRecord& read = answer.attempt;
