@@ -49,7 +49,8 @@ TEST_CASE("A client from a URL takes a thousand puts in a loop, on the caller's 
     });
   }
   REQUIRE(loop.run_until([&] { return ended == 1000; }, 60s));
-  CHECK(errors == std::set<std::string>{});
+  CAPTURE(errors);
+  CHECK(errors.empty());
   CHECK(cluster.stored("key7") == "507");
 }
 
