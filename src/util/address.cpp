@@ -65,7 +65,7 @@ Parsed parse_address(std::string_view text) {
       return wrong("character " + std::to_string(zero + 1) + " is a zero byte, which is not allowed in a path");
     return Address{Address::Kind::unix_socket, std::string{path}, 0};
   }
-  if (text.find("://") != std::string_view::npos) return wrong("URLs are not supported; write host:port");
+  if (text.find("://") != std::string_view::npos) return wrong("this is a URL, not an address; write host:port");
   if (text.find(',') != std::string_view::npos) return wrong("several nodes in one entry; use one entry per node");
   const auto odd =
       std::ranges::find_if_not(text, [](char c) { return is_in_names(c) || c == ':' || c == '[' || c == ']'; });
