@@ -33,7 +33,7 @@ LAYERS = {
     "src/testing": (["src/util", "src/wire", "src/transport/tls"],
                     ["grpc/", "grpcpp/", "norikv.pb.h", "norikv.grpc.pb.h", "uv.h", "google/protobuf/", "linux/filter.h"]),
     "src/prometheus": ([], ["prometheus/"]),
-    "src/cli": (["src/util"], ["CLI/", "fmt/", "uv.h"]),
+    "src/cli": (["src/util"], ["CLI/", "fmt/", "nlohmann/", "uv.h"]),
 }
 # The only public header that requires a third-party library.
 FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"]}
