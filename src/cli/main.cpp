@@ -22,7 +22,7 @@ std::optional<std::string> variable(const char* name) {
 }
 
 int finish(const Failure& failure, Format format) {
-  // A reader that has closed the pipe needs no message; `status` has written its problems to stdout.
+  // A reader that has closed the pipe needs no message; some commands have already printed their problems.
   if (failure.name != "broken_pipe" && !failure.message.empty())
     write_stderr(format == Format::json ? to_json(failure) : to_line(failure));
   return static_cast<int>(failure.exit_code);

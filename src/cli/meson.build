@@ -1,17 +1,25 @@
 # The command links only to the public libraries, like any application. From src/util it can use only inline code.
 cli11_dep = dependency('CLI11', 'cli11', version: '>=2.1')
+json_dep = dependency('nlohmann_json', version: '>=3.11', include_type: 'system')
 
 # `norikv serve` needs norikv-testing.
 cli_dep = testing_enabled ? norikv_testing_package_dep : norikv_dep
 
+# Reads files of entries, without I/O.
+norikv_cli_input = static_library('norikv_cli_input',
+  files('input/entry_reader.cpp', 'input/fields.cpp', 'input/json_object.cpp', 'input/json_reader.cpp', 'input/row.cpp',
+        'input/table_layout.cpp', 'input/text.cpp'),
+  include_directories: source_include, build_by_default: false, dependencies: [cli_dep, fmt_dep, json_dep])
+
 # The parts that unit tests link to.
 norikv_cli_parts = static_library('norikv_cli_parts',
-  files('arguments/arguments.cpp', 'arguments/options.cpp', 'arguments/parse.cpp', 'arguments/shield.cpp',
+  files('arguments/arguments.cpp', 'arguments/completion.cpp', 'arguments/data_arguments.cpp', 'arguments/man_page.cpp',
+        'arguments/options.cpp', 'arguments/parse.cpp', 'arguments/shield.cpp',
         'arguments/token_file.cpp', 'commands/cluster_status.cpp', 'output/events.cpp', 'output/failure.cpp',
-        'output/json.cpp', 'output/load_report.cpp', 'output/status_report.cpp'),
+        'output/json.cpp', 'output/load_report.cpp', 'output/progress.cpp', 'output/status_report.cpp'),
   include_directories: source_include, build_by_default: false,
-  dependencies: [cli_dep, cli11_dep, fmt_dep])
-norikv_cli_parts_dep = declare_dependency(link_with: norikv_cli_parts, include_directories: source_include,
+  dependencies: [cli_dep, cli11_dep, fmt_dep, json_dep])
+norikv_cli_parts_dep = declare_dependency(link_with: [norikv_cli_input, norikv_cli_parts], include_directories: source_include,
   dependencies: [cli_dep, fmt_dep])
 
 # The rpath lets the command find its libraries under any install prefix.
@@ -20,6 +28,19 @@ origin = host_machine.system() == 'darwin' ? '@loader_path' : '$ORIGIN'
 norikv_command = executable('norikv',
   files('commands/bench_command.cpp', 'commands/connect.cpp', 'commands/data_commands.cpp', 'commands/load.cpp', 'main.cpp', 'commands/node_check.cpp', 'output/output.cpp',
         'commands/shard_command.cpp', 'commands/status_command.cpp', 'commands/stop.cpp', 'commands/watch_command.cpp',
+        'commands/bulk_read.cpp', 'commands/bulk_write.cpp', 'commands/entry_file.cpp', 'commands/import_command.cpp',
+        'commands/many_keys_commands.cpp', 'commands/verify_command.cpp', 'commands/warm_command.cpp', 'commands/work.cpp',
         testing_enabled ? 'commands/serve_command.cpp' : 'commands/no_serve_command.cpp'),
   dependencies: [norikv_cli_parts_dep, threads_dep], install: true,
   install_rpath: fs.is_absolute(libdir) ? libdir : origin / '..' / libdir)
+
+# The command prints these itself, which a cross build can't make it do.
+if meson.can_run_host_binaries()
+  datadir = get_option('datadir')
+  foreach text : [['norikv.1', ['man'], get_option('mandir') / 'man1'],
+                  ['norikv.bash', ['completion', 'bash'], datadir / 'bash-completion' / 'completions'],
+                  ['_norikv', ['completion', 'zsh'], datadir / 'zsh' / 'site-functions'],
+                  ['norikv.fish', ['completion', 'fish'], datadir / 'fish' / 'vendor_completions.d']]
+    custom_target(output: text[0], command: [norikv_command, text[1]], capture: true, install: true, install_dir: text[2])
+  endforeach
+endif

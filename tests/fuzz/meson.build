@@ -3,6 +3,7 @@
 fuzz_targets = {
   'address': norikv_util_dep,
   'command_line': [norikv_public_dep, fmt_dep],
+  'entry_file': [norikv_public_dep, fmt_dep, dependency('nlohmann_json', include_type: 'system')],
   'proxy': norikv_tcp_dep,
   'reply': [norikv_wire_dep, proto_dep],
   'request': [norikv_wire_dep, proto_dep],
@@ -19,6 +20,9 @@ endif
 # Only the command's parsers, which need neither CLI11 nor the test cluster.
 fuzz_sources = {'command_line': files('../../src/cli/arguments/parse.cpp')}
 fuzz_sources += {'url': url_parser_sources}
+fuzz_sources += {'entry_file': files('../../src/cli/arguments/parse.cpp', '../../src/cli/input/entry_reader.cpp',
+  '../../src/cli/input/fields.cpp', '../../src/cli/input/json_object.cpp', '../../src/cli/input/json_reader.cpp',
+  '../../src/cli/input/row.cpp', '../../src/cli/input/table_layout.cpp', '../../src/cli/input/text.cpp')}
 
 # Runs a target without libFuzzer.
 fuzz_replay = static_library('fuzz_replay', 'replay.cpp', build_by_default: false,

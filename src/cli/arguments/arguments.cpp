@@ -11,10 +11,12 @@
 
 #include <norikv/version.hpp>
 
+#include "cli/arguments/description.hpp"
 #include "cli/arguments/help.hpp"
 #include "cli/arguments/options.hpp"
 #include "cli/arguments/parse.hpp"
 #include "cli/arguments/shield.hpp"
+#include "cli/arguments/subcommand.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -22,77 +24,7 @@ namespace {
 /// The limit of testing::Cluster.
 constexpr std::uint32_t most_served_nodes = 64;
 
-using Command = decltype(Invocation::command);
-
-/// One subcommand: its CLI11 definition, and a function that builds the `Command` from the parsed options.
-struct Entry {
-  CLI::App* app;
-  SharedOptions own;
-  std::function<Command(const Settings&)> take;
-};
-
-CLI::App& add_command(CLI::App& program, const char* name, const char* what, const char* more) {
-  CLI::App* const app = program.add_subcommand(name, what);
-  app->footer(more);
-  return *app;
-}
-
-const CLI::Option* add_allow_large(CLI::App& app) {
-  return add_flag(app, "--allow-large",
-                  fmt::format("Allow entries over {} bytes, if the server supports them", LimitOptions{}.entry_bytes));
-}
-
-const CLI::Option* add_repeatable(CLI::App& app) {
-  return add_flag(app, "--repeatable", "Repeat after an unknown outcome; may undo another's newer write");
-}
-
-Entry put_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "put", "Store a value", help::put_more);
-  const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
-  const CLI::Option* value = add_text(app, "VALUE", "", "Up to 1 MiB; - reads stdin")->required();
-  const CLI::Option* large = add_allow_large(app);
-  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live; NoriKV 0.1.0 does not keep it, see below");
-  const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
-  const CLI::Option* token =
-      add_text(app, "--idempotency-key", "K", "Lets the server drop duplicates; never reuse K for another write");
-  const CLI::Option* repeatable = add_repeatable(app);
-  const SharedOptions own = SharedOptions::all(app);
-  return {&app, own, [=](const Settings& settings) -> Command {
-            Put put{settings.target(own), *given(key), given(value), {}, {}, given(token), is_given(large)};
-            if (put.value == "-") put.value.reset();
-            if (const auto text = given(ttl)) put.ttl = checked("--ttl", parse_duration(*text));
-            if (const auto text = given(condition)) put.if_version = checked("--if-version", parse_version(*text));
-            if (put.idempotency_key == "") throw UsageError{"--idempotency-key: must not be empty"};
-            put.repeatable = is_given(repeatable);
-            if (put.repeatable && (put.if_version || put.idempotency_key))
-              throw UsageError{"--repeatable can't be combined with --if-version or --idempotency-key"};
-            return put;
-          }};
-}
-
-Entry get_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "get", "Write a value to stdout", help::get_more);
-  const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
-  const CLI::Option* level = add_text(app, "--consistency", "C", "lease [default], linearizable, stale or bounded");
-  const SharedOptions own = SharedOptions::all(app);
-  return {&app, own, [=](const Settings& settings) -> Command {
-            Get get{settings.target(own), *given(key)};
-            if (const auto text = given(level)) get.consistency = checked("--consistency", parse_consistency(*text));
-            return get;
-          }};
-}
-
-Entry del_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "del", "Remove a key", help::del_more);
-  const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
-  const CLI::Option* repeatable = add_repeatable(app);
-  const SharedOptions own = SharedOptions::all(app);
-  return {&app, own, [=](const Settings& settings) -> Command {
-            return Del{settings.target(own), *given(key), is_given(repeatable)};
-          }};
-}
-
-Entry count_shards_entry(CLI::App& program) {
+Subcommand count_shards_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "count-shards", "Find the server's number of shards", help::count_shards_more);
   SharedOptions own;
   own.add_nodes(app);
@@ -106,7 +38,7 @@ Entry count_shards_entry(CLI::App& program) {
           }};
 }
 
-Entry watch_entry(CLI::App& program) {
+Subcommand watch_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "watch", "Print changes of members, nodes and leaders", help::watch_more);
   SharedOptions own;
   own.add_nodes(app);
@@ -116,7 +48,7 @@ Entry watch_entry(CLI::App& program) {
   return {&app, own, [=](const Settings& settings) -> Command { return Watch{settings.target(own)}; }};
 }
 
-Entry status_entry(CLI::App& program) {
+Subcommand status_entry(CLI::App& program) {
   // A new shard has a leader after 0.4 s, and the next topology view reports it within a second.
   constexpr auto timeout = std::chrono::seconds{2};
   CLI::App& app = add_command(program, "status", "Check whether the cluster is healthy", help::status_more);
@@ -134,12 +66,12 @@ Entry status_entry(CLI::App& program) {
           }};
 }
 
-Entry serve_entry(CLI::App& program) {
+Subcommand serve_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "serve", "Serve a cluster in memory, for tests", help::serve_more);
   const CLI::Option* nodes = add_text(app, "--nodes", "N", "How many nodes [1]");
   const CLI::Option* port =
       add_text(app, "--port", "P", "First of the nodes' consecutive ports [7447]; 0: any free ports");
-  const CLI::Option* profile = add_text(app, "--profile", "NAME", "norikv [default] or replicated");
+  const CLI::Option* profile = add_text(app, "--profile", "norikv|replicated", "How the cluster behaves [norikv]");
   const CLI::Option* delay =
       add_flag(app, "--commit-delay", "Writes take as long, and get lost as often, as on the real server");
   const CLI::Option* vectors = add_flag(app, "--vectors", "Serve the Vector service, which the real server lacks");
@@ -192,12 +124,9 @@ Entry serve_entry(CLI::App& program) {
           }};
 }
 
-Entry shard_entry(CLI::App& program) {
+Subcommand shard_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "shard", "Print the shard of each key; contacts no server", help::shard_more);
-  const CLI::Option* keys = add_text(app, "KEY", "", "Any bytes")
-                                ->required()
-                                ->expected(1, CLI::detail::expected_max_vector_size)
-                                ->allow_extra_args();
+  const CLI::Option* keys = add_keys(app, "Any bytes")->required();
   const CLI::Option* hex = add_flag(app, "--hex", "Keys are given as hex digits");
   SharedOptions own;
   own.add_url(app);
@@ -214,9 +143,9 @@ Entry shard_entry(CLI::App& program) {
           }};
 }
 
-Entry bench_entry(CLI::App& program) {
+Subcommand bench_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "bench", "Measure a cluster's throughput and latency", help::bench_more);
-  const CLI::Option* verb = add_text(app, "--op", "OP", "get [default] or put");
+  const CLI::Option* verb = add_text(app, "--op", "get|put", "The operation [get]");
   const CLI::Option* time = add_text(app, "--time", "TIME", "Duration of the measurement [10s]");
   const CLI::Option* in_flight = add_text(app, "--in-flight", "N", "Concurrent operations [64]");
   const CLI::Option* rate = add_text(app, "--rate", "R", "Start R operations per second (open loop)");
@@ -225,7 +154,7 @@ Entry bench_entry(CLI::App& program) {
   const CLI::Option* keys = add_text(app, "--keys", "N", "How many keys [1000]");
   const CLI::Option* prefix = add_text(app, "--prefix", "TEXT", "Prefix of all keys [norikv-bench/]");
   const CLI::Option* transport =
-      add_text(app, "--transport", "NAME", fmt::format("grpc or h2 [{}]", to_string(default_transport())));
+      add_text(app, "--transport", "grpc|h2", fmt::format("grpc or h2 [{}]", to_string(default_transport())));
   const CLI::Option* writes =
       add_text(app, "--writes-per-shard", "N", "Concurrent writes per shard [256]; 0: no limit");
   const CLI::Option* repeatable = add_repeatable(app);
@@ -260,6 +189,55 @@ Entry bench_entry(CLI::App& program) {
           }};
 }
 
+Subcommand warm_entry(CLI::App& program) {
+  // As long as the client waits for one opening.
+  constexpr auto timeout = std::chrono::seconds{60};
+  CLI::App& app = add_command(program, "warm", "Wait for the server, and open each shard once", help::warm_more);
+  const CLI::Option* many =
+      add_flag(app, "--allow-many", fmt::format("Open more than {} shards", Warm::most_shards_unasked));
+  SharedOptions own;
+  own.add_nodes(app);
+  own.shards = add_text(app, "--shards", "N", "The server's number of shards [NORIKV_SHARDS; auto]");
+  own.add_timeout(app, "How long to wait for the server, and for each shard [60s]");
+  own.add_json(app);
+  own.add_security(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            Warm warm{settings.target(own, timeout), is_given(many)};
+            warm.finds_shards = std::exchange(warm.target.find_shards, false) || !warm.target.shards_are_given;
+            warm.target.base.key_prefix.clear();  // it would move the keys that are read to other shards
+            return warm;
+          }};
+}
+
+CommandDescription description_of(const CLI::App& app) {
+  CommandDescription command{app.get_name(), app.get_description(), app.get_footer()};
+  for (const CLI::Option* option : app.get_options()) {
+    const bool is_flag = option->get_items_expected_max() == 0;
+    command.options.push_back({option->get_name(), is_flag ? "" : option->get_type_name(), option->get_description(),
+                               option->get_required(), option->get_expected_max() > 1});
+  }
+  for (const CLI::App* each : app.get_subcommands([](const CLI::App*) { return true; }))
+    command.commands.push_back(description_of(*each));
+  return command;
+}
+
+Subcommand completion_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "completion", "Print the completion script for a shell", help::completion_more);
+  const CLI::Option* shell = add_text(app, "SHELL", "bash|zsh|fish", "The shell that reads the script")->required();
+  return {&app, {}, [shell, &program](const Settings&) -> Command {
+            const std::string name = *given(shell);
+            if (name == "bash") return Show{bash_completion(description_of(program))};
+            if (name == "zsh") return Show{zsh_completion(description_of(program))};
+            if (name == "fish") return Show{fish_completion(description_of(program))};
+            throw UsageError{fmt::format("{} is not a known shell: use one of bash, zsh, fish", in_quotes(name))};
+          }};
+}
+
+Subcommand man_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "man", "Print the man page in roff", help::man_more);
+  return {&app, {}, [&program](const Settings&) -> Command { return Show{man_page(description_of(program))}; }};
+}
+
 /// The CLI11 definition of the command line.
 class Grammar {
  public:
@@ -269,8 +247,9 @@ class Grammar {
     app_.set_version_flag("--version", fmt::format("norikv {}", version()), "Print the version and exit");
     app_.get_formatter()->column_width(32);
     program_ = SharedOptions::all(app_);
-    for (const auto make : {put_entry, get_entry, del_entry, status_entry, watch_entry, serve_entry, shard_entry,
-                            bench_entry, count_shards_entry}) {
+    for (const auto make :
+         {put_entry, get_entry, del_entry, status_entry, watch_entry, serve_entry, shard_entry, bench_entry,
+          count_shards_entry, import_entry, verify_entry, warm_entry, completion_entry, man_entry}) {
       entries_.push_back(make(app_));
     }
   }
@@ -287,7 +266,7 @@ class Grammar {
     } catch (const CLI::ParseError& error) {
       throw UsageError{usage_message(error, shielded)};
     }
-    for (const Entry& entry : entries_) {
+    for (const Subcommand& entry : entries_) {
       if (!entry.app->parsed()) continue;
       return {is_given(program_.json) || is_given(entry.own.json), entry.take(Settings{program_, environment})};
     }
@@ -298,7 +277,7 @@ class Grammar {
   [[nodiscard]] std::string usage_message(const CLI::ParseError& error, const Shielded& shielded) const {
     std::vector<std::string> names;
     const CLI::App* parsed = nullptr;
-    for (const Entry& entry : entries_) {
+    for (const Subcommand& entry : entries_) {
       names.push_back(entry.app->get_name());
       if (names.back() == shielded.command) parsed = entry.app;
     }
@@ -318,10 +297,29 @@ class Grammar {
 
   CLI::App app_{help::program, "norikv"};
   SharedOptions program_;
-  std::vector<Entry> entries_;
+  std::vector<Subcommand> entries_;
 };
 
 }  // namespace
+
+CLI::App& add_command(CLI::App& program, const char* name, const char* what, const char* more) {
+  CLI::App* const app = program.add_subcommand(name, what);
+  app->footer(more);
+  return *app;
+}
+
+const CLI::Option* add_allow_large(CLI::App& app) {
+  return add_flag(app, "--allow-large",
+                  fmt::format("Allow entries over {} bytes, if the server supports them", LimitOptions{}.entry_bytes));
+}
+
+const CLI::Option* add_repeatable(CLI::App& app) {
+  return add_flag(app, "--repeatable", "Repeat after an unknown outcome; may undo another's newer write");
+}
+
+CLI::Option* add_keys(CLI::App& app, const char* help) {
+  return add_text(app, "KEY", "", help)->expected(1, CLI::detail::expected_max_vector_size)->allow_extra_args();
+}
 
 Outcome<Invocation> parse_arguments(const std::vector<std::string>& arguments, const Environment& environment) {
   try {

@@ -22,10 +22,10 @@ Environment (options take precedence; empty = not set):
 
 Exit codes:
   0  done
-  1  the key does not exist, --if-version did not match, or `status` found a problem
-  2  wrong usage: nothing was sent
+  1  a key does not exist, a condition of `put` failed, or `status` or `verify` found a problem
+  2  wrong usage or input: nothing was sent
   3  no node can be reached, or the time ran out
-  4  any other error
+  4  any other error, or a signal ended the work
 On failure, one line on stderr says what to do, unless `status` printed the problems to stdout (1)
 or the reader closed stdout (4). With --json the line is an object with "error", "message" and
 "exit_code", and "cause" if one is known. JSON gives bytes that are not UTF-8 in base64, in a field
@@ -34,19 +34,61 @@ whose name ends in _base64: "value_base64" instead of "value".)";
 inline constexpr const char* put_more = R"(Prints the new version as TERM:INDEX.
 --json: {"key":"k","version":"0:7"}
 
+A script that passes values which it does not know needs --literal, or a value - reads its stdin:
+  norikv put --literal -- "$key" "$value"
+
 --if-version takes the version from `get --json`. NoriKV 0.1.0 compares and writes in two steps:
-two such writes at the same time can both succeed.
+two such writes at the same time can both succeed, and so can two with --if-absent.
 
 --ttl: NoriKV 0.1.0 forgets times to live at every flush, about every 30 s on an active shard; the
 value then stays. A value that does expire can uncover an older value of its key.)";
 
 inline constexpr const char* get_more = R"(Writes the value as it is, with a newline only if stdout is a terminal.
 A missing key: exit code 1 and nothing on stdout.
---json: {"key":"k","value":"v","version":"0:7"})";
+With several keys, or --keys, it prints key, tab and value in one line per key, in their order, and
+names each missing key on stderr. Use --json for programs: `import` reads it.
+--json: {"key":"k","value":"v","version":"0:7"}
+
+--watch prints `current VALUE` or `missing`, then `created VALUE`, `updated VALUE` or `removed`,
+until SIGINT or SIGTERM. It polls, so it can miss a value. An outage and its end go to stderr.
+--json: {"event":"updated","key":"k","value":"v","version":"0:7"}; no value if the key is missing)";
 
 inline constexpr const char* del_more =
     R"(Prints nothing. Removing a missing key succeeds: the server reports no difference.
---json: {"key":"k","version":"0:8"})";
+With --keys it prints a summary.
+--json: {"key":"k","version":"0:8"}; with several keys or --keys {"removed":2,"seconds":0.2})";
+
+inline constexpr const char* import_more =
+    R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
+--no-header. A column or field whose name ends in _base64 is decoded. A JSON value that is no
+string is stored as its source text. Nothing is trimmed. Of equal keys the last wins.
+
+A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A row or
+object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outcome is repeated.
+After an error or a signal, the file of --failed completes the load:
+  norikv import data.csv --failed left.jsonl || norikv import left.jsonl
+--json: {"stored":2,"seconds":0.2,"entries":2,"left":0}; "entries" not for a pipe, "left" with
+--failed; with --dry-run only "entries")";
+
+inline constexpr const char* verify_more =
+    R"(Reads files as `import` does. Prints `missing KEY` or `differs KEY`, and a summary on stderr. Exit
+code 1: there is a difference. Keys that only the server has are not found. To repair:
+  norikv verify --json data.csv | norikv import -
+--json: {"key":"k","value":"as in the file","problem":"missing"|"differs","line":2})";
+
+inline constexpr const char* warm_more =
+    R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, so
+run this before the programs start. Each open shard reserves 256 MiB of the server's disk; the sum
+is printed first, on stderr. It waits for all nodes, and writes nothing.
+--json: {"open":4,"shards":4,"seconds":0.5})";
+
+inline constexpr const char* completion_more = R"(The scripts are installed with the command. To load one by hand:
+  bash  source <(norikv completion bash)
+  zsh   source <(norikv completion zsh)
+  fish  norikv completion fish | source)";
+
+inline constexpr const char* man_more = R"(The page is installed with the command. To read it without that:
+  norikv man | man -l -)";
 
 inline constexpr const char* status_more =
     R"(Prints for each node its health, the round trip of a read and the number of shards it leads, then

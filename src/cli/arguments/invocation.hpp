@@ -12,6 +12,8 @@
 #include <norikv/testing/cluster.hpp>
 #include <norikv/types.hpp>
 
+#include "cli/input/input_options.hpp"
+
 // The parsed and validated command line, with defaults filled in. Plain values.
 namespace norikv::cli {
 
@@ -32,6 +34,7 @@ struct Target {
   bool find_shards = false;  ///< --shards auto: `shards` is replaced before the command runs.
   /// The options of the URL, or the library's defaults. The fields above override theirs.
   ClientOptions base{};
+  bool shards_are_given = false;  ///< Otherwise `shards` is only the default.
 };
 
 struct Put {
@@ -43,6 +46,7 @@ struct Put {
   std::optional<std::string> idempotency_key;
   bool allow_large = false;  ///< Permits entries above the default of LimitOptions::entry_bytes.
   bool repeatable = false;
+  bool if_absent = false;
 };
 
 struct Get {
@@ -55,6 +59,52 @@ struct Del {
   Target target;
   std::string key;
   bool repeatable = false;
+};
+
+/// Either keys of the command line, or the file of --keys.
+struct KeyList {
+  std::vector<std::string> given;
+  std::optional<InputOptions> file{};
+};
+
+struct GetMany {
+  Target target;
+  KeyList keys;
+  Consistency consistency = Consistency::lease;
+};
+
+struct DelMany {
+  Target target;
+  KeyList keys;
+  bool repeatable = false;
+};
+
+/// `get --watch`.
+struct WatchKey {
+  Target target;
+  std::string key;
+  Duration interval = std::chrono::seconds{1};
+};
+
+struct Import {
+  Target target;
+  InputOptions input;
+  bool dry_run = false;
+  std::optional<std::string> failed;
+  std::optional<Duration> ttl;
+  bool allow_large = false;  ///< As in `Put`.
+};
+
+struct Verify {
+  Target target;
+  InputOptions input;
+};
+
+struct Warm {
+  static constexpr std::uint32_t most_shards_unasked = 64;  ///< 16 GiB of disk.
+  Target target;
+  bool allow_many = false;
+  bool finds_shards = false;  ///< In the place of `Target::find_shards`, because a message comes first.
 };
 
 struct CountShards {
@@ -110,14 +160,16 @@ struct Shard {
   std::string key_prefix{};
 };
 
-/// --help and --version.
+/// --help, --version, `completion` and `man`.
 struct Show {
   std::string text;
 };
 
 struct Invocation {
   bool json = false;
-  std::variant<Put, Get, Del, Watch, Status, Serve, Shard, Bench, Show, CountShards> command;
+  std::variant<Put, Get, Del, Watch, Status, Serve, Shard, Bench, Show, CountShards, GetMany, DelMany, WatchKey, Import,
+               Verify, Warm>
+      command;
 };
 
 }  // namespace norikv::cli

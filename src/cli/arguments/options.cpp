@@ -110,8 +110,10 @@ Target Settings::target(const SharedOptions& own, std::optional<Duration> timeou
   target.shards = target.base.total_shards;
   target.timeout = timeout.value_or(target.base.timeout);
   target.tls = target.base.tls;
+  target.shards_are_given = target.base.shard_count == ShardCount::pinned;
   if (const auto count = look_up(own.shards, program_.shards, "--shards", address ? nullptr : "NORIKV_SHARDS")) {
     target.base.shard_count = ShardCount::automatic;
+    target.shards_are_given = true;
     target.find_shards = trimmed(count->text) == "auto";
     if (!target.find_shards) target.shards = shards(own);
   }

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "util/duration_text.hpp"
+#include "util/encoding.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -43,6 +44,22 @@ Parsed<Choice> parse_choice(std::string_view text, std::string_view what, const 
     names += fmt::format("{}{}", names.empty() ? "" : ", ", to_string(choice));
   }
   return tl::unexpected(fmt::format("{} is not {}: use one of {}", in_quotes(text), what, names));
+}
+
+std::string with_escapes(std::string_view text, std::string_view also) {
+  std::string shown;
+  shown.reserve(text.size());
+  while (!text.empty()) {
+    const std::size_t length = util::utf8_length(text);
+    const std::string_view character = text.substr(0, std::max<std::size_t>(length, 1));
+    if (length == 0 || is_control(character) || character == also) {
+      for (const char byte : character) shown += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
+    } else {
+      shown += character;
+    }
+    text.remove_prefix(character.size());
+  }
+  return shown;
 }
 
 }  // namespace
@@ -103,6 +120,29 @@ Parsed<TransportKind> parse_transport(std::string_view text) {
   return parse_choice(text, "a transport", std::array{TransportKind::grpc, TransportKind::h2});
 }
 
+Parsed<FileFormat> parse_file_format(std::string_view text) {
+  return parse_choice(
+      text, "a format",
+      std::array{FileFormat::csv, FileFormat::tsv, FileFormat::raw_tsv, FileFormat::json, FileFormat::lines});
+}
+
+Parsed<Encoding> parse_encoding(std::string_view text) {
+  return parse_choice(
+      text, "a known encoding",
+      std::array{Encoding::utf8, Encoding::utf16le, Encoding::utf16be, Encoding::windows1252, Encoding::bytes});
+}
+
+Parsed<Base64> parse_base64_parts(std::string_view text) {
+  return parse_choice(text, "a part of an entry", std::array{Base64::key, Base64::value, Base64::both, Base64::none});
+}
+
+Parsed<char> parse_delimiter(std::string_view text) {
+  if (text == "tab" || text == "\\t") return '\t';
+  if (text.size() == 1 && util::is_utf8(text) && text.find_first_of("\"\r\n") != 0) return text.front();
+  return tl::unexpected(
+      fmt::format("{} is not a delimiter: write one character, such as ';', or tab", in_quotes(text)));
+}
+
 Parsed<std::string> parse_token(std::string_view text) {
   const std::string_view token = trimmed(text);
   if (token.empty()) return tl::unexpected<std::string>("there is nothing but white space");
@@ -142,19 +182,19 @@ std::string in_quotes(std::string_view text) {
 }
 
 std::string one_line(std::string_view text) {
-  std::string line;
-  line.reserve(text.size());
-  for (const char letter : text) {
-    const auto code = static_cast<unsigned char>(letter);
-    if (letter == '\n' || letter == '\r' || letter == '\t') {
-      line += ' ';
-    } else if (code < 0x20 || code == 0x7f) {
-      line += fmt::format("\\x{:02x}", static_cast<unsigned>(code));
-    } else {
-      line += letter;
-    }
-  }
-  return line;
+  std::string line{text};
+  std::ranges::replace_if(
+      line, [](char letter) { return letter == '\n' || letter == '\r' || letter == '\t'; }, ' ');
+  return with_escapes(line, "");
+}
+
+std::string printable(std::string_view text) { return with_escapes(text, "\\"); }
+
+bool is_control(std::string_view character) {
+  // In UTF-8 the order of the bytes is that of the code points. The last two ranges are U+202A-E and U+2066-9.
+  return character < " " || (character >= "\x7f" && character <= "\xc2\x9f") ||
+         (character.starts_with("\xe2\x80") && character.back() >= '\xaa' && character.back() <= '\xae') ||
+         (character.starts_with("\xe2\x81") && character.back() >= '\xa6' && character.back() <= '\xa9');
 }
 
 }  // namespace norikv::cli

@@ -36,6 +36,11 @@ using Parsed = tl::expected<T, std::string>;
 [[nodiscard]] Parsed<testing::Profile> parse_profile(std::string_view text);
 [[nodiscard]] Parsed<Verb> parse_verb(std::string_view text);
 [[nodiscard]] Parsed<TransportKind> parse_transport(std::string_view text);
+[[nodiscard]] Parsed<FileFormat> parse_file_format(std::string_view text);
+[[nodiscard]] Parsed<Encoding> parse_encoding(std::string_view text);
+[[nodiscard]] Parsed<Base64> parse_base64_parts(std::string_view text);
+/// One ASCII character other than a quote or a line end, or "tab".
+[[nodiscard]] Parsed<char> parse_delimiter(std::string_view text);
 
 using util::trimmed;
 
@@ -52,7 +57,11 @@ using util::trimmed;
 [[nodiscard]] std::string to_text(Duration duration);
 /// The text in quotes, shortened, and safe to show in one line.
 [[nodiscard]] std::string in_quotes(std::string_view text);
-/// Replaces line breaks and tabs with spaces, and escapes other control characters.
+/// Replaces line breaks and tabs with spaces, and escapes other control characters and bytes that are not UTF-8.
 [[nodiscard]] std::string one_line(std::string_view text);
+/// The whole text, with \xNN for each byte of a control character, of a backslash, or that is not UTF-8.
+[[nodiscard]] std::string printable(std::string_view text);
+/// Whether a terminal may act on this UTF-8 character: C0, DEL, C1, and the controls of the writing direction.
+[[nodiscard]] bool is_control(std::string_view character);
 
 }  // namespace norikv::cli

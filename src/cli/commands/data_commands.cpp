@@ -7,6 +7,7 @@
 #include "cli/arguments/parse.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
+#include "cli/output/events.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/output.hpp"
 
@@ -26,6 +27,7 @@ PutOptions options_of(const Put& put, TimePoint deadline) {
   options.ttl = put.ttl;
   options.repeatable = put.repeatable;
   if (put.if_version) options.precondition = at(*put.if_version);
+  if (put.if_absent) options.precondition = absent;
   if (put.idempotency_key) options.idempotency_key = *put.idempotency_key;
   return options;
 }
@@ -58,11 +60,7 @@ Outcome<void> run(const Get& get, Format format) {
   if (!found) return tl::unexpected(client_failure(found.error(), get.target));
   if (!*found) return tl::unexpected(missing_key_failure());
   const Entry& entry = **found;
-  if (format == Format::json) {
-    return write_stdout(
-        JsonObject{}.bytes("key", get.key).bytes("value", entry.value).text("version", to_text(entry.version)).str() +
-        '\n');
-  }
+  if (format == Format::json) return write_stdout(to_json(get.key, entry) + '\n');
   return write_stdout(stdout_is_terminal() ? entry.value + '\n' : entry.value);
 }
 

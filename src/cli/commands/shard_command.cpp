@@ -4,6 +4,7 @@
 
 #include <norikv/routing.hpp>
 
+#include "cli/arguments/parse.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/output.hpp"
@@ -22,7 +23,7 @@ Outcome<void> run(const Shard& shard, Format format) {
           .number("shard", number);
       lines += json.str() + '\n';
     } else {
-      lines += fmt::format("{} {} {}\n", key.given, hash, number);
+      lines += fmt::format("{} {} {}\n", stdout_is_terminal() ? printable(key.given) : key.given, hash, number);
     }
   }
   return write_stdout(lines);

@@ -3,7 +3,10 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include <norikv/client.hpp>
+#include <norikv/watch.hpp>
 
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
@@ -62,6 +65,22 @@ Outcome<void> print_until_stopped(Stop& stop, Lines& lines) {
 }
 
 }  // namespace
+
+Outcome<void> run(const WatchKey& watch, Format format) {
+  if (const std::size_t size = watch.target.base.key_prefix.size() + watch.key.size(); size > max_key_size)
+    return tl::unexpected(usage_failure(fmt::format("the key has {} bytes, and the limit is {}", size, max_key_size)));
+  Stop stop;
+  Lines lines{stop};
+  Outcome<Client> client = connect(watch.target);
+  if (!client) return tl::unexpected(std::move(client.error()));
+  const auto print = [&lines, &watch, format](const KeyEvent& event) {
+    const bool json = format == Format::json;
+    lines.push({json ? to_json(event, watch.target) : to_line(event, watch.target), !event.has_new_state()});
+  };
+  const Subscription changes = client->watch(watch.key, {.interval = watch.interval}).subscribe(print);
+  stop.listen();
+  return print_until_stopped(stop, lines);
+}
 
 Outcome<void> run(const Watch& watch, Format format) {
   Stop stop;

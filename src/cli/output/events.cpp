@@ -143,6 +143,26 @@ std::string to_json(const MemberView& member) {
       .str();
 }
 
+std::string to_json(std::string_view key, const Entry& entry) {
+  return JsonObject{}.bytes("key", key).bytes("value", entry.value).text("version", to_text(entry.version)).str();
+}
+
+std::string to_line(const KeyEvent& event, const Target& target) {
+  if (event.error) return one_line("norikv: can't read the key: " + client_failure(*event.error, target).message);
+  if (!event.has_new_state()) return "norikv: the key can be read again";
+  if (event.after) return fmt::format("{} {}", to_string(event.change), printable(event.after->value));
+  return event.change == KeyChange::current ? "missing" : "removed";
+}
+
+std::string to_json(const KeyEvent& event, const Target& target) {
+  JsonObject json;
+  json.text("event", to_string(event.change)).bytes("key", event.key);
+  if (event.error) json.text("message", one_line(client_failure(*event.error, target).message));
+  if (event.has_new_state() && event.after)
+    json.bytes("value", event.after->value).text("version", to_text(event.after->version));
+  return json.str();
+}
+
 std::string to_line(const WarningEvent& event) {
   return one_line(fmt::format("norikv: warning: {}", message_of(event)));
 }

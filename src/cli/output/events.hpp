@@ -4,8 +4,11 @@
 #include <vector>
 
 #include <norikv/cluster.hpp>
+#include <norikv/watch.hpp>
 
-// What `watch` prints: one line per event. Pure functions.
+#include "cli/arguments/invocation.hpp"
+
+// What `watch` and `get` print: one line per event. Pure functions.
 namespace norikv::cli {
 
 /// Human-readable: "GENERATION KIND: change; change; ... (cause)".
@@ -17,6 +20,12 @@ namespace norikv::cli {
 /// With the fields of a topology event too, which readers expect in every line.
 [[nodiscard]] std::string to_json(const MemberEvent& event, const ClusterView& cluster);
 [[nodiscard]] std::string to_json(const MemberView& member);
+
+/// A line of `get --json`.
+[[nodiscard]] std::string to_json(std::string_view key, const Entry& entry);
+/// "CHANGE VALUE"; for an outage, a message.
+[[nodiscard]] std::string to_line(const KeyEvent& event, const Target& target);
+[[nodiscard]] std::string to_json(const KeyEvent& event, const Target& target);
 
 [[nodiscard]] std::string to_line(const WarningEvent& event);
 [[nodiscard]] std::string to_json(const WarningEvent& event);

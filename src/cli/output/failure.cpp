@@ -105,7 +105,8 @@ std::string token_message(const Error& error, const Target& target) {
 }
 
 std::string mismatch_message(const Error& error) {
-  if (!error.mismatch || !error.mismatch->expected)
+  if (error.mismatch && !error.mismatch->expected) return "the key exists, so --if-absent has stored nothing";
+  if (!error.mismatch)
     return fmt::format("--if-version did not match: {}; read the key again before you retry", error.message);
   const std::string expected = to_text(*error.mismatch->expected);
   if (!error.mismatch->actual) {
@@ -147,18 +148,20 @@ std::string message_of(const Error& error, const Target& target) {
 }  // namespace
 
 std::string with_flag_names(std::string message) {
-  constexpr std::pair<std::string_view, std::string_view> names[] = {{"TlsOptions::ca", "--tls-ca"},
-                                                                     {"TlsOptions::certificate", "--tls-cert"},
-                                                                     {"TlsOptions::key", "--tls-key"},
-                                                                     {"TlsOptions::server_name", "--tls-server-name"},
-                                                                     {"ClientOptions::tls", "--tls"},
-                                                                     {"ClientOptions::total_shards", "--shards"},
-                                                                     {"Client::connect", "--shards auto"},
-                                                                     {"`repeatable`", "--repeatable"},
-                                                                     {"ServerTls::certificate", "--tls-cert"},
-                                                                     {"ServerTls::key", "--tls-key"},
-                                                                     {"ServerTls::client_ca", "--tls-client-ca"},
-                                                                     {"ConnectionOptions::transport", "--transport"}};
+  constexpr std::pair<std::string_view, std::string_view> names[] = {
+      {"TlsOptions::ca", "--tls-ca"},
+      {"TlsOptions::certificate", "--tls-cert"},
+      {"TlsOptions::key", "--tls-key"},
+      {"TlsOptions::server_name", "--tls-server-name"},
+      {"ClientOptions::tls", "--tls"},
+      {"ClientOptions::total_shards", "--shards"},
+      {"Client::connect", "--shards auto"},
+      {"`repeatable`", "--repeatable"},
+      {"BulkOptions::max_failures", "its limit of failures"},
+      {"ServerTls::certificate", "--tls-cert"},
+      {"ServerTls::key", "--tls-key"},
+      {"ServerTls::client_ca", "--tls-client-ca"},
+      {"ConnectionOptions::transport", "--transport"}};
   for (const auto& [ours, theirs] : names) {
     for (std::size_t at = message.find(ours); at != std::string::npos; at = message.find(ours))
       message.replace(at, ours.size(), theirs);

@@ -16,7 +16,7 @@ namespace norikv::cli {
 /// Scripts rely on these numbers.
 enum class ExitCode : int {
   ok = 0,
-  refused = 1,      ///< The key does not exist, a precondition failed, or `status` found a problem.
+  refused = 1,      ///< The key does not exist, a precondition failed, or `status` or `verify` found a problem.
   usage = 2,        ///< The command line, the environment or the input is invalid.
   unreachable = 3,  ///< No node could be reached, or the time ran out.
   other = 4,
@@ -25,8 +25,8 @@ enum class ExitCode : int {
 /// The reason for a non-zero exit code.
 struct Failure {
   ExitCode exit_code = ExitCode::other;
-  std::string name;     ///< For machines: "usage", "io", "broken_pipe", "port_taken", or the name of an `ErrorCode`.
-  std::string message;  ///< For people: what is wrong and what to do. Empty if already printed to stdout.
+  std::string name;  ///< For machines: "usage", "input", "io", "interrupted" and others, or the name of an `ErrorCode`.
+  std::string message;           ///< For people: what is wrong and what to do. Empty if it was already printed.
   std::optional<Error> error{};  ///< The client's error, if any.
 };
 

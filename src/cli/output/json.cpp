@@ -3,51 +3,65 @@
 #include <cstddef>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
+#include "cli/arguments/parse.hpp"
 #include "util/encoding.hpp"
 
 namespace norikv::cli {
+namespace {
 
-std::string json_string(std::string_view text) {
-  std::string json = "\"";
-  for (std::size_t length = 0; !text.empty(); text.remove_prefix(length)) {
-    length = util::utf8_length(text);
-    const char letter = length == 0 ? '?' : text.front();
-    const auto code = static_cast<unsigned char>(letter);
-    if (length > 1) {
-      json += text.substr(0, length);
-    } else if (letter == '"' || letter == '\\') {
-      json += '\\';
-      json += letter;
-    } else if (letter == '\n') {
-      json += "\\n";
-    } else if (letter == '\t') {
-      json += "\\t";
-    } else if (code < 0x20 || code == 0x7f) {
-      json += fmt::format("\\u{:04x}", static_cast<unsigned>(code));
+using Json = nlohmann::ordered_json;
+
+/// JSON permits some characters that terminals act on, so the library does not escape them.
+std::string serialised(const Json& json) {
+  const std::string dumped = json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string text;
+  text.reserve(dumped.size());
+  for (std::string_view rest = dumped; !rest.empty();) {
+    const std::string_view character = rest.substr(0, util::utf8_length(rest));
+    if (is_control(character)) {
+      const std::string quoted = Json(character).dump(-1, ' ', true);
+      text.append(quoted, 1, quoted.size() - 2);
     } else {
-      json += letter;
+      text += character;
     }
-    length = std::max<std::size_t>(length, 1);
+    rest.remove_prefix(character.size());
   }
-  return json + '"';
+  return text;
 }
 
-JsonObject& JsonObject::text(std::string_view name, std::string_view value) { return raw(name, json_string(value)); }
+}  // namespace
+
+std::string json_string(std::string_view text) { return serialised(text); }
+
+struct JsonObject::Fields {
+  Json object = Json::object();
+};
+
+JsonObject::JsonObject() : fields_(std::make_unique<Fields>()) {}
+JsonObject::~JsonObject() = default;
+
+JsonObject& JsonObject::text(std::string_view name, std::string_view value) {
+  fields_->object[std::string{name}] = value;
+  return *this;
+}
 
 JsonObject& JsonObject::bytes(std::string_view name, std::string_view value) {
   if (util::is_utf8(value)) return text(name, value);
   return text(fmt::format("{}_base64", name), util::base64(value));
 }
 
-JsonObject& JsonObject::number(std::string_view name, std::uint64_t value) { return raw(name, fmt::to_string(value)); }
-
-JsonObject& JsonObject::raw(std::string_view name, std::string_view json) {
-  if (body_.size() > 1) body_ += ',';
-  body_ += json_string(name);
-  body_ += ':';
-  body_ += json;
+JsonObject& JsonObject::number(std::string_view name, std::uint64_t value) {
+  fields_->object[std::string{name}] = value;
   return *this;
 }
+
+JsonObject& JsonObject::raw(std::string_view name, std::string_view json) {
+  fields_->object[std::string{name}] = Json::parse(json);
+  return *this;
+}
+
+std::string JsonObject::str() const { return serialised(fields_->object); }
 
 }  // namespace norikv::cli

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <array>
@@ -64,6 +65,14 @@ void write_stderr(std::string_view line) { (void)write_all(STDERR_FILENO, fmt::f
 
 void show_progress(std::string_view line) {
   if (::isatty(STDERR_FILENO) == 1) (void)write_all(STDERR_FILENO, fmt::format("\r\x1b[K{}", line));
+}
+
+std::optional<std::size_t> progress_columns() {
+  const char* const terminal = std::getenv("TERM");
+  if (::isatty(STDERR_FILENO) != 1 || (terminal != nullptr && std::string_view{terminal} == "dumb"))
+    return std::nullopt;
+  winsize size{};
+  return ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
 }
 
 bool stdout_is_terminal() { return ::isatty(STDOUT_FILENO) == 1; }

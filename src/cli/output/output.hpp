@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <string_view>
 
 #include "cli/output/failure.hpp"
@@ -19,6 +21,9 @@ void write_stderr(std::string_view line);
 
 /// Replaces the progress line on stderr; an empty `line` clears it. Does nothing unless stderr is a terminal.
 void show_progress(std::string_view line);
+
+/// The width of the terminal at stderr; nothing if there is none that can redraw a line.
+[[nodiscard]] std::optional<std::size_t> progress_columns();
 
 [[nodiscard]] bool stdout_is_terminal();
 

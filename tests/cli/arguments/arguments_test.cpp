@@ -234,6 +234,23 @@ TEST_CASE("the value - means stdin") {
   CHECK(parsed<Put>({"put", "-", "v"}).key == "-");
 }
 
+TEST_CASE("options that would have no effect or contradict each other are refused") {
+  CHECK(contains(complaint({"put", "k", "v", "--if-absent", "--if-version", "0:1"}), "--if-absent"));
+  CHECK(contains(complaint({"get", "k", "--keys", "f"}), "give one"));
+  CHECK(contains(complaint({"del", "k", "--format", "csv"}), "--keys"));
+  CHECK(contains(complaint({"get", "a", "b", "--watch"}), "one KEY"));
+  CHECK(contains(complaint({"get", "a", "--interval", "1s"}), "--watch"));
+  CHECK(contains(complaint({"import", "f", "--format", "lines"}), "no values"));
+}
+
+TEST_CASE("a dry run does not count shards, and warm does unless it is given the number") {
+  CHECK_FALSE(parsed<Import>({"import", "f", "--dry-run", "--shards", "auto"}).target.find_shards);
+  CHECK(parsed<Warm>({"warm"}).finds_shards);
+  CHECK(parsed<Warm>({"warm", "--shards", "auto"}).finds_shards);
+  CHECK_FALSE(parsed<Warm>({"warm", "--shards", "1024"}).finds_shards);
+  CHECK_FALSE(parsed<Warm>({"warm", "--url", "a?shards=4"}).finds_shards);
+}
+
 TEST_CASE("a key and a value may be any text") {
   const std::string text =
       GENERATE("", " ", "{}", "[]", "[a,b]", "++", "=", "==x", "a=b", "\"q\"", "'q'", "put", "watch", "%%", "\\", "\n",
@@ -286,7 +303,8 @@ TEST_CASE("the error for a missing or unknown command lists the commands") {
   CHECK(contains(complaint({}), "name a command: put, get, del, status, watch, serve, shard, bench"));
   CHECK(contains(complaint({"--json"}), "name a command"));
   CHECK(complaint({"frob", "x"}) ==
-        "\"frob\" is not a command: use one of put, get, del, status, watch, serve, shard, bench, count-shards");
+        "\"frob\" is not a command: use one of put, get, del, status, watch, serve, shard, bench, count-shards, "
+        "import, verify, warm, completion, man");
   CHECK(contains(complaint({"set", "--wat"}), "\"set\" is not a command"));
 }
 

@@ -116,10 +116,10 @@ TEST_CASE("a report in JSON is one object with every figure") {
   bench.rate = 7;
   bench.transport = TransportKind::grpc;
   CHECK(to_json(bench, result) ==
-        R"({"op":"get","in_flight":64,"rate":7,"value_bytes":100,"keys":1000,"transport":"grpc","seconds":0.50,)"
-        R"("operations":1,"ops_per_s":2.00,"cpu_us_per_op":100.00,"not_started":0,"missing":0,"failed":2,)"
+        R"({"op":"get","in_flight":64,"rate":7,"value_bytes":100,"keys":1000,"transport":"grpc","seconds":0.5,)"
+        R"("operations":1,"ops_per_s":2.0,"cpu_us_per_op":100.0,"not_started":0,"missing":0,"failed":2,)"
         R"("errors":{"timed_out":2},)"
-        R"("p50_us":2000.00,"p90_us":2000.00,"p99_us":2000.00,"p999_us":2000.00,"max_us":2000.00})");
+        R"("p50_us":2000.0,"p90_us":2000.0,"p99_us":2000.0,"p999_us":2000.0,"max_us":2000.0})");
 }
 
 TEST_CASE("a load of which nothing succeeded has a report too") {

@@ -1,0 +1,188 @@
+#include <algorithm>
+#include <limits>
+#include <vector>
+
+#include "cli/arguments/help.hpp"
+#include "cli/arguments/subcommand.hpp"
+
+namespace norikv::cli {
+namespace {
+
+/// The options that describe a file. Without `value_field` only its keys are read.
+struct FileOptions {
+  const CLI::Option* file = nullptr;
+  const CLI::Option* format = nullptr;
+  const CLI::Option* key_field = nullptr;
+  const CLI::Option* value_field = nullptr;
+  const CLI::Option* base64 = nullptr;
+  const CLI::Option* no_header = nullptr;
+  const CLI::Option* delimiter = nullptr;
+  const CLI::Option* skip_lines = nullptr;
+  const CLI::Option* encoding = nullptr;
+  const CLI::Option* large = nullptr;
+
+  static FileOptions for_entries(CLI::App& app) {
+    FileOptions options{add_text(app, "FILE", "", "CSV, TSV, JSON Lines or a JSON array; - reads stdin")->required()};
+    options.format = add_text(app, "--format", "csv|tsv|raw-tsv|json", "raw-tsv has no quoting [from the content]");
+    options.add_key_field(app);
+    options.value_field = add_text(app, "--value-field", "NAME", "The column or field of the values [value]");
+    options.base64 = add_text(app, "--base64", "key|value|both|none", "What the file gives in base64");
+    options.add_layout(app);
+    options.large = add_allow_large(app);
+    return options;
+  }
+
+  static FileOptions for_keys(CLI::App& app) {
+    FileOptions options{add_text(app, "--keys", "FILE", "Take the keys from a file, one per line; - reads stdin")};
+    options.format = add_text(app, "--format", "lines|csv|tsv|raw-tsv|json", "The format of --keys [lines]");
+    options.add_key_field(app);
+    options.base64 = add_text(app, "--base64", "key|none", "Whether the file gives the keys in base64");
+    options.add_layout(app);
+    return options;
+  }
+
+  void add_key_field(CLI::App& app) {
+    key_field = add_text(app, "--key-field", "NAME", "The column or field of the keys [key]");
+  }
+
+  void add_layout(CLI::App& app) {
+    no_header = add_flag(app, "--no-header", "The first row is an entry; columns have numbers, from 1");
+    delimiter = add_text(app, "--delimiter", "CHAR", "One character, or tab [from the first row]");
+    skip_lines = add_text(app, "--skip-lines", "N", "Ignore the first N lines");
+    encoding = add_text(app, "--encoding", "utf-8|utf-16le|utf-16be|windows-1252|bytes",
+                        "Of a file without a byte-order mark [utf-8]");
+  }
+
+  [[nodiscard]] InputOptions take(const Target& target) const {
+    InputOptions input{*given(file)};
+    if (const auto text = given(format)) input.format = checked("--format", parse_file_format(*text));
+    if (const auto text = given(encoding)) input.encoding = checked("--encoding", parse_encoding(*text));
+    if (const auto text = given(delimiter)) input.delimiter = checked("--delimiter", parse_delimiter(*text));
+    if (const auto text = given(base64)) input.base64 = checked("--base64", parse_base64_parts(*text));
+    if (const auto text = given(skip_lines))
+      input.skip_lines = checked("--skip-lines", parse_number(*text, 0, std::numeric_limits<std::uint32_t>::max()));
+    input.key_field = given(key_field);
+    input.value_field = given(value_field);
+    input.has_header = !is_given(no_header);
+    input.keys_only = value_field == nullptr;
+    input.prefix_bytes = target.base.key_prefix.size();
+    if (is_given(large)) input.entry_bytes = max_key_size + max_value_size;
+    if (input.format == FileFormat::lines && !input.keys_only)
+      throw UsageError{"--format lines has no values: use csv, tsv, raw-tsv or json"};
+    return input;
+  }
+
+  /// The keys of `get` and `del`.
+  [[nodiscard]] KeyList take_keys(const CLI::Option* keys, const Target& target) const {
+    if (is_given(keys) && is_given(file)) throw UsageError{"KEY and --keys: give one of them"};
+    if (is_given(file)) return {{}, take(target)};
+    if (!is_given(keys)) throw UsageError{"KEY is required, or --keys FILE"};
+    for (const CLI::Option* option : {format, key_field, base64, no_header, delimiter, skip_lines, encoding}) {
+      if (is_given(option)) throw UsageError{option->get_name() + " describes the file of --keys, which is not given"};
+    }
+    KeyList list{std::vector<std::string>(keys->results().size())};
+    std::ranges::transform(keys->results(), list.given.begin(), unshield);
+    return list;
+  }
+};
+
+}  // namespace
+
+Subcommand put_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "put", "Store a value", help::put_more);
+  const CLI::Option* key = add_text(app, "KEY", "", "Up to 1024 bytes")->required();
+  const CLI::Option* value = add_text(app, "VALUE", "", "Up to 1 MiB; - reads stdin, even after --")->required();
+  const CLI::Option* literal = add_flag(app, "--literal", "Store VALUE as it is, even if it is -");
+  const CLI::Option* large = add_allow_large(app);
+  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live; NoriKV 0.1.0 does not keep it, see below");
+  const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
+  const CLI::Option* if_absent = add_flag(app, "--if-absent", "Write only if the key does not exist");
+  const CLI::Option* token =
+      add_text(app, "--idempotency-key", "K", "Lets the server drop duplicates; never reuse K for another write");
+  const CLI::Option* repeatable = add_repeatable(app);
+  const SharedOptions own = SharedOptions::all(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            Put put{settings.target(own), *given(key), given(value), {}, {}, given(token), is_given(large)};
+            if (put.value == "-" && !is_given(literal)) put.value.reset();
+            if (const auto text = given(ttl)) put.ttl = checked("--ttl", parse_duration(*text));
+            if (const auto text = given(condition)) put.if_version = checked("--if-version", parse_version(*text));
+            if (put.idempotency_key == "") throw UsageError{"--idempotency-key: must not be empty"};
+            put.repeatable = is_given(repeatable);
+            put.if_absent = is_given(if_absent);
+            if (put.repeatable && (put.if_version || put.idempotency_key))
+              throw UsageError{"--repeatable can't be combined with --if-version or --idempotency-key"};
+            if (put.if_absent && (put.if_version || put.repeatable))
+              throw UsageError{"--if-absent can't be combined with --if-version or --repeatable"};
+            return put;
+          }};
+}
+
+Subcommand get_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "get", "Write values to stdout, or watch a key", help::get_more);
+  const CLI::Option* keys = add_keys(app, "Up to 1024 bytes each");
+  const CLI::Option* level =
+      add_text(app, "--consistency", "lease|linearizable|stale|bounded", "How fresh a read has to be [lease]");
+  const CLI::Option* watch = add_flag(app, "--watch", "Print the key's state, then each change");
+  const CLI::Option* interval = add_text(app, "--interval", "TIME", "The time between two reads of --watch [1s]");
+  const FileOptions file = FileOptions::for_keys(app);
+  const SharedOptions own = SharedOptions::all(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            const Target target = settings.target(own);
+            const KeyList list = file.take_keys(keys, target);
+            if (is_given(watch)) {
+              if (list.given.size() != 1) throw UsageError{"--watch takes one KEY"};
+              if (is_given(level)) throw UsageError{"--watch can't be combined with --consistency"};
+              WatchKey command{target, list.given.front()};
+              if (const auto text = given(interval)) command.interval = checked("--interval", parse_duration(*text));
+              return command;
+            }
+            if (is_given(interval)) throw UsageError{"--interval needs --watch"};
+            const Consistency consistency = checked("--consistency", parse_consistency(given(level).value_or("lease")));
+            if (list.given.size() == 1) return Get{target, list.given.front(), consistency};
+            return GetMany{target, list, consistency};
+          }};
+}
+
+Subcommand del_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "del", "Remove keys", help::del_more);
+  const CLI::Option* keys = add_keys(app, "Up to 1024 bytes each");
+  const CLI::Option* repeatable = add_repeatable(app);
+  const FileOptions file = FileOptions::for_keys(app);
+  const SharedOptions own = SharedOptions::all(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            const Target target = settings.target(own);
+            const KeyList list = file.take_keys(keys, target);
+            if (list.given.size() == 1) return Del{target, list.given.front(), is_given(repeatable)};
+            return DelMany{target, list, is_given(repeatable)};
+          }};
+}
+
+Subcommand import_entry(CLI::App& program) {
+  CLI::App& app = add_command(program, "import", "Store the entries of a file", help::import_more);
+  const CLI::Option* dry_run = add_flag(app, "--dry-run", "Only check the file; contacts no server");
+  const CLI::Option* failed = add_text(app, "--failed", "FILE", "Write the entries that are left, for another import");
+  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live of each entry, as for put");
+  const FileOptions file = FileOptions::for_entries(app);
+  const SharedOptions own = SharedOptions::all(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            const Target target = settings.target(own);
+            Import import{target, file.take(target), is_given(dry_run), given(failed), {}, is_given(file.large)};
+            if (import.failed == "-") throw UsageError{"--failed needs the name of a file: stdout has the summary"};
+            if (const auto text = given(ttl)) import.ttl = checked("--ttl", parse_duration(*text));
+            if (import.dry_run) import.target.find_shards = false;
+            return import;
+          }};
+}
+
+Subcommand verify_entry(CLI::App& program) {
+  CLI::App& app =
+      add_command(program, "verify", "Name the keys of a file that are missing or differ", help::verify_more);
+  const FileOptions file = FileOptions::for_entries(app);
+  const SharedOptions own = SharedOptions::all(app);
+  return {&app, own, [=](const Settings& settings) -> Command {
+            const Target target = settings.target(own);
+            return Verify{target, file.take(target)};
+          }};
+}
+
+}  // namespace norikv::cli

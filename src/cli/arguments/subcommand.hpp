@@ -1,0 +1,31 @@
+#pragma once
+
+#include <functional>
+
+#include "cli/arguments/options.hpp"
+
+namespace norikv::cli {
+
+using Command = decltype(Invocation::command);
+
+/// One subcommand: its CLI11 definition, and a function that builds the `Command` from the parsed options.
+struct Subcommand {
+  CLI::App* app;
+  SharedOptions own;
+  std::function<Command(const Settings&)> take;
+};
+
+CLI::App& add_command(CLI::App& program, const char* name, const char* what, const char* more);
+/// A positional argument that may be given any number of times.
+CLI::Option* add_keys(CLI::App& app, const char* help);
+const CLI::Option* add_allow_large(CLI::App& app);
+const CLI::Option* add_repeatable(CLI::App& app);
+
+// The commands for data, in data_arguments.cpp.
+Subcommand put_entry(CLI::App& program);
+Subcommand get_entry(CLI::App& program);
+Subcommand del_entry(CLI::App& program);
+Subcommand import_entry(CLI::App& program);
+Subcommand verify_entry(CLI::App& program);
+
+}  // namespace norikv::cli

@@ -1,0 +1,104 @@
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/arguments/parse.hpp"
+#include "cli/commands/bulk_read.hpp"
+#include "cli/commands/bulk_write.hpp"
+#include "cli/commands/commands.hpp"
+#include "cli/commands/connect.hpp"
+#include "cli/commands/entry_file.hpp"
+#include "cli/output/load_report.hpp"
+#include "cli/output/output.hpp"
+
+// `get` and `del` with several keys or with --keys.
+namespace norikv::cli {
+namespace {
+
+/// Connects, and calls `use(client, source, work)` with the keys of the command line or of the file.
+template <class Use>
+Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format, Use use) {
+  Outcome<File> file = keys.file ? EntryFile::open(keys.file->path) : File{};
+  if (!file) return tl::unexpected(std::move(file.error()));
+  Work work{format};
+  Outcome<Client> client = connect(target);
+  if (!client) return tl::unexpected(std::move(client.error()));
+  work.stop().listen();
+  if (!keys.file) {
+    auto next = [&keys, index = std::size_t{0}]() mutable {
+      return index < keys.given.size() ? std::optional{Record{keys.given[index++], {}}} : std::nullopt;
+    };
+    RecordSource source{next, keys.given.size()};
+    return use(*client, source, work);
+  }
+  EntryFile input{std::move(*file), *keys.file, work};
+  RecordSource source{[&input] { return input.next(); }};
+  input.on_idle = [&source] { source.on_idle(); };
+  return attempt([&] { source.total = input.check_if_regular(); }).and_then([&] { return use(*client, source, work); });
+}
+
+void print_entry(const std::string& key, const Entry& entry, Work& work) {
+  if (work.prints_json()) return work.print(to_json(key, entry) + '\n');
+  work.print(fmt::format("{}\t{}\n", printable(key), stdout_is_terminal() ? printable(entry.value) : entry.value));
+}
+
+void name_missing(const std::string& key, Work& work) {
+  work.tell(fmt::format("the key does not exist: {}", printable(key)),
+            JsonObject{}
+                .text("error", to_string(ErrorCode::not_found))
+                .text("message", missing_key_failure().message)
+                .number("exit_code", static_cast<std::uint64_t>(ExitCode::refused))
+                .bytes("key", key));
+}
+
+void name_not_removed(const std::string& key, Work& work) {
+  work.tell(fmt::format("may not be removed: {}", printable(key)),
+            JsonObject{}.text("note", "may not be removed").bytes("key", key));
+}
+
+}  // namespace
+
+Outcome<void> run(const GetMany& get, Format format) {
+  return with_keys(get.target, get.keys, format, [&get](Client& client, RecordSource& source, Work& work) {
+    std::uint64_t done = 0;
+    std::uint64_t missing = 0;
+    work.start("reading", [&] { return progress_of(done, source.total); });
+    const auto visit = [&](const Record& record, const std::optional<Entry>& stored) {
+      stored ? print_entry(record.key, *stored, work) : name_missing(record.key, work);
+      ++done;
+      if (!stored) ++missing;
+    };
+    Outcome<void> read = read_all(client, get.target, {.consistency = get.consistency}, source, visit, work);
+    if (!read && read.error().name == "broken_pipe") return read;
+    if (get.keys.file || work.stop().requested()) {
+      work.tell(
+          fmt::format("read {} {}: {} missing", counted(done, "key"), pace_text(done, work.passed()), grouped(missing)),
+          JsonObject{}.number("read", done).number("missing", missing).raw("seconds", seconds_text(work.passed())));
+    }
+    if (read && missing > 0) read = tl::unexpected(Failure{ExitCode::refused, "not_found", ""});
+    return read;
+  });
+}
+
+Outcome<void> run(const DelMany& del, Format format) {
+  return with_keys(del.target, del.keys, format, [&del](Client& client, RecordSource& source, Work& work) {
+    WriteReport report = write_all(client, del.target, Write::remove, {.repeatable = del.repeatable}, source, work);
+    const BulkResult& result = report.result;
+    const std::uint64_t removed = result.succeeded;
+    if (!result.stopped) {  // otherwise these are thousands of keys, and not all that are left
+      for (const BulkResult::Failed& entry : result.failed) name_not_removed(entry.key, work);
+      for (const BulkResult::NotTried& entry : result.not_tried) name_not_removed(entry.key, work);
+    }
+    const Outcome<void> printed = attempt([&] {
+      if (work.prints_json()) {
+        work.print(JsonObject{}.number("removed", removed).raw("seconds", seconds_text(work.passed())).str() + '\n');
+      } else if (del.keys.file || !report.outcome) {
+        work.print(fmt::format("Removed {} {}.\n", counted(removed, "key"), pace_text(removed, work.passed())));
+      }
+    });
+    return report.outcome ? printed : report.outcome;
+  });
+}
+
+}  // namespace norikv::cli

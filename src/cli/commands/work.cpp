@@ -1,0 +1,56 @@
+#include "cli/commands/work.hpp"
+
+#include <utility>
+
+#include "cli/arguments/parse.hpp"
+#include "cli/output/output.hpp"
+
+namespace norikv::cli {
+
+void Work::start(std::string label, std::function<Progress()> progress) {
+  constexpr auto shortest_stage_with_bar = std::chrono::milliseconds{300};
+  hide_bar();
+  label_ = std::move(label);
+  progress_ = std::move(progress);
+  started_ = TimePoint::clock::now();
+  next_draw_ = started_ + shortest_stage_with_bar;
+}
+
+void Work::draw() {
+  const TimePoint now = TimePoint::clock::now();
+  if (now < next_draw_) return;
+  next_draw_ = now + redraw_interval;
+  const std::optional<std::size_t> columns = progress_columns();
+  if (!columns) return;
+  show_progress(progress_line(label_, progress_(), now - started_, *columns));
+  bar_is_shown_ = true;
+}
+
+void Work::check() {
+  if (stop_.requested()) throw interruption();
+  draw();
+}
+
+void Work::pause() {
+  draw();
+  stop_.wait_until(TimePoint::clock::now() + redraw_interval);
+}
+
+void Work::print(std::string_view bytes) {
+  if (bar_is_shown_ && stdout_is_terminal()) hide_bar();
+  if (Outcome<void> written = write_stdout(bytes); !written)
+    throw stop_.requested() ? interruption() : std::move(written.error());
+}
+
+void Work::tell(std::string_view text, const JsonObject& json) {
+  hide_bar();
+  write_stderr(prints_json() ? json.str() : "norikv: " + one_line(text));
+}
+
+void Work::hide_bar() {
+  if (std::exchange(bar_is_shown_, false)) show_progress("");
+}
+
+Failure interruption() { return {ExitCode::other, "interrupted", "interrupted"}; }
+
+}  // namespace norikv::cli

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cli/commands/commands.hpp"
+#include "cli/commands/stop.hpp"
+#include "cli/output/json.hpp"
+#include "cli/output/progress.hpp"
+
+namespace norikv::cli {
+
+/// What the commands for many keys share: the stop signals, the progress bar, and output that does not collide with it.
+/// For the main thread; create it before the client, as `Stop` requires. Their steps throw a `Failure`, which `attempt`
+/// catches, so that a summary can follow whatever has happened.
+class Work {
+ public:
+  explicit Work(Format format) : format_(format) {}
+  ~Work() { hide_bar(); }
+  Work(const Work&) = delete;
+  Work& operator=(const Work&) = delete;
+
+  [[nodiscard]] Stop& stop() { return stop_; }
+
+  /// Begins a stage, with a bar and a clock of its own. `progress` is called whenever the bar is drawn.
+  void start(std::string label, std::function<Progress()> progress);
+  [[nodiscard]] Duration passed() const { return TimePoint::clock::now() - started_; }
+
+  /// Redraws the bar if that is due.
+  void draw();
+  /// Like `draw`, but throws after a stop signal.
+  void check();
+  /// Like `draw`, and waits for `Stop::wake`, a signal, or the time for the next `draw`.
+  void pause();
+
+  /// Writes to stdout; throws if that fails.
+  void print(std::string_view bytes);
+  /// One line for stderr, in the format that the user has chosen.
+  void tell(std::string_view text, const JsonObject& json);
+  void tell(std::string_view note) { tell(note, JsonObject{}.text("note", note)); }
+  [[nodiscard]] bool prints_json() const { return format_ == Format::json; }
+
+  static constexpr auto redraw_interval = std::chrono::milliseconds{100};
+
+ private:
+  void hide_bar();
+
+  const Format format_;
+  Stop stop_;
+  std::string label_;
+  std::function<Progress()> progress_;
+  TimePoint started_ = TimePoint::clock::now();
+  TimePoint next_draw_ = TimePoint::max();
+  bool bar_is_shown_ = false;
+};
+
+[[nodiscard]] Failure interruption();
+
+template <class Step>
+[[nodiscard]] Outcome<void> attempt(Step step) {
+  try {
+    step();
+    return {};
+  } catch (Failure& failure) {
+    return tl::unexpected(std::move(failure));
+  }
+}
+
+}  // namespace norikv::cli

@@ -1,0 +1,141 @@
+#include "cli/input/entry_reader.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/arguments/parse.hpp"
+
+namespace norikv::cli {
+namespace {
+
+bool has_table_options(const InputOptions& options) { return options.delimiter || !options.has_header; }
+
+/// Whether the text begins with an array, or with an object and not with a key such as "{user}:1".
+bool begins_like_json(Text& text) {
+  return text.look_ahead([&text] {
+    constexpr int most_white_space = 4096;
+    std::string start;
+    for (int taken = 0; taken < most_white_space && start.size() < 2 && text.peek() != Text::end; ++taken) {
+      const auto byte = static_cast<char>(text.take());
+      if (util::white_space.find(byte) == std::string_view::npos) start += byte;
+    }
+    return start.find_first_of("{[") == 0 && (start.size() == 1 || start.find_first_of("{}[]\"'", 1) == 1);
+  });
+}
+
+/// Read as a list of keys, a table or JSON would make `del` succeed without removing anything.
+void refuse_entries_as_keys(Text& text) {
+  text.skip_line_ends();
+  const std::string line = next_line(text);
+  bool names_key = false;
+  for (std::size_t begin = 0, end = 0; begin < line.size(); begin = end + 1) {
+    end = std::min(line.find_first_of(",;\t|\"", begin), line.size());
+    names_key |= equal_but_for_case(line.substr(begin, end - begin), "key");
+  }
+  if (!names_key && !begins_like_json(text)) return;
+  throw InputError{text.line(), fmt::format("{} may not be a key: pass --format csv, tsv or json to read the file's "
+                                            "keys, or --format lines if each line is a key",
+                                            in_quotes(line))};
+}
+
+void refuse_inner_mark(std::string_view start, std::uint64_t line, const InputOptions& options) {
+  if (!start.starts_with(byte_order_mark) || options.encoding == Encoding::bytes) return;
+  throw InputError{line, "the line begins with a byte-order mark, as if files had been joined: read them one by one"};
+}
+
+void check_row(const Row& row, const TableLayout& table) {
+  const auto wrong = [&row](std::string message) { return InputError{row.line, std::move(message)}; };
+  if (row.cells.size() != table.columns) {
+    throw wrong(fmt::format("the row has {} column{}, but {} has {}: a cell that contains {} must be in quotes",
+                            row.cells.size(), row.cells.size() == 1 ? "" : "s",
+                            table.header.empty() ? "the first row" : "the header", table.columns,
+                            row.cells.size() < table.columns ? "a line break" : "the delimiter"));
+  }
+  for (std::size_t column = table.named_columns; column < table.columns; ++column) {
+    if (row.cells[column].empty()) continue;
+    throw wrong(fmt::format("column {} is not empty: put a value that contains the delimiter in quotes, or {}",
+                            column + 1,
+                            table.header.empty() ? "choose its column with --value-field" : "give the column a name"));
+  }
+  if (row.cells == table.header) throw wrong("the row repeats the header, as if files had been joined: remove it");
+  if (row.has_quotes && !table.quotes_are_known) {
+    throw wrong(
+        "a cell is in quotes, which in TSV may be part of its text: pass --format tsv to drop them, or "
+        "--format raw-tsv to keep them");
+  }
+}
+
+void check_sizes(const Record& record, const InputOptions& options) {
+  const std::size_t key = options.prefix_bytes + record.key.size();
+  const auto check = [&record](std::string_view what, std::size_t size, std::size_t limit, std::string_view advice) {
+    if (size <= limit) return;
+    throw InputError{record.line, fmt::format("{} {} bytes, and the limit is {}{}", what, size, limit, advice)};
+  };
+  check(options.prefix_bytes == 0 ? "the key has" : "the key and its prefix have", key, max_key_size, "");
+  check("the value has", record.value.size(), max_value_size, "");
+  check("key and value have", key + record.value.size(), options.entry_bytes,
+        ", because NoriKV 0.1.0 can't read more after a restart: pass --allow-large if your server can");
+}
+
+}  // namespace
+
+EntryReader::EntryReader(ReadBytes read, InputOptions options)
+    : options_(std::move(options)), text_(std::move(read), options_.encoding) {
+  while (text_.line() <= options_.skip_lines && text_.take() != Text::end) {
+  }
+  const bool is_open = !options_.format && !has_table_options(options_);
+  const bool is_list = is_open && options_.keys_only && !options_.key_field;
+  if (is_list) refuse_entries_as_keys(text_);
+  if (is_list || options_.format == FileFormat::lines) {
+    has_key_per_line_ = true;
+  } else if (options_.format == FileFormat::json || (!options_.format && begins_like_json(text_))) {
+    json_.emplace(text_, options_);
+  } else {
+    table_ = take_layout(text_, options_);
+  }
+}
+
+std::optional<Record> EntryReader::next() {
+  std::optional<Record> record = json_ ? json_->next() : has_key_per_line_ ? next_key() : next_row();
+  if (record) check_sizes(*record, options_);
+  return record;
+}
+
+std::optional<Record> EntryReader::next_row() {
+  if (!table_) return std::nullopt;
+  for (text_.skip_line_ends(); text_.peek() != Text::end; text_.skip_line_ends()) {
+    const Row row = take_row(text_, table_->dialect);
+    const bool is_empty = std::ranges::all_of(row.cells, &std::string::empty);
+    if (is_empty || (row.cells.size() == 1 && !row.has_quotes && row.filled() == 0)) continue;
+    table_->quotes_are_known |= row.needs_quotes;
+    refuse_inner_mark(row.cells.front(), row.line, options_);
+    check_row(row, *table_);
+    const auto bytes = [&](Part part, Field field) {
+      return field_bytes(row.cells[field.index], part, field, options_, row.line);
+    };
+    Record record{bytes(Part::key, table_->key), {}, row.line};
+    if (record.key.empty()) throw InputError{row.line, "the cell of the key is empty"};
+    if (table_->value) record.value = bytes(Part::value, *table_->value);
+    return record;
+  }
+  return std::nullopt;
+}
+
+std::optional<Record> EntryReader::next_key() {
+  text_.skip_line_ends();
+  if (text_.peek() == Text::end) return std::nullopt;
+  const std::uint64_t line = text_.line();
+  std::string key;
+  while (!ends_line(text_.peek())) {
+    key += static_cast<char>(text_.take());
+    if (key.size() > most_record_bytes)
+      throw InputError{line, fmt::format("the line is longer than a key, which has at most {} bytes", max_key_size)};
+  }
+  refuse_inner_mark(key, line, options_);
+  const Field field{0, is_given_in_base64(Part::key, options_)};
+  return Record{field_bytes(std::move(key), Part::key, field, options_, line), {}, line};
+}
+
+}  // namespace norikv::cli

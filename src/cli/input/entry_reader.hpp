@@ -1,0 +1,35 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cli/input/fields.hpp"
+#include "cli/input/json_reader.hpp"
+#include "cli/input/table_layout.hpp"
+
+namespace norikv::cli {
+
+/// Reads the entries of a file in any format, and checks them against the limits of the client. Holds one entry at a
+/// time, and does no I/O of its own. The constructor and `next` throw `InputError`, and what `read` throws.
+class EntryReader {
+ public:
+  EntryReader(ReadBytes read, InputOptions options);
+  EntryReader(const EntryReader&) = delete;
+  EntryReader& operator=(const EntryReader&) = delete;
+
+  [[nodiscard]] std::optional<Record> next();
+  /// What was skipped above the header; empty if nothing.
+  [[nodiscard]] std::string note() const { return table_ ? table_->note : ""; }
+
+ private:
+  std::optional<Record> next_row();
+  std::optional<Record> next_key();
+
+  const InputOptions options_;
+  Text text_;
+  bool has_key_per_line_ = false;
+  std::optional<JsonReader> json_;
+  std::optional<TableLayout> table_;
+};
+
+}  // namespace norikv::cli

@@ -1,0 +1,135 @@
+#include "cli/input/json_object.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/arguments/parse.hpp"
+#include "cli/input/fields.hpp"
+
+// The library validates and decodes. It can neither stop after one element of an array nor tell where a value was, so
+// the text of an object is first cut out by counting brackets.
+namespace norikv::cli {
+namespace {
+
+struct ObjectSource {
+  std::string text;
+  std::vector<std::pair<std::size_t, std::size_t>> values;  ///< Where each value of the object begins and ends.
+  std::string problem;                                      ///< Why the text ends before the object does.
+};
+
+ObjectSource cut_object(Text& text) {
+  ObjectSource source;
+  std::size_t depth = 0;
+  bool in_string = false;
+  bool escaped = false;
+  do {
+    const int byte = text.take();
+    if (byte == Text::end) {
+      source.problem = "the file ends inside this object";
+      break;
+    }
+    source.text += static_cast<char>(byte);
+    if (in_string) {
+      if (ends_line(byte)) break;  // the library will name the error
+      in_string = escaped || byte != '"';
+      escaped = !escaped && byte == '\\';
+    } else {
+      in_string = byte == '"';
+      if (depth == 1 && byte == ':') source.values.emplace_back(source.text.size(), source.text.size());
+      if (depth == 1 && (byte == ',' || byte == '}') && !source.values.empty())
+        source.values.back().second = source.text.size() - 1;
+      if (byte == '{' || byte == '[') ++depth;
+      if (byte == '}' || byte == ']') --depth;
+    }
+    if (depth > most_json_depth)
+      source.problem = fmt::format("the object is nested deeper than {} levels, which is the limit", most_json_depth);
+    if (source.values.size() > most_fields)
+      source.problem = fmt::format("the object has more than {} fields, which is the limit", most_fields);
+    if (source.text.size() > most_record_bytes)
+      source.problem = fmt::format("the object is longer than {} MiB, which is the limit", most_record_bytes >> 20U);
+  } while (depth > 0 && source.problem.empty());
+  return source;
+}
+
+/// Collects the names and strings of the outermost object.
+class FieldCollector final : public nlohmann::json::json_sax_t {
+ public:
+  struct Wrong {
+    std::size_t position;  ///< How many bytes were read, the end of the text included.
+    std::string message;
+  };
+  JsonFields fields;
+  std::optional<Wrong> wrong;
+
+  bool key(std::string& name) override {
+    if (depth_ > 1) return true;
+    fields.names.push_back(std::move(name));
+    fields.values.emplace_back();
+    return true;
+  }
+  bool string(std::string& text) override {
+    if (depth_ == 1) fields.values.back() = {std::move(text), true};
+    return true;
+  }
+  bool start_object(std::size_t /*size*/) override { return nest(1); }
+  bool end_object() override { return nest(-1); }
+  bool start_array(std::size_t /*size*/) override { return nest(1); }
+  bool end_array() override { return nest(-1); }
+  bool null() override { return true; }
+  bool boolean(bool /*value*/) override { return true; }
+  bool number_integer(number_integer_t /*value*/) override { return true; }
+  bool number_unsigned(number_unsigned_t /*value*/) override { return true; }
+  bool number_float(number_float_t /*value*/, const std::string& /*text*/) override { return true; }
+  bool binary(binary_t& /*value*/) override { return true; }
+  bool parse_error(std::size_t position, const std::string& /*token*/,
+                   const nlohmann::json::exception& error) override {
+    wrong = Wrong{position, error.what()};
+    return false;
+  }
+
+ private:
+  bool nest(int levels) {
+    depth_ += levels;
+    return true;
+  }
+  int depth_ = 0;
+};
+
+/// The cause in a message of the library, without its position in the object and the text that it quotes.
+std::string json_cause(std::string_view message) {
+  if (message.find("UTF-8") != std::string_view::npos) return fmt::format("a string is not UTF-8: {}", encoding_advice);
+  if (message.find("number overflow") != std::string_view::npos) return "a number is beyond 1e308: put it in quotes";
+  if (const std::size_t dash = message.find(" - "); dash != std::string_view::npos) message.remove_prefix(dash + 3);
+  return fmt::format("invalid JSON: {}", message.substr(0, message.find("; last read")));
+}
+
+}  // namespace
+
+JsonFields take_json_object(Text& text) {
+  const std::uint64_t line = text.line();
+  const ObjectSource source = cut_object(text);
+  FieldCollector collector;
+  nlohmann::json::sax_parse(source.text, &collector);
+  // A missing bracket is better explained by the syntax error that follows it than by a limit.
+  if (const auto& wrong = collector.wrong; wrong && (source.problem.empty() || wrong->position <= source.text.size())) {
+    const std::string_view before = std::string_view{source.text}.substr(0, wrong->position - 1);
+    const auto lines = static_cast<std::uint64_t>(std::ranges::count(before, '\n'));
+    const std::string start = lines == 0 ? "" : fmt::format(" (the object begins in line {})", line);
+    throw InputError{line + lines, json_cause(wrong->message) + start};
+  }
+  if (!source.problem.empty()) throw InputError{line, source.problem};
+  JsonFields fields = std::move(collector.fields);
+  fields.line = line;
+  for (std::size_t index = 0; index < fields.values.size(); ++index) {
+    if (fields.values[index].is_string) continue;
+    const auto [begin, end] = source.values[index];
+    fields.values[index].text = trimmed(std::string_view{source.text}.substr(begin, end - begin));
+  }
+  return fields;
+}
+
+}  // namespace norikv::cli

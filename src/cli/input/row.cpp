@@ -1,0 +1,72 @@
+#include "cli/input/row.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cli/input/fields.hpp"
+#include "util/given_text.hpp"
+
+namespace norikv::cli {
+namespace {
+
+class RowScanner {
+ public:
+  RowScanner(Text& text, Dialect dialect) : text_(text), dialect_(dialect) { row_.line = text.line(); }
+
+  Row take() && {
+    do {
+      if (row_.cells.size() == most_fields)
+        throw InputError{row_.line, fmt::format("the row has more than {} columns, which is the limit", most_fields)};
+      std::string& cell = row_.cells.emplace_back();
+      if (dialect_.has_quotes && text_.peek() == '"') take_quoted(cell);
+      while (!at_end_of_cell()) append(cell, text_.take(), "");
+    } while (!ends_line(text_.peek()) && text_.take() != Text::end);
+    return std::move(row_);
+  }
+
+ private:
+  bool at_end_of_cell() { return text_.peek() == dialect_.delimiter || ends_line(text_.peek()); }
+
+  void append(std::string& cell, int byte, std::string_view hint) {
+    if (++bytes_ > most_record_bytes) {
+      throw InputError{row_.line, fmt::format("the row is longer than {} MiB, which is the limit{}",
+                                              most_record_bytes >> 20U, hint)};
+    }
+    cell += static_cast<char>(byte);
+  }
+
+  void take_quoted(std::string& cell) {
+    const std::uint64_t line = text_.line();
+    const std::string_view advice = dialect_.delimiter == '\t'
+                                        ? "if quotes are ordinary characters in this file, pass --format raw-tsv"
+                                        : "a quote inside quotes is written twice";
+    row_.has_quotes = true;
+    text_.take();
+    for (int byte = text_.take(); byte != '"' || text_.try_take("\""); byte = text_.take()) {
+      if (byte == Text::end) throw InputError{line, fmt::format("a quote is never closed; {}", advice)};
+      row_.needs_quotes |= byte == '"' || byte == dialect_.delimiter || ends_line(byte);
+      append(cell, byte, "; a closing quote may be missing");
+    }
+    if (at_end_of_cell()) return;
+    const std::string where = text_.line() == line ? "" : fmt::format(" in line {}", text_.line());
+    throw InputError{
+        line, fmt::format("column {} continues after its closing quote{}; {}", row_.cells.size(), where, advice)};
+  }
+
+  Text& text_;
+  const Dialect dialect_;
+  Row row_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace
+
+std::size_t Row::filled() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(cells, [](const std::string& cell) { return !util::trimmed(cell).empty(); }));
+}
+
+Row take_row(Text& text, Dialect dialect) { return RowScanner{text, dialect}.take(); }
+
+}  // namespace norikv::cli

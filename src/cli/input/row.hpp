@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/input/text.hpp"
+
+// One row of CSV or TSV (RFC 4180), with any delimiter and any line ends.
+namespace norikv::cli {
+
+struct Dialect {
+  char delimiter = ',';
+  bool has_quotes = true;  ///< Otherwise a quote is a character like any other.
+};
+
+struct Row {
+  std::vector<std::string> cells;
+  std::uint64_t line = 0;
+  bool has_quotes = false;  ///< A cell was in quotes.
+  /// A cell was in quotes and contains a delimiter, a line break or a quote.
+  bool needs_quotes = false;
+
+  /// How many cells hold more than white space.
+  [[nodiscard]] std::size_t filled() const;
+};
+
+/// Takes a row, up to its line end. A quote that does not begin a cell is an ordinary character.
+[[nodiscard]] Row take_row(Text& text, Dialect dialect);
+
+}  // namespace norikv::cli

@@ -1,0 +1,209 @@
+#include "cli/input/table_layout.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/arguments/parse.hpp"
+
+namespace norikv::cli {
+namespace {
+
+/// How far down the header is searched. Titles of reports have a few lines.
+constexpr int most_title_lines = 20;
+
+/// The rows that the next line begins, by delimiter.
+using Readings = std::map<char, Row>;
+
+Dialect dialect_of(char delimiter, const InputOptions& options) {
+  return {delimiter, options.format != FileFormat::raw_tsv};
+}
+
+/// The delimiters that are possible. Takes the line in which a spreadsheet names one.
+std::string take_delimiters(Text& text, const InputOptions& options) {
+  std::string delimiters = ",;\t|";
+  const std::string line = next_line(text);
+  for (const char delimiter : std::string{delimiters}) {
+    const std::string named = std::string{"sep="} + delimiter;
+    if (!equal_but_for_case(line, named) && !equal_but_for_case(line, '"' + named + '"')) continue;
+    text.try_take(line);
+    delimiters = delimiter;
+  }
+  if (options.delimiter) return {*options.delimiter};
+  return options.format == FileFormat::tsv || options.format == FileFormat::raw_tsv ? "\t" : delimiters;
+}
+
+/// Leaves out the delimiters with which the line is no valid row, and stores the first of their errors.
+Readings read_ahead(Text& text, const std::string& delimiters, const InputOptions& options,
+                    std::optional<InputError>& error) {
+  Readings readings;
+  for (const char delimiter : delimiters) {
+    try {
+      readings.emplace(delimiter, text.look_ahead([&] { return take_row(text, dialect_of(delimiter, options)); }));
+    } catch (InputError& wrong) {
+      if (!error) error = std::move(wrong);
+    }
+  }
+  return readings;
+}
+
+bool is_blank(const Readings& readings) {
+  return std::ranges::any_of(readings, [](const auto& reading) { return reading.second.filled() == 0; });
+}
+
+void skip_line(Text& text) {
+  const std::uint64_t line = text.line();
+  for (std::size_t bytes = 0; !ends_line(text.peek()); text.take()) {
+    if (++bytes <= most_record_bytes) continue;
+    throw InputError{line, fmt::format("the line is longer than {} MiB, which is the limit", most_record_bytes >> 20U)};
+  }
+}
+
+std::optional<Field> find_column(Part part, const Row& row, const InputOptions& options) {
+  if (auto field = find_field(part, row.cells, options, row.line)) return field;
+  for (const std::string& name : row.cells) {
+    if (!equal_but_for_case(trimmed(name), field_name(part, options))) continue;
+    throw InputError{row.line, fmt::format("the column {0} has white space around its name, and cells are never "
+                                           "trimmed: remove it from all rows, or keep it with --{1}-field {0}",
+                                           in_quotes(name), to_string(part))};
+  }
+  return std::nullopt;
+}
+
+/// The layout, if the row is the header.
+std::optional<TableLayout> layout_of_header(const Row& row, Dialect dialect, const InputOptions& options) {
+  const std::optional<Field> key = find_column(Part::key, row, options);
+  if (!key) return std::nullopt;
+  TableLayout layout{dialect, row.cells, row.cells.size(), row.cells.size(), *key};
+  if (!options.keys_only) layout.value = find_column(Part::value, row, options);
+  if (!options.keys_only && !layout.value) return std::nullopt;
+  while (layout.named_columns > 0 && row.cells[layout.named_columns - 1].empty()) --layout.named_columns;
+  layout.quotes_are_known = row.has_quotes;
+  return layout;
+}
+
+/// What is wrong if the search ends without a header, as far as the next line shows it.
+std::optional<InputError> explain_line(Text& text, const Readings& readings, const InputOptions& options) {
+  const std::string line = next_line(text);
+  if (text.line() > 1 && (line.starts_with("{\"") || line.starts_with("[{") || line == "[" || line == "{")) {
+    return InputError{
+        text.line(),
+        fmt::format("JSON begins here, after other text: remove that, or pass --skip-lines {}", text.line() - 1)};
+  }
+  for (const auto& [delimiter, row] : readings) {
+    if (row.cells.size() == 1 || !find_column(Part::key, row, options)) continue;
+    return InputError{row.line,
+                      fmt::format("the header {} has no column {}: name that of the values with --value-field",
+                                  in_quotes(line), in_quotes(field_name(Part::value, options)))};
+  }
+  return std::nullopt;
+}
+
+InputError no_header(std::uint64_t line, const std::string& text, const InputOptions& options) {
+  const std::string value = options.keys_only ? "" : " and " + in_quotes(field_name(Part::value, options));
+  return {line, fmt::format("no header names {}{}; the table begins with {}: if that is an entry, pass --no-header; "
+                            "otherwise name the columns with --key-field{}",
+                            in_quotes(field_name(Part::key, options)), value, in_quotes(text),
+                            options.keys_only ? "" : " and --value-field")};
+}
+
+std::optional<TableLayout> take_header(Text& text, const std::string& delimiters, const InputOptions& options) {
+  std::optional<InputError> missing;
+  std::optional<InputError> explained;
+  std::string note;
+  std::map<char, std::uint64_t> like_entry;  // by delimiter, the first line that has several cells
+  for (int titles = 0; titles <= most_title_lines; skip_line(text)) {
+    text.skip_line_ends();
+    if (text.peek() == Text::end) break;
+    std::optional<InputError> ignored;
+    const Readings readings = read_ahead(text, delimiters, options, ignored);
+    if (is_blank(readings)) continue;
+    for (const auto& [delimiter, row] : readings) {
+      std::optional<TableLayout> layout = layout_of_header(row, dialect_of(delimiter, options), options);
+      if (layout && like_entry.contains(delimiter)) {
+        throw InputError{like_entry[delimiter],
+                         fmt::format("this line could be an entry, but line {} looks like the header: pass "
+                                     "--skip-lines {} to begin there, or --no-header if all lines are entries",
+                                     row.line, row.line - 1)};
+      }
+      if (row.filled() > 1) like_entry.try_emplace(delimiter, row.line);
+      if (!layout) continue;
+      if (titles > 0) layout->note = fmt::format("the header is in line {}; skipped the title {}", row.line, note);
+      (void)take_row(text, layout->dialect);
+      return layout;
+    }
+    if (!explained && !options.keys_only) explained = explain_line(text, readings, options);
+    if (titles++ > 0) continue;
+    note = in_quotes(next_line(text));
+    missing = no_header(text.line(), next_line(text), options);
+  }
+  if (missing) throw explained.value_or(*missing);
+  return std::nullopt;
+}
+
+Field numbered_column(Part part, const Row& row, const InputOptions& options) {
+  const std::string number = given_field(part, options).value_or(part == Part::key ? "1" : "2");
+  const Parsed<std::uint32_t> column = parse_number(number, 1, static_cast<std::uint32_t>(row.cells.size()));
+  if (column) return {*column - 1, is_given_in_base64(part, options)};
+  throw InputError{row.line, fmt::format("the row has no column {} for the {}: without a header its columns are "
+                                         "numbered 1 to {}; see --{}-field and --delimiter",
+                                         in_quotes(number), to_string(part), row.cells.size(), to_string(part))};
+}
+
+/// The delimiter is the only one that splits the first row.
+TableLayout layout_of_first_row(const Readings& readings, const InputOptions& options) {
+  const auto splits = [](const auto& reading) { return reading.second.cells.size() > 1; };
+  auto chosen = std::ranges::find_if(readings, splits);
+  if (chosen == readings.end()) {
+    chosen = readings.contains(',') ? readings.find(',') : readings.begin();
+  } else if (const auto other = std::find_if(std::next(chosen), readings.end(), splits); other != readings.end()) {
+    const auto name = [](char delimiter) { return delimiter == '\t' ? "tab" : fmt::format("'{}'", delimiter); };
+    throw InputError{chosen->second.line, fmt::format("the delimiter could be {} or {}: name it with --delimiter",
+                                                      name(chosen->first), name(other->first))};
+  }
+  const Row& row = chosen->second;
+  TableLayout layout{dialect_of(chosen->first, options), {}, row.cells.size(), row.cells.size()};
+  layout.key = numbered_column(Part::key, row, options);
+  if (!options.keys_only) layout.value = numbered_column(Part::value, row, options);
+  if (!options.keys_only && !options.value_field) layout.named_columns = std::max<std::size_t>(2, layout.key.index + 1);
+  layout.quotes_are_known = false;
+  return layout;
+}
+
+std::optional<TableLayout> find_first_row(Text& text, const std::string& delimiters, const InputOptions& options) {
+  for (text.skip_line_ends(); text.peek() != Text::end; text.skip_line_ends()) {
+    std::optional<InputError> error;
+    const Readings readings = read_ahead(text, delimiters, options, error);
+    if (readings.empty()) throw std::move(*error);
+    if (!is_blank(readings)) return layout_of_first_row(readings, options);
+    skip_line(text);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string next_line(Text& text) {
+  return text.look_ahead([&text] {
+    constexpr std::size_t most_bytes = 256;  // more than a message shows
+    std::string line;
+    while (line.size() < most_bytes && !ends_line(text.peek())) line += static_cast<char>(text.take());
+    return line;
+  });
+}
+
+std::optional<TableLayout> take_layout(Text& text, const InputOptions& options) {
+  text.skip_line_ends();
+  const std::string delimiters = take_delimiters(text, options);
+  std::optional<TableLayout> layout =
+      options.has_header ? take_header(text, delimiters, options) : find_first_row(text, delimiters, options);
+  if (!layout) return layout;
+  layout->quotes_are_known |= layout->dialect.delimiter != '\t' || options.format.has_value();
+  if (layout->value && layout->value->index == layout->key.index && !(options.key_field && options.value_field))
+    throw InputError{text.line(), "key and value would be the same column: give both --key-field and --value-field"};
+  return layout;
+}
+
+}  // namespace norikv::cli

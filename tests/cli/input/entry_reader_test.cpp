@@ -1,0 +1,234 @@
+#include "cli/input/entry_reader.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/input/last_entries.hpp"
+#include "support/catch.hpp"
+
+namespace norikv::entry_reader_test {
+
+using namespace norikv::cli;
+using namespace std::string_literals;
+
+namespace {
+
+using Entries = std::vector<std::pair<std::string, std::string>>;
+
+Entries drain(ReadBytes bytes, const InputOptions& options) {
+  EntryReader reader{std::move(bytes), options};
+  Entries entries;
+  while (auto record = reader.next()) entries.emplace_back(record->key, record->value);
+  return entries;
+}
+
+/// The entries of a file, which must not depend on how its bytes arrive.
+Entries entries_of(const std::string& file, const InputOptions& options = {}) {
+  try {
+    Entries entries = drain(bytes_of(file), options);
+    CHECK(drain(bytes_of(file, 1), options) == entries);
+    return entries;
+  } catch (const InputError& error) {
+    FAIL(error.line << ": " << error.message);
+    return {};
+  }
+}
+
+/// "LINE: MESSAGE".
+std::string refusal(ReadBytes bytes, const InputOptions& options = {}) {
+  try {
+    (void)drain(std::move(bytes), options);
+    return "0: accepted";
+  } catch (const InputError& error) {
+    return std::to_string(error.line) + ": " + error.message;
+  }
+}
+
+void check_refusal(const std::string& file, int line, const std::string& cause, const InputOptions& options = {}) {
+  const std::string message = refusal(bytes_of(file), options);
+  CAPTURE(file, message);
+  CHECK(message.starts_with(std::to_string(line) + ": "));
+  CHECK(message.find(cause) != std::string::npos);
+}
+
+std::string in_utf16(const std::u16string& text, Encoding order) {
+  std::string bytes;
+  for (const char16_t unit : text) {
+    const auto high = static_cast<char>(unit >> 8U);
+    const auto low = static_cast<char>(unit);
+    bytes += order == Encoding::utf16be ? std::string{high, low} : std::string{low, high};
+  }
+  return bytes;
+}
+
+/// `start`, and then `filler` for ever.
+ReadBytes endless(const std::string& start, char filler) {
+  return [start, filler, first = true](std::span<char> buffer) mutable {
+    std::ranges::fill(buffer, filler);
+    if (std::exchange(first, false)) start.copy(buffer.data(), buffer.size());
+    return buffer.size();
+  };
+}
+
+}  // namespace
+
+TEST_CASE("a table gives the same entries however it was saved") {
+  const std::string file =
+      GENERATE("key,value\n007, x \nb,\n", "key,value\n007, x \nb,", "key,value\r\n007, x \r\nb,\r\n",
+               "key,value\r007, x \rb,\r", "\xef\xbb\xbfkey,value\n007, x \nb,\n", "key;value\n007; x \nb;\n",
+               "key\tvalue\n007\t x \nb\t\n", "key|value\n007| x \nb|\n", "sep=;\r\nkey;value\n007; x \nb;\n",
+               "KEY,Value\n007, x \nb,\n", "\n,\nkey,value\n\n007, x \n,\n  \nb,\n\n",
+               "Report,\nof May\n\nkey,value\n007, x \nb,\n", "Report, May\nkey;value\n007; x \nb;\n",
+               "\"key\",\"value\"\n\"007\",\" x \"\n\"b\",\"\"\n",
+               "\"key\"\t\"value\"\n\"007\"\t\" x \"\n\"b\"\t\"\"\n", ",value,\"a\nb\",key\n0, x ,,007\n1,,z,b\n",
+               "key,value,,\n007, x ,,\nb,,,\n", "key,value_base64\n007,IHgg\nb,\n");
+  CAPTURE(file);
+  CHECK(entries_of(file) == Entries{{"007", " x "}, {"b", ""}});
+}
+
+TEST_CASE("quotes keep delimiters, quotes and line breaks as they are") {
+  CHECK(entries_of("key,value\r\n\"a,b\",\"1\r\n\"\"2\"\"\n\"\r\nc,5\" disk\r\n") ==
+        Entries{{"a,b", "1\r\n\"2\"\n"}, {"c", "5\" disk"}});
+}
+
+TEST_CASE("UTF-16 and Windows-1252 are stored as UTF-8") {
+  const Encoding order = GENERATE(Encoding::utf16le, Encoding::utf16be);
+  const std::u16string text = u"key,value\r\n\u00e9,\u20ac\U0001f600\r\n";
+  const Entries expected{{"\u00e9", "\u20ac\U0001f600"}};
+  CHECK(entries_of(in_utf16(u"\ufeff" + text, order)) == expected);
+  CHECK(entries_of(in_utf16(text, order), {.encoding = order}) == expected);
+  check_refusal(in_utf16(text, order), 1, "--encoding "s + std::string{to_string(order)});
+  check_refusal(in_utf16(u"\ufeff" + text + char16_t{0xd83d} + u",xyz", order), 3, "UTF-16");
+  const std::string western = "key,value\n\xe9,\x80\n";
+  check_refusal(western, 2, "--encoding windows-1252");
+  CHECK(entries_of(western, {.encoding = Encoding::windows1252}) == Entries{{"\u00e9", "\u20ac"}});
+  CHECK(entries_of(western, {.encoding = Encoding::bytes}) == Entries{{"\xe9", "\x80"}});
+}
+
+TEST_CASE("a first row that may or may not be a header is not guessed at") {
+  check_refusal("id,name\n1,a\n", 1, "--no-header");
+  CHECK(entries_of("id,name\n1,a\n", {.key_field = "ID", .value_field = "name"}) == Entries{{"1", "a"}});
+  CHECK(entries_of("id;name\n1;a,b\n", {.has_header = false}) == Entries{{"id", "name"}, {"1", "a,b"}});
+  CHECK(entries_of("a,b,c\n", {.key_field = "3", .value_field = "1", .has_header = false}) == Entries{{"c", "a"}});
+  check_refusal("a,1\nkey,value\nb,2\n", 1, "--skip-lines 1");
+  CHECK(entries_of("a,1\r\nkey,value\r\nb,2\r\n", {.skip_lines = 1}) == Entries{{"b", "2"}});
+  check_refusal("a;1,5\n", 1, "--delimiter", {.has_header = false});
+  check_refusal("a,1,5\n", 1, "column 3 is not empty", {.has_header = false});
+}
+
+TEST_CASE("a skipped title is reported") {
+  CHECK(EntryReader{bytes_of("Prices\n\nkey,value\n"), {}}.note() ==
+        "the header is in line 3; skipped the title \"Prices\"");
+}
+
+TEST_CASE("a wrong table is refused with line and cause") {
+  check_refusal("key,value\n\"a\nb\",1\r\nc,1,5\n", 4, "3 columns");
+  check_refusal("key\tvalue\na\tone\ntwo\n", 3, "line break");
+  check_refusal("key,value\na,\"1\nb,2\n", 2, "never closed");
+  check_refusal("key,value\na,\"1\"2\n", 2, "after its closing quote");
+  check_refusal("key,value\n,1\n", 2, "key is empty");
+  check_refusal("key,value,\na,1,5\n", 2, "column 3 is not empty");
+  check_refusal("key, value\na, 1\n", 1, "white space");
+  check_refusal("key,value,value_base64\n", 1, "could hold the value");
+  check_refusal("key,value\na,1\nkey,value\n", 3, "repeats the header");
+  check_refusal(
+      "key,value\na,1\n\xef\xbb\xbf"
+      "b,2\n",
+      3, "byte-order mark");
+  check_refusal("key,value\na,x!\n", 2, "base64", {.base64 = Base64::value});
+  check_refusal("Title\nkey,val\na,1\n", 2, "no column \"value\"");
+  check_refusal("// note\n{\"key\":1}\n", 2, "--skip-lines 1");
+  check_refusal("PK\x03\x04", 1, "workbook");
+}
+
+TEST_CASE("quotes in TSV are dropped only if the file or an option shows that they are quoting") {
+  const std::string file = "key\tvalue\na\t\"x\"\n";
+  check_refusal(file, 2, "--format raw-tsv");
+  CHECK(entries_of(file, {.format = FileFormat::tsv}) == Entries{{"a", "x"}});
+  CHECK(entries_of(file, {.format = FileFormat::raw_tsv}) == Entries{{"a", "\"x\""}});
+  CHECK(entries_of("key\tvalue\na\t\"1\n2\"\nb\t\"x\"\n") == Entries{{"a", "1\n2"}, {"b", "x"}});
+}
+
+TEST_CASE("JSON may be lines, indented objects or an array") {
+  const std::string file =
+      GENERATE(R"({"key":"a","value":"\u00e9\"}"})"
+               "\r\n\r\n"
+               R"({"x":{"key":"no"},"Value":"","KEY":7})",
+               "\xef\xbb\xbf [\n{\n \"key\": \"a\",\n \"value\": \"\u00e9\\\"}\"\n},\n{\"key\":7,\"value\":\"\"}]\n",
+               R"([{"key_base64":"YQ==","value_base64":"w6kifQ"}][]{"key":"7","value":""})");
+  CHECK(entries_of(file) == Entries{{"a", "\u00e9\"}"}, {"7", ""}});
+}
+
+TEST_CASE("a JSON value that is no string is stored as its source text") {
+  const std::string value = GENERATE("123456789012345678901234567890", "1.10", "-0", "1E5", "null", "true", "[ 1,2 ]",
+                                     R"({"b": "\u00e9,:}", "a": [{}]})");
+  CHECK(entries_of(R"({"value": )" + value + R"( ,"key":"k"})") == Entries{{"k", value}});
+  CHECK(entries_of(R"({"key":"k","value":)" + value + "}") == Entries{{"k", value}});
+}
+
+TEST_CASE("wrong JSON is refused with line and cause") {
+  const std::string good = "{\"key\":\"a\",\"value\":1}\n";
+  check_refusal(good + "{\"key\":\"b\",\"value\":01}\n", 2, "invalid JSON");
+  check_refusal(good + "{\"key\":\"b\",\"value\":1\n" + good, 3, "begins in line 2");
+  check_refusal(good + "{\"key\":\"b\n" + good, 2, "invalid JSON");
+  check_refusal(good + "{\"key\":\"b\"", 2, "ends inside");
+  check_refusal(good + "{\"key\":\"b\",\"val\":1}", 2, "--value-field");
+  check_refusal(good + "{\"key\":null,\"value\":1}", 2, "string or a number");
+  check_refusal(good + "{\"key\":\"b\",\"value\":1,\"value\":2}", 2, "could hold the value");
+  check_refusal(good + "{\"key\":\"\xe9\",\"value\":1}", 2, "--encoding");
+  check_refusal("[" + good, 2, "ends inside the array");
+  check_refusal("[" + good + good + "]", 2, "a comma");
+  check_refusal("[" + good + ",]", 2, "expected an object");
+}
+
+TEST_CASE("exports with unmarked base64 need --base64") {
+  const std::string consul = R"([{"key":"a","flags":0,"value":"aGk="}])";
+  check_refusal(consul, 1, "--base64 value");
+  CHECK(entries_of(consul, {.base64 = Base64::value}) == Entries{{"a", "hi"}});
+  CHECK(entries_of(consul, {.base64 = Base64::none}) == Entries{{"a", "aGk="}});
+  const std::string etcd = R"([{"key":"YQ==","mod_revision":2,"value":"aGk="}])";
+  check_refusal(etcd, 1, "--base64 both");
+  check_refusal(R"({"header":{},"kvs":)" + etcd + "}", 1, "jq .kvs");
+  CHECK(entries_of(etcd, {.base64 = Base64::both}) == Entries{{"a", "hi"}});
+}
+
+TEST_CASE("an empty file has no entries") { CHECK(entries_of(GENERATE("", "\n\n", "[]", "key,value\n")).empty()); }
+
+TEST_CASE("endless input is refused at a limit") {
+  const auto [start, filler, cause] = GENERATE(table<std::string, char, std::string>({{"key,value\na,", 'x', "8 MiB"},
+                                                                                      {"key,value\na", ',', "16384"},
+                                                                                      {"{\"key\":\"", 'x', "8 MiB"},
+                                                                                      {"{\"key\":", '[', "256"}}));
+  const std::string message = refusal(endless(start, filler));
+  CAPTURE(message);
+  CHECK(message.find(cause) != std::string::npos);
+}
+
+TEST_CASE("sizes are checked as the client would, with the key prefix") {
+  const std::string file = "key,value\n" + std::string(1024, 'k') + ",v\n";
+  CHECK(entries_of(file).size() == 1);
+  check_refusal(file, 2, "1025 bytes", {.prefix_bytes = 1});
+  check_refusal(file, 2, "--allow-large", {.entry_bytes = 1024});
+}
+
+TEST_CASE("a list of keys has one per line, and is not confused with a table or JSON") {
+  CHECK(entries_of("\xef\xbb\xbf{user}:1\r\n\r\n a,b \n", {.keys_only = true}) ==
+        Entries{{"{user}:1", ""}, {" a,b ", ""}});
+  check_refusal("id;Key\n1;a\n", 1, "--format", {.keys_only = true});
+  check_refusal("{\"key\":\"a\"}\n", 1, "--format", {.keys_only = true});
+  CHECK(entries_of("id;Key\n1;a\n", {.format = FileFormat::csv, .keys_only = true}) == Entries{{"a", ""}});
+  CHECK(entries_of("{\"key\":\"a\"}\n", {.format = FileFormat::json, .keys_only = true}) == Entries{{"a", ""}});
+}
+
+TEST_CASE("only the last entry of each key counts") {
+  const std::string keys = "abacab";
+  LastEntries last;
+  for (const char key : keys) last.add({&key, 1});
+  std::string marks;
+  for (const char key : keys) marks += last.is_last({&key, 1}) ? key : '.';
+  CHECK(marks == "...cab");
+}
+
+}  // namespace norikv::entry_reader_test

@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""The commands for many keys, `get --watch`, `warm`, the completion scripts and the man page, as users meet them.
+
+usage: many_keys.py NORIKV [unittest's arguments]
+"""
+
+import json
+import os
+import pty
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import end_to_end
+from end_to_end import LIMIT, Case, Running, environment, free_port, report, run, serving
+
+
+def table(count: int) -> bytes:
+    return b"key,value\n" + b"".join(b"k%d,v%d\n" % (number, number) for number in range(count))
+
+
+def objects(lines: bytes) -> list[dict[str, object]]:
+    return [json.loads(line) for line in lines.splitlines()]
+
+
+class WithServer(Case):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.server = self.enterContext(serving("--profile", "replicated"))
+        self.url = ["--url", f"{self.server.addresses[0]}?shards=4"]
+        self.left = str(self.folder / "left.jsonl")
+
+    def file(self, content: bytes) -> str:
+        (self.folder / "data").write_bytes(content)
+        return str(self.folder / "data")
+
+    def start(self, *arguments: str, stderr: int = subprocess.PIPE) -> subprocess.Popen[bytes]:
+        process = self.enterContext(subprocess.Popen([end_to_end.norikv, *self.url, *arguments], stdin=subprocess.PIPE,
+                                                     stdout=subprocess.PIPE, stderr=stderr, bufsize=0,
+                                                     env=environment({"TERM": "xterm"})))
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_until(self, condition: Callable[[], bool]) -> None:
+        end = time.monotonic() + LIMIT
+        while not condition():
+            self.assertLess(time.monotonic(), end)
+
+
+class Import(WithServer):
+    def test_last_wins(self) -> None:
+        """of equal keys the last wins, for import and verify, from a file and from a pipe"""
+        content = table(600) + b"k1,new\nk1,newest\n"
+        code, stdout, stderr = run(*self.url, "import", self.file(content))
+        self.assertEqual((code, stderr), (0, ""))
+        self.assertRegex(stdout, rb"\AStored 602 entries in ")
+        self.assert_run(b"newest", *self.url, "get", "k1")
+        for name in (self.file(content), "-"):
+            code, stdout, stderr = run(*self.url, "verify", name, stdin=content)
+            self.assertEqual((code, stdout), (0, b""))
+            self.assertRegex(stderr, r"\Anorikv: compared 600 keys .*: 0 missing, 0 different\n\Z")
+
+    def test_checked_first(self) -> None:
+        """nothing of a file with a wrong line is stored, and nothing in a dry run"""
+        self.assert_failure(2, "data:5002: the row has 3 columns", *self.url, "import", self.file(table(5000) + b"a,1,5\n"))
+        self.assert_run(b"Checked 2 entries; nothing was sent.\n", *self.url, "import", "--dry-run", self.file(table(2)))
+        self.assertEqual(run(*self.url, "get", "k0")[0], 1)
+
+    def test_wrong_line_in_pipe(self) -> None:
+        """a pipe is stored up to a wrong line, and the exit code does not claim that nothing was sent"""
+        code, stdout, stderr = run(*self.url, "import", "-", "--json", stdin=table(2) + b"oops\nz,1\n")
+        self.assertEqual((code, json.loads(stdout)["stored"]), (4, 2))
+        self.assertIn("stdin:4: ", stderr)
+
+    def test_repair(self) -> None:
+        """verify names what is missing or differs, and its JSON repairs that"""
+        name = self.file(table(5) + b"\x1b[2J,x\n")
+        run(*self.url, "import", "-", stdin=b"key,value\nk0,v0\nk1,other\nk3,v3\nk4,v4\n")
+        self.assertEqual(run(*self.url, "verify", name)[:2], (1, b"differs k1\nmissing k2\nmissing \\x1b[2J\n"))
+        self.assertEqual(run(*self.url, "import", "-", stdin=run(*self.url, "verify", "--json", name)[1])[0], 0)
+        self.assertEqual(run(*self.url, "verify", name)[:2], (0, b""))
+
+    def test_server_does_not_answer(self) -> None:
+        """without a server all entries are left, also those of a pipe that were not read yet, and they complete the load"""
+        content = table(8000) + b"k1,last\n"
+        self.server.process.send_signal(signal.SIGSTOP)
+        code, _, stderr = run(*self.url, "import", "-", "--failed", self.left, "--timeout", "200ms", stdin=content)
+        self.server.process.send_signal(signal.SIGCONT)
+        self.assertEqual(code, 3, stderr)
+        self.assertIn("8,001 entries left", stderr)
+        left = objects(Path(self.left).read_bytes())
+        self.assertEqual([f"{entry['key']},{entry['value']}" for entry in left], content.decode().splitlines()[1:])
+
+    def test_signal(self) -> None:
+        """a slow pipe is stored as it arrives; a signal gives a summary, and half a line is not taken for an entry"""
+        process = self.start("import", "-", "--failed", self.left)
+        process.stdin.write(b"key,value\na,1\nb,hal")
+        self.wait_until(lambda: run(*self.url, "get", "a")[0] == 0)
+        process.send_signal(signal.SIGINT)
+        stdout, stderr = process.communicate(timeout=LIMIT)
+        self.assertEqual(process.returncode, 4)
+        self.assertRegex(stdout, rb"\AStored [01] entr")
+        self.assertRegex(stderr, rb"interrupted; .* lacks what follows the entry in line 2 of stdin")
+        self.assertNotIn(b"hal", Path(self.left).read_bytes())
+        self.assertEqual(run(*self.url, "get", "b")[0], 1)
+
+    def test_failed_file(self) -> None:
+        """--failed does not overwrite the input, and is empty after a complete load"""
+        name = self.file(table(1))
+        self.assert_failure(2, "--failed", *self.url, "import", name, "--failed", name)
+        Path(self.left).write_text("old")
+        self.assertEqual(run(*self.url, "import", name, "--failed", self.left)[0], 0)
+        self.assertEqual(Path(self.left).read_text(), "")
+
+    def test_progress(self) -> None:
+        """on a terminal there is a progress bar with the time left"""
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.server.process.send_signal(signal.SIGSTOP)
+        process = self.start("import", self.file(table(3)), stderr=theirs)
+        os.close(theirs)
+        self.assertRegex(os.read(ours, 1000), rb"\r\x1b\[Kstoring \[\.+\] +0% .* left")
+        self.server.process.send_signal(signal.SIGCONT)
+        self.assertEqual(process.wait(timeout=LIMIT), 0)
+
+
+class Keys(WithServer):
+    def test_get_and_del(self) -> None:
+        """get answers in the order of the keys and names a missing one; del removes them all"""
+        run(*self.url, "import", "-", stdin=table(1500))
+        self.assertEqual(run(*self.url, "get", "k2", "no\x9b", "k1"),
+                         (1, b"k2\tv2\nk1\tv1\n", "norikv: the key does not exist: no\\xc2\\x9b\n"))
+        keys = [f"k{number}" for number in reversed(range(1500))]
+        name = self.file("\r\n".join(keys).encode())
+        self.assertEqual([entry["key"] for entry in objects(run(*self.url, "get", "--json", "--keys", name)[1])], keys)
+        self.assert_run(b"", *self.url, "del", "k1", "k2")
+        self.assertEqual(run(*self.url, "get", "k1", "k2")[:2], (1, b""))
+        self.assertRegex(run(*self.url, "del", "--keys", name)[1], rb"\ARemoved 1,500 keys")
+        self.assertEqual(run(*self.url, "get", "--keys", name)[:2], (1, b""))
+
+    def test_copy(self) -> None:
+        """get --json can be imported again, with binary keys and values, here under a key prefix"""
+        entries = b'{"key_base64":"/wAK","value_base64":"AP8="}\n{"key":"","value":"\\u0000\\r"}\n'
+        run(*self.url, "import", "-", stdin=entries)
+        copy = run(*self.url, "get", "--json", "--keys", "-", "--format", "json", stdin=entries)[1]
+        other = self.url[1] + "&key_prefix=copy/"
+        self.assertEqual(run("verify", "-", stdin=entries, NORIKV_URL=other)[0], 1)
+        run("import", "-", stdin=copy, NORIKV_URL=other)
+        self.assertEqual(run("verify", "-", stdin=entries, NORIKV_URL=other)[0], 0)
+        self.assert_run(b"\0\r", *self.url, "get", "copy/")
+
+    def test_put(self) -> None:
+        """--literal stores a dash, and --if-absent keeps what is there"""
+        self.assertEqual(run(*self.url, "put", "--literal", "--if-absent", "--", "k", "-", stdin=b"input")[0], 0)
+        self.assert_failure(1, "the key exists", *self.url, "put", "--if-absent", "k", "other")
+        self.assert_run(b"-", *self.url, "get", "k")
+
+    def test_watch(self) -> None:
+        """get --watch prints the state, then each change"""
+        with Running(*self.url, "get", "k", "--watch", "--interval", "50ms") as watch:
+            self.assertEqual(watch.line(), "missing")
+            for arguments, line in ((["put", "k", "1"], "created 1"), (["put", "k", "a\nb"], "updated a\\x0ab"),
+                                    (["del", "k"], "removed")):
+                run(*self.url, *arguments)
+                self.assertEqual(watch.line(), line)
+            self.assertEqual(watch.end(signal.SIGINT)[0], 0)
+
+
+class Warm(Case):
+    def test_late_server(self) -> None:
+        """warm waits for the server, finds its number of shards, and leaves none unused"""
+        port = str(free_port())
+        with Running("warm", "--url", f"127.0.0.1:{port}?key_prefix=p") as warm:
+            self.assertIn("waiting for the server", warm.process.stderr.readline())
+            with Running("serve", "--port", port, "--shards", "7"):
+                self.assertIn("7 shards reserves 1.75 GiB", warm.process.stderr.readline())
+                self.assertRegex(warm.line(), "^Opened 7 of 7 shards")
+                status = json.loads(run("status", "--json", "--nodes", f"127.0.0.1:{port}", "--shards", "7")[1])
+                self.assertEqual(status["unused"], 0)
+
+    def test_many(self) -> None:
+        """more than 64 shards need a flag"""
+        with serving("--profile", "replicated", shards=65) as server:
+            self.assert_failure(2, "16.25 GiB of the server's disk: pass --allow-many", "warm", *server.options)
+            self.assertEqual(run("warm", "--allow-many", *server.options)[0], 0)
+
+
+class Manual(Case):
+    def test_complete(self) -> None:
+        """the man page and each completion script have every option of --help"""
+        commands = re.findall(r"^  ([a-z-]+)  ", run("--help")[1].decode().split("Subcommands:")[1].split("\n\n")[0], re.M)
+        self.assertIn("import", commands)
+        options = {name for command in commands for name in re.findall(r"^  --([a-z0-9-]+)", run(command, "--help")[1].decode(), re.M)}
+        self.assertIn("dry-run", options)
+        for arguments in (["man"], ["completion", "bash"], ["completion", "zsh"], ["completion", "fish"]):
+            text = run(*arguments)[1].decode().replace("\\-", "-")
+            self.assertEqual([name for name in [*commands, *options] if name not in text], [], arguments)
+
+    def test_bash(self) -> None:
+        """bash completes commands, options and their choices"""
+        if not shutil.which("bash"):
+            self.skipTest("bash is not installed")
+        script = run("completion", "bash")[1].decode()
+        for words, expected in (("im", "import"), ("--token get ver", "verify"), ("--nodes a : 1 import --dr", "--dry-run"),
+                                ("get --consistency = st", "stale"), ("completion z", "zsh")):
+            call = f'COMP_WORDS=(norikv {words}); COMP_CWORD={len(words.split())}; _norikv; echo "${{COMPREPLY[*]}}"'
+            done = subprocess.run(["bash", "-c", script + call], capture_output=True, text=True, check=True)
+            self.assertEqual(done.stdout.strip(), expected)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    end_to_end.norikv = sys.argv.pop(1)
+    report.main()

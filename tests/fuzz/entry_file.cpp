@@ -1,0 +1,85 @@
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/arguments/parse.hpp"
+#include "cli/input/entry_reader.hpp"
+#include "fuzz/property.hpp"
+#include "util/encoding.hpp"
+
+// Files of entries: the result does not depend on how the bytes arrive, survives writing as CSV and reading again, and
+// for a JSON array agrees with the library's own parser. The first byte chooses the options.
+namespace {
+
+using namespace norikv;
+using namespace norikv::cli;
+using norikv::fuzz::require;
+
+using Entries = std::vector<std::pair<std::string, std::string>>;
+
+std::optional<Entries> entries_of(std::string_view file, const InputOptions& options, std::size_t chunk = 65536) {
+  try {
+    EntryReader reader{bytes_of(file, chunk), options};
+    Entries entries;
+    while (auto record = reader.next()) entries.emplace_back(record->key, record->value);
+    return entries;
+  } catch (const InputError& error) {
+    require(error.line >= 1 && error.line <= file.size() + 1 && !error.message.empty());
+    return std::nullopt;
+  }
+}
+
+void check_as_csv(const Entries& entries) {
+  const auto cell = [](const std::string& text) {
+    std::string quoted = "\"";
+    for (const char letter : text) quoted.append(letter == '"' ? 2 : 1, letter);
+    return quoted + '"';
+  };
+  std::string file;
+  for (const auto& [key, value] : entries) {
+    if (key.empty()) return;
+    file += cell(key) + ',' + cell(value) + "\r\n";
+  }
+  require(entries_of(file,
+                     {.format = FileFormat::csv, .encoding = Encoding::bytes, .delimiter = ',', .has_header = false}) ==
+          entries);
+}
+
+void check_with_library(std::string_view file, const Entries& entries) {
+  if (!file.starts_with('[') || file.find('\0') != std::string_view::npos) return;
+  const auto array = nlohmann::json::parse(file, nullptr, false);
+  if (array.is_discarded()) return;  // more may follow the array
+  require(array.size() == entries.size());
+  for (std::size_t index = 0; index < entries.size(); ++index) {
+    if (!array[index].contains("value")) continue;
+    const nlohmann::json& value = array[index]["value"];
+    const std::string& stored = entries[index].second;
+    require(value == (value.is_string() ? nlohmann::json(stored) : nlohmann::json::parse(stored)));
+  }
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size == 0) return 0;
+  const std::string_view file = fuzz::text_of(data + 1, size - 1);
+  InputOptions options{.has_header = (data[0] & 1U) == 0, .keys_only = (data[0] & 2U) != 0};
+  if ((data[0] & 4U) != 0) options.encoding = Encoding::windows1252;
+  const bool is_json = (data[0] & 15U) == 8;
+  if (is_json) options.format = FileFormat::json;
+
+  const std::optional<Entries> entries = entries_of(file, options);
+  require(entries == entries_of(file, options, 3));
+  require(from_base64(util::base64(file)) == file);
+  require(util::is_utf8(printable(file)));
+  if (!entries) return 0;
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : *entries) bytes += key.size() + value.size();
+  require(bytes <= 3 * file.size());  // a byte of Windows-1252 can become three
+  check_as_csv(*entries);
+  if (is_json) check_with_library(file, *entries);
+  return 0;
+}
