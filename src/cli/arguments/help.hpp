@@ -8,9 +8,11 @@ inline constexpr const char* program =
 
 inline constexpr const char* program_more =
     R"(--url, --nodes, --shards, --timeout and --json may appear before or after the command.
-A key or value that begins with a dash goes after `--`: norikv put -- -key -value
+A key or value that begins with a dash goes after `--`:
+  norikv put -- -key -value
 TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
 --shards auto runs count-shards first, which takes seconds and can create shards.
+
 The other options override the parts of a URL. With a URL the number of shards is found while the
 command works, unless the URL pins it with shards=N.
 
@@ -45,6 +47,7 @@ value then stays. A value that does expire can uncover an older value of its key
 
 inline constexpr const char* get_more = R"(Writes the value as it is, with a newline only if stdout is a terminal.
 A missing key: exit code 1 and nothing on stdout.
+
 With several keys, or --keys, it prints key, tab and value in one line per key, in their order, and
 names each missing key on stderr. Use --json for programs: `import` reads it.
 --json: {"key":"k","value":"v","version":"0:7"}
