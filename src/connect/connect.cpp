@@ -44,7 +44,7 @@ class ShardFinder final : public Observer {
     finder->callback_ = how.scope ? tie(finder->scope_, std::move(callback)).first : std::move(callback);
     finder->around_ = options.around_callbacks;
     finder->timeout_ = std::min(how.timeout, max_duration);
-    finder->first_view_timeout_ = std::min(options.timeout, finder->timeout_);
+    finder->answer_timeout_ = std::min(options.timeout, finder->timeout_);
     uv_timer_init(loop, &finder->timer_);
     finder->timer_.data = finder.get();
     finder->open(loop, std::move(options));
@@ -68,6 +68,7 @@ class ShardFinder final : public Observer {
     if (!options.connection.watch_topology)
       return finish(not_counted(ErrorCode::invalid_argument, "ConnectionOptions::watch_topology is off"));
     options.total_shards = 1;
+    options.shard_count = ShardCount::pinned;
     // The client can't know which reads open a shard, and the server starts over if such a read is cancelled.
     options.retry.attempt_timeout = timeout_;
     options.log = {};  // it would warn of the wrong number of shards
@@ -78,27 +79,38 @@ class ShardFinder final : public Observer {
     streams_ = client_->connections().subscribe([this](const ConnectionEvent& event) {
       if (!event.detail.empty()) stream_error_ = "; " + event.node + ": " + event.detail;
     });
-    client_->wait_ready({.timeout = first_view_timeout_}, [this](Result<void> ready) {
-      is_ready_ = ready.has_value();
-      if (ready) return;
-      const bool refused = ready.error().code == ErrorCode::unauthenticated;
-      finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable, ready.error().message,
-                         ready.error().cause));
-    });
+    await_node();
     const auto on_timer = [](uv_timer_t* timer) { static_cast<ShardFinder*>(timer->data)->poll(); };
     uv_timer_start(&timer_, on_timer, poll_milliseconds, poll_milliseconds);
   }
 
+  /// Waits in steps, because a refused token is reported only at the end of a wait, and no longer wait would help.
+  void await_node() {
+    const Duration left = std::max(started_ + timeout_ - TimePoint::clock::now(), Duration{1});
+    const bool is_last = left <= answer_timeout_;
+    client_->wait_ready({.timeout = std::min(left, answer_timeout_)}, [this, is_last](Result<void> ready) {
+      if (ready) {
+        ready_at_ = TimePoint::clock::now();
+        return;
+      }
+      if (ready.error().code == ErrorCode::deadline_exceeded && !is_last && !result_) return await_node();
+      const bool refused = ready.error().code == ErrorCode::unauthenticated;
+      finish(not_counted(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable, ready.error().message,
+                         ready.error().cause));
+    });
+  }
+
   void poll() {
     if (scope_ != nullptr && scope_->ended()) return finish(not_counted(ErrorCode::cancelled, "cancelled"));
-    if (!is_ready_) return;
+    if (!ready_at_) return;
     const Counter::Step step = counter_.next(*client_->cluster());
     if (const auto* found = std::get_if<Counter::Found>(&step)) return finish(found->shards);
     if (std::holds_alternative<Counter::TooMany>(step))
       return finish(not_counted(ErrorCode::not_supported, "the server has more than this client supports"));
 
-    const Duration passed = TimePoint::clock::now() - started_;
-    if (!counter_.has_begun() && passed >= first_view_timeout_)
+    const TimePoint now = TimePoint::clock::now();
+    const Duration passed = now - started_;
+    if (!counter_.has_begun() && (now - *ready_at_ >= answer_timeout_ || passed >= timeout_))
       return finish(
           not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
     if (passed >= timeout_) {
@@ -149,12 +161,12 @@ class ShardFinder final : public Observer {
   decltype(ClientOptions::around_callbacks) around_;
   const TimePoint started_ = TimePoint::clock::now();
   Duration timeout_{};
-  Duration first_view_timeout_{};
+  Duration answer_timeout_{};
   uv_timer_t timer_{};
   std::optional<Client> client_;
   Subscription streams_;
   std::string stream_error_;
-  bool is_ready_ = false;
+  std::optional<TimePoint> ready_at_;
   Counter counter_;
   Operation read_;
   Scope reading_;

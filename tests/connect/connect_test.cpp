@@ -54,6 +54,19 @@ TEST_CASE("The search lets a slow opening finish") {
   CHECK(cluster.counters().openings == 1);
 }
 
+// Takes real time: the server starts after several of the client's timeouts.
+TEST_CASE("connect waits for a server as long as its own timeout says") {
+  Cluster cluster = start({.total_shards = 2, .election = 5ms, .view_interval = 20ms});
+  ClientOptions options = without_count(cluster);
+  options.timeout = 300ms;
+  cluster.stop(0);
+  CHECK(Client::find_total_shards(options, {.timeout = 400ms}).error().code == ErrorCode::unavailable);
+  auto later = future::connect(options);
+  REQUIRE(later.wait_for(1s) == std::future_status::timeout);
+  REQUIRE(cluster.restart(0));
+  CHECK(made(later.get()).cluster()->total_shards == 2);
+}
+
 TEST_CASE("Without new views the number of shards is an error") {
   Cluster cluster = start({.view_interval = 1h});
   ClientOptions options = without_count(cluster);

@@ -1,6 +1,7 @@
 #include "cli/commands/connect.hpp"
 
 #include <algorithm>
+#include <future>
 #include <string>
 #include <utility>
 
@@ -37,6 +38,21 @@ Failure connect_failure(Error error, const Target& target) {
   return failure;
 }
 
+/// The search would wait for a server as long as it may take itself, which is longer than --timeout.
+Result<void> await_server(ClientOptions options) {
+  options.shard_count = ShardCount::pinned;
+  std::promise<Result<void>> ready;
+  std::future<Result<void>> result = ready.get_future();
+  Result<Client> client = Client::create(std::move(options));
+  if (!client) return tl::unexpected(std::move(client.error()));
+  client->wait_ready({}, [&](Result<void> answered) { ready.set_value(std::move(answered)); });
+  return result.get().map_error([](Error error) {
+    if (error.code == ErrorCode::deadline_exceeded) error.code = ErrorCode::unavailable;
+    error.message += "; can't find the number of shards";
+    return error;
+  });
+}
+
 }  // namespace
 
 ClientOptions options_for_writes(const Target& target, bool allow_large) {
@@ -58,7 +74,9 @@ Outcome<Target> with_shard_count(const Target& target) {
   Outcome<Target> resolved = with_reusable_token(target);
   if (!resolved) return resolved;
   const ConnectOptions how{.timeout = std::max(target.timeout, ConnectOptions{}.timeout)};
-  Result<std::uint32_t> shards = Client::find_total_shards(options_for(*resolved, target.base), how);
+  const ClientOptions options = options_for(*resolved, target.base);
+  Result<std::uint32_t> shards =
+      await_server(options).and_then([&] { return Client::find_total_shards(options, how); });
   if (!shards) {
     Failure failure = connect_failure(shards.error(), target);
     if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(shards.error().message);
