@@ -588,7 +588,8 @@ class Status(Case):
             code, stdout, stderr = run("status", *server.options)
             self.assertEqual((code, stderr), (0, ""))
             self.assertRegex(stdout.decode(), r"\Anode +health +round trip +shards\n"
-                             rf"{server.addresses[0]} +up +[\d.]+ [mu]s +1\nunused +3\n\nThe cluster is healthy\.\n\Z")
+                             rf"{server.addresses[0]} +up +[\d.]+ [mu]s +1\nnot open +3\n\n"
+                             r"The number of shards, 4, is unconfirmed: .*\n\nThe cluster is healthy\.\n\Z")
 
     def test_no_shard_is_created(self):
         """status creates no shard, even if --shards is wrong"""

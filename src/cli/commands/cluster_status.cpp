@@ -109,6 +109,7 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
     if (exists[shard] && leaders[shard] == 0 && all_known) status.without_leader.push_back(shard);
     if (leaders[shard] > 1) several_leaders.push_back(shard);
   }
+  if (!exists.back() && !target.find_shards) status.unconfirmed_shards = target.shards;
   if (std::ranges::any_of(nodes, &NodeReport::has_more_shards)) {
     status.problems.push_back(
         fmt::format("the server has more than {} shards: pass its number with --shards", target.shards));

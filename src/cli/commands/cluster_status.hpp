@@ -35,11 +35,13 @@ struct ClusterStatus {
   };
   std::vector<Node> nodes;
   std::vector<std::uint32_t> without_leader;  ///< Ascending; only shards that exist.
-  std::uint32_t unused = 0;                   ///< Shards that no node has.
+  std::uint32_t unused = 0;                   ///< Shards that no node has open.
   std::vector<std::string> problems;          ///< Each says what is wrong and what to do.
   /// The shards that exist, ascending, by the number of nodes that have them. Only nodes that send views count.
   std::map<std::uint32_t, std::vector<std::uint32_t>> copies;
   std::vector<MemberView> members;  ///< Sorted by id.
+  /// The assumed number of shards, if no node has the last one open. To confirm it could create shards.
+  std::optional<std::uint32_t> unconfirmed_shards{};
 
   [[nodiscard]] bool healthy() const { return problems.empty(); }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;

@@ -65,6 +65,7 @@ Outcome<NodeCheck> NodeCheck::start(const Target& target) {
   auto reads = std::make_shared<Reads>();
   ClientOptions options = target.base;
   options.observer = reads;
+  options.shard_count = ShardCount::pinned;  // the report is about the given number
   Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
   // If one read gets no answer, there is time for another.

@@ -63,11 +63,14 @@ std::string to_text(const ClusterStatus& status) {
             node.leads ? fmt::to_string(node.leads->size()) : "-");
   }
   if (!status.without_leader.empty()) add_row("no leader", "", "", fmt::to_string(status.without_leader.size()));
-  if (status.unused > 0) add_row("unused", "", "", fmt::to_string(status.unused));
+  if (status.unused > 0) add_row("not open", "", "", fmt::to_string(status.unused));
   text += copies_text(status) + members_text(status.members);
   if (status.members.size() > status.nodes.size())
     text += fmt::format("Only {} of {} members were checked: name all with --nodes.\n", status.nodes.size(),
                         status.members.size());
+  if (status.unconfirmed_shards)
+    text += fmt::format("\nThe number of shards, {}, is unconfirmed: `norikv count-shards` finds it.\n",
+                        *status.unconfirmed_shards);
   text += status.healthy() ? "\nThe cluster is healthy.\n" : "\nThe cluster is not healthy:\n";
   for (const std::string& problem : status.problems) text += fmt::format("- {}\n", one_line(problem));
   return text;
@@ -89,6 +92,7 @@ std::string to_json(const ClusterStatus& status) {
       .raw("problems", fmt::format("[{}]", fmt::join(problems, ",")))
       .raw("copies", fmt::format("[{}]", fmt::join(copies, ",")))
       .raw("members", fmt::format("[{}]", fmt::join(members, ",")))
+      .boolean("shards_unconfirmed", status.unconfirmed_shards.has_value())
       .str();
 }
 

@@ -101,6 +101,8 @@ TEST_CASE("a shard that exists and has no leader is a problem") {
   const ClusterStatus status = judge({node("a:1", {led, leaderless, leaderless, unused})}, target);
   CHECK(status.without_leader == Shards{1, 2});
   CHECK(status.unused == 1);
+  CHECK(status.unconfirmed_shards == 4);
+  CHECK_FALSE(judge({node("a:1", {led, unused, unused, led})}, target).unconfirmed_shards);
   CHECK(status.problems == Problems{"no leader for shards 1-2: start all nodes, and name them with --nodes"});
 }
 

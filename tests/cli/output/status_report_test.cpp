@@ -32,7 +32,7 @@ TEST_CASE("status prints a row for each node, the shards that no node leads, and
         "10.0.0.1:7447  up          1.25 ms       3\n"
         "10.0.0.2:7447  down              -       -\n"
         "no leader                                1\n"
-        "unused                                1020\n"
+        "not open                              1020\n"
         "\n"
         "The cluster is not healthy:\n"
         "- 10.0.0.2:7447: timeout\n"
@@ -49,12 +49,20 @@ TEST_CASE("status says that a cluster is healthy") {
         "The cluster is healthy.\n");
 }
 
+TEST_CASE("status says that the number of shards is unconfirmed, which is no problem") {
+  ClusterStatus status;
+  status.unconfirmed_shards = 1024;
+  CHECK(to_text(status).ends_with(
+      "\nThe number of shards, 1024, is unconfirmed: `norikv count-shards` finds it.\n\nThe cluster is healthy.\n"));
+  CHECK(to_json(status).ends_with(R"("shards_unconfirmed":true})"));
+}
+
 TEST_CASE("the status in JSON is one object, with null for what is not known") {
   CHECK(to_json(two_nodes()) ==
         R"({"well":false,"nodes":[{"address":"10.0.0.1:7447","health":"up","round_trip_us":1250,"leads":[0,1,3]},)"
         R"({"address":"10.0.0.2:7447","health":"down","round_trip_us":null,"leads":null}],)"
         R"("without_leader":[2],"unused":1020,"problems":["10.0.0.2:7447: timeout","no leader for shards 2"],)"
-        R"("copies":[],"members":[]})");
+        R"("copies":[],"members":[],"shards_unconfirmed":false})");
 }
 
 TEST_CASE("status shows how many nodes have each shard, and the members") {
