@@ -18,7 +18,11 @@ namespace {
 constexpr std::size_t observations_per_callback = 4;
 
 /// Upper bound on a topology view's size: about ten bytes per shard, plus a node name per replica.
-std::size_t largest_view(std::uint32_t total_shards) { return 64 * 1024 + std::size_t{128} * total_shards; }
+std::size_t largest_view(const ClientOptions& options) {
+  constexpr std::uint32_t most_in_practice = 65'536;
+  const std::uint32_t least = options.shard_count == ShardCount::unknown ? most_in_practice : 1;
+  return std::size_t{64} * 1024 + std::size_t{128} * std::max(options.total_shards, least);
+}
 
 // Runs `run` once, inside the user's hook if there is one. An exception from either terminates the process.
 void run_around(const std::function<void(const std::function<void()>&)>& hook,
@@ -61,7 +65,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   if (core->options_.observer != nullptr) core->loop_->measure();
   if (kind == LoopKind::owned) core->loop_->hold(true);
   ConnectionOptions connection = core->options_.connection;
-  connection.max_reply_size = std::max(connection.max_reply_size, largest_view(core->options_.total_shards));
+  connection.max_reply_size = std::max(connection.max_reply_size, largest_view(core->options_));
   const client::TransportMaker make_transport = client::transport_maker(connection.transport);
   core->transport_ = make_transport(*core->loop_, *core, connection, core->options_.nodes, tls);
   core->streams_.emplace(*core->transport_);

@@ -86,10 +86,10 @@ flow::BulkOrder ClientCore::order_of(Options each, std::uint64_t ids) {
   order.prefix_bytes = options_.key_prefix.size();
   // `flow::Bulk` sets the times of the request, so the drafts need no clock.
   const client::Drafts untimed{options_, TimePoint{}};
-  order.check = [untimed, each](const KeyValue& entry) -> Result<std::uint32_t> {
+  order.check = [this, untimed, each](const KeyValue& entry) -> Result<std::uint32_t> {
     client::Draft draft = draft_of(untimed, entry, each);
     if (draft.invalid) return tl::make_unexpected(std::move(*draft.invalid));
-    return draft.request.shard;
+    return session_.leader_table().shard_of(draft.request);
   };
   order.encode = [this, untimed, each, first = order.id, trace = forked() ? nullptr : trace()](const KeyValue& entry,
                                                                                                std::uint64_t index) {

@@ -227,18 +227,19 @@ Draft Drafts::get_vector(std::string_view name, std::string_view id, const Vecto
 
 // --- administration ---
 
-Draft Drafts::snapshot_shard(std::uint32_t shard, const AdminOptions& options) const {
+Draft Drafts::snapshot_shard(std::uint32_t shard, std::uint32_t shards, const AdminOptions& options) const {
   Draft draft = of_shard(wire::Method::snapshot_shard, shard, 0);
   draft.message = wire::ShardRequest{shard};
-  draft.check(check_shard(shard, client_.total_shards));
+  draft.check(check_shard(shard, shards));
   finish(draft, options);
   return draft;
 }
 
-Draft Drafts::transfer_shard(std::uint32_t shard, std::string_view node_id, const AdminOptions& options) const {
+Draft Drafts::transfer_shard(std::uint32_t shard, std::uint32_t shards, std::string_view node_id,
+                             const AdminOptions& options) const {
   Draft draft = of_shard(wire::Method::transfer_shard, shard, node_id.size());
   draft.message = wire::ShardRequest{shard, node_id};
-  draft.check(check_shard(shard, client_.total_shards));
+  draft.check(check_shard(shard, shards));
   draft.check(check_node_id(node_id));
   finish(draft, options);
   return draft;

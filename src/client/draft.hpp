@@ -66,8 +66,10 @@ class Drafts {
                                      const VectorSearchOptions& options) const;
   [[nodiscard]] Draft get_vector(std::string_view name, std::string_view id, const VectorGetOptions& options) const;
 
-  [[nodiscard]] Draft snapshot_shard(std::uint32_t shard, const AdminOptions& options) const;
-  [[nodiscard]] Draft transfer_shard(std::uint32_t shard, std::string_view node_id, const AdminOptions& options) const;
+  // `shards`: how many the client knows of, which can be more than it was configured with.
+  [[nodiscard]] Draft snapshot_shard(std::uint32_t shard, std::uint32_t shards, const AdminOptions& options) const;
+  [[nodiscard]] Draft transfer_shard(std::uint32_t shard, std::uint32_t shards, std::string_view node_id,
+                                     const AdminOptions& options) const;
 
  private:
   [[nodiscard]] Draft of_key(wire::Method method, std::string_view key) const;

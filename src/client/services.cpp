@@ -18,6 +18,10 @@ std::uint64_t submit_to(const std::shared_ptr<detail::ClientCore>& core, Callbac
   return 0;
 }
 
+std::uint32_t known_shards(const detail::ClientCore& core) {
+  return static_cast<std::uint32_t>(core.cluster()->shards.size());
+}
+
 }  // namespace
 
 Operation Vectors::create_index(std::string_view name, VectorIndex index, VectorWriteOptions options,
@@ -91,8 +95,9 @@ Operation Vectors::get(std::string_view name, std::string_view id, VectorGetCall
 
 Operation Admin::snapshot_shard(std::uint32_t shard, AdminOptions options, ShardInfoCallback callback) const {
   const auto core = core_.lock();
-  return {core, submit_to(core, callback,
-                          [&](const client::Drafts& drafts) { return drafts.snapshot_shard(shard, options); })};
+  return {core, submit_to(core, callback, [&](const client::Drafts& drafts) {
+            return drafts.snapshot_shard(shard, known_shards(*core), options);
+          })};
 }
 
 Operation Admin::snapshot_shard(std::uint32_t shard, ShardInfoCallback callback) const {
@@ -103,7 +108,7 @@ Operation Admin::transfer_shard(std::uint32_t shard, std::string_view node_id, A
                                 ShardInfoCallback callback) const {
   const auto core = core_.lock();
   return {core, submit_to(core, callback, [&](const client::Drafts& drafts) {
-            return drafts.transfer_shard(shard, node_id, options);
+            return drafts.transfer_shard(shard, known_shards(*core), node_id, options);
           })};
 }
 

@@ -1,16 +1,15 @@
 #include "connect/shard_counter.hpp"
 
 #include <algorithm>
-#include <chrono>
 
 #include <norikv/routing.hpp>
 
 namespace norikv::connecting {
 namespace {
 
-// The first view after an answer may have been on its way, and after a stall several old ones arrive together.
-constexpr std::uint32_t views_for_proof = 2;
-constexpr Duration time_for_proof = std::chrono::milliseconds{250};
+using core::ShardSearch;
+using core::time_for_proof;
+using core::views_for_proof;
 
 std::optional<std::uint32_t> highest_shard_of(const ClusterView& cluster) {
   std::optional<std::uint32_t> highest;

@@ -7,7 +7,7 @@
 
 #include <norikv/cluster.hpp>
 
-#include "connect/shard_search.hpp"
+#include "core/shards/shard_search.hpp"
 
 namespace norikv::connecting {
 
@@ -47,7 +47,7 @@ class ShardCounter {
   };
   [[nodiscard]] Step begin(std::uint32_t highest);
 
-  std::optional<ShardSearch> search_;
+  std::optional<core::ShardSearch> search_;
   std::optional<Answer> answer_;
   bool has_peers_ = false;
   bool has_leaders_ = false;

@@ -1,5 +1,6 @@
 norikv_core_sources = files(
     'cluster/cluster_state.cpp',
+    'cluster/cluster_state_shards.cpp',
     'cluster/cluster_state_views.cpp',
     'cluster/members.cpp',
     'cluster/readiness.cpp',
@@ -28,9 +29,13 @@ norikv_core_sources = files(
     'session_replies.cpp',
     'session_requests.cpp',
     'session_search.cpp',
+    'session_shards.cpp',
     'session_stalls.cpp',
     'session_tokens.cpp',
     'session_writes.cpp',
+    'shards/node_evidence.cpp',
+    'shards/shard_number.cpp',
+    'shards/shard_search.cpp',
     'timer_queue.cpp',
     'token_cache.cpp',
     'writes/collision_detector.cpp',
@@ -39,7 +44,8 @@ norikv_core_sources = files(
     'writes/fate.cpp',
     'writes/write_fsm.cpp',
     'writes/write_fsm_replaced.cpp',
-    'writes/write_pipeline.cpp')
+    'writes/write_pipeline.cpp',
+    'writes/write_pipeline_moves.cpp')
 norikv_core = static_library('norikv_core', norikv_core_sources,
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,
   dependencies: [norikv_wire_dep], override_options: layer_options)

@@ -13,6 +13,7 @@ namespace norikv::core {
 
 void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   const OpId id = request.id;
+  locate(request, now);
   Operation& op = operations_.add(std::move(request), std::move(callback));
   observer_.on_start(op, now);
   if (closing_.begun && (op.request().origin == Request::Origin::user || now >= closing_.grace_ends))
@@ -34,6 +35,7 @@ void Session::set_deadline_timer(Operation& op) {
 
 /// Processes all work that an input has made ready, until none is left.
 void Session::run(TimePoint now) {
+  follow_shard_number(now);
   for (;;) {
     if (const std::optional<Topology::Changes> changes = topology_.take_changes()) {
       on_cluster_change(*changes, now);
@@ -55,6 +57,7 @@ void Session::run(TimePoint now) {
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
   if (closed()) {
+    spacing_.take_all();
     for (const CallId call : openings_.calls()) calls_.cancel(call);
   }
   if (tokens_.enabled()) poll_token_cache(now);
@@ -74,6 +77,7 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
     if (std::optional<Success> result = op.write.try_give_way(write_context(now)))
       return finish(op.id(), std::move(*result), now);
   }
+  if (op.is_requeued && op.stage_effect() == Effect::write) return op.wait_for(Waits::lane);
   // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
   if (op.stage_effect() == Effect::write) {
@@ -105,7 +109,10 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
     return calls_.enqueue(node, op.id(), op.shard(),
                           is_bulk_write ? SlotQueue::Group::bulk_writes : SlotQueue::Group::others);
   }
-  if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));
+  if (op.stage_effect() == Effect::write) {
+    if (!try_pass_spacing(op, node, now)) return op.wait_for(Waits::lane);
+    op.write.on_sent(write_context(now));
+  }
   launch(op, node, op.take_reason(), now);
   // Not for a write, which may go to a former leader on purpose: that node may know the idempotency key.
   if (op.stage_effect() == Effect::read) schedule_second(op, now);
@@ -130,7 +137,10 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
 
   CallRecord record{request.id, node, request.shard, call.method, dialect, op.in_flight.total() + 1, now};
   if (topology_.cluster().has_led(node, request.shard)) record.role = Role::leader;
-  record.opens = is_of_key(call.method) && !topology_.cluster().has_opened(node, request.shard);
+  record.key = request.key;
+  Openings::Shards closed;
+  if (is_of_key(call.method)) closed = topology_.cluster().may_open(node, request.shard, request.key);
+  record.opens = !closed.empty();
   if (record.runs_on())
     call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);
   if (tokens_.enabled()) {
@@ -144,7 +154,10 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   record.clock_stopped = stalls_.stopped_for_link(node, now);
   stalls_.link(node).on_message();
   call.id = calls_.add(record, op.may_be_resent());
-  if (record.opens) openings_.watch(node, request.shard, call.id, now);
+  if (record.opens) {
+    openings_.set_shards(call.id, node, std::move(closed));
+    openings_.watch(call.id, now);
+  }
   op.in_flight.add(call.id);
   op.wait_for(Waits::answer);
   op.route.on_sent(node);
@@ -159,10 +172,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (!call) return;
   stalls_.link(call->node).on_reply(call->bytes + (reply.body ? reply.body->size() : 0), now - call->started);
   if (reply.status == 0) stalls_.on_answer(call->shard);
-  if (call->opens) {
-    openings_.end(call->node, call->shard);
-    resume_opening_waiters(call->shard);
-  }
+  if (call->opens) resume_opening_waiters(call->shard, openings_.end(reply.id));
   // A node that sends views has accepted a token, and may never be asked with the renewed one.
   if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
     readiness_.on_refused(call->node);
@@ -222,9 +232,9 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   const bool writing = op.in_flight.any() && op.stage_effect() == Effect::write;
   abandon_calls(op, outcome ? ErrorCode::cancelled : outcome.error().code, now);
   observer_.on_end(op, outcome, now);
-  if (op.write.has_place() && !writing)
+  if (op.has_place() && !writing)
     leave_place(op.request().place(), op.write.may_still_apply(now), now);
-  else if (op.writes() && !op.write.has_place())
+  else if (op.writes() && !op.has_place())
     writes_.abandon(op.request().place(), id, now);
   if (op.is_probe()) return;
 

@@ -29,6 +29,7 @@
 #include "core/routing/calls.hpp"
 #include "core/routing/leader_search.hpp"
 #include "core/routing/router.hpp"
+#include "core/shards/write_spacing.hpp"
 #include "core/token_cache.hpp"
 #include "core/writes/confirmer.hpp"
 #include "core/writes/write_pipeline.hpp"
@@ -90,6 +91,10 @@ class Session {
   bool postpone_deadline(Request& request, TimePoint now) const;
   /// The answer to `TransportSink::postpone_timeout`.
   [[nodiscard]] std::optional<TimePoint> postpone_timeout(CallId id, TimePoint now);
+
+  /// Gives a request that waits outside the session its shard under the current number of shards.
+  void locate(Request& request, TimePoint now) const;
+  [[nodiscard]] std::uint32_t total_shards() const { return total_shards_; }
 
   // Outputs.
   /// The result is valid until the next call.
@@ -181,9 +186,20 @@ class Session {
 
   // session_openings.cpp: requests that may be opening a shard
   void await_opening(Operation& op, TimePoint now);
-  void resume_opening_waiters(std::uint32_t shard);
+  void resume_opening_waiters(std::uint32_t shard, std::set<OpId> others = {});
+  void resume_opening_waiters(const std::set<OpId>& waiters);
   void on_opening_timer(CallId id, TimePoint now);
-  [[nodiscard]] std::optional<std::size_t> opening_node(std::uint32_t shard) const;
+  [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op) const;
+
+  // session_shards.cpp: a number of shards that is in doubt, or changes
+  [[nodiscard]] bool try_pass_spacing(Operation& op, std::size_t node, TimePoint now);
+  void on_spacing_timer(std::uint32_t shard, TimePoint now);
+  void resume_write(Operation& op);
+  void search_shard_number(TimePoint now);
+  void follow_shard_number(TimePoint now);
+  void move_to_new_shards(TimePoint now);
+  void move_to_new_shard(Operation& op, TimePoint now);
+  void resume_requeued(Operation& op);
 
   // session_writes.cpp: the lanes of writes, and the steps that their `WriteFsm` returns
   void enter_lane(Operation& op, TimePoint now);
@@ -210,6 +226,7 @@ class Session {
   void update_search(std::uint32_t shard, TimePoint now);
   void start_search(LeaderSearch::Search& search, std::uint32_t shard, TimePoint now);
   Operation& add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now);
+  Operation& add_own_read(Request&& request, TimePoint now);
   void end_search(const LeaderSearch::Search& search, TimePoint now);
 
   struct TokenWaiters {
@@ -241,6 +258,10 @@ class Session {
   Readiness readiness_;
   RetryBudget budget_;
   Closing closing_;
+  WriteSpacing spacing_{env_.timers, topology_.cluster().shard_number().possible_or_assumed()};
+  OpId search_read_{};                                      // the latest read of the search for the number of shards
+  std::uint32_t total_shards_ = env_.options.total_shards;  // under which the operations have their shards
+  std::uint64_t shard_revision_ = 0;                        // of the `ShardNumber`, when it was last followed
 };
 
 }  // namespace norikv::core

@@ -30,11 +30,13 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   after_view(now);
   if (had_refused) update_readiness();
   streams_.on_view(*node, now);
+  search_shard_number(now);
   run(now);
 }
 
 /// A view can add and remove nodes. All parts learn that at once, because other timers may use the nodes before `run`.
 void Session::after_view(TimePoint now) {
+  follow_shard_number(now);
   if (const std::optional<Topology::Changes> changes = topology_.take_changes()) on_cluster_change(*changes, now);
 }
 

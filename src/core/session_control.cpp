@@ -69,6 +69,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return confirmer_.check_loop(now);
     case TimerKind::lane:
       return start_writes(static_cast<std::uint32_t>(token.subject), now);
+    case TimerKind::write_spacing:
+      return on_spacing_timer(static_cast<std::uint32_t>(token.subject), now);
     case TimerKind::node_slot:
       return calls_.mark_changed(token.subject);
     case TimerKind::opening:
@@ -94,6 +96,7 @@ void Session::close(Duration grace, TimePoint now) {
   if (!std::exchange(closing_.begun, true)) {
     streams_.close();
     topology_.close();
+    fail(search_read_, ErrorCode::closed, "the client was closed", now);
     readiness_.fail_all(ErrorCode::closed, "the client was closed");
   } else if (ends >= closing_.grace_ends) {
     return;  // the earliest end applies

@@ -1,5 +1,4 @@
-#include <algorithm>
-#include <vector>
+#include <set>
 
 #include "core/grpc_status.hpp"
 #include "core/session.hpp"
@@ -12,27 +11,36 @@ namespace norikv::core {
 void Session::await_opening(Operation& op, TimePoint now) {
   if (op.in_flight.any()) return;  // the pending reply continues the operation
   op.write.on_no_node();
+  // In doubt the opening request can have any shard, and another node's opening can end first.
+  const ClusterState& cluster = topology_.cluster();
+  for (std::size_t each = 0; cluster.shard_number().in_doubt() && each < cluster.index_count(); ++each)
+    openings_.wait(op.id(), each, cluster.may_open(each, op.shard(), op.request().key));
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
 
-void Session::resume_opening_waiters(std::uint32_t shard) {
-  std::vector<Operation*> waiters;
-  operations_.for_each_of_shard(shard, [&](Operation& op) {
-    if (op.waits() == Waits::opening) waiters.push_back(&op);
+void Session::resume_opening_waiters(std::uint32_t shard, std::set<OpId> others) {
+  operations_.for_each_of_shard(shard, [&](const Operation& op) {
+    if (op.waits() == Waits::opening) others.insert(op.id());
   });
-  std::ranges::sort(waiters, {}, &Operation::id);
-  for (Operation* const op : waiters) operations_.resume(*op);
+  resume_opening_waiters(others);
+}
+
+void Session::resume_opening_waiters(const std::set<OpId>& waiters) {
+  for (const OpId id : waiters) {
+    Operation* const op = operations_.find(id);
+    if (op != nullptr && op->waits() == Waits::opening) operations_.resume(*op);
+  }
 }
 
 /// An opening request has had no answer for another `attempt_timeout`.
 void Session::on_opening_timer(CallId id, TimePoint now) {
   const CallRecord call = calls_.at(id);
   if (!call.runs_on()) return;
-  if (stalls_.is_transferring(call.node, now)) return openings_.watch(call.node, call.shard, id, now);
+  if (stalls_.is_transferring(call.node, now)) return openings_.watch(id, now);
   const ClusterState& cluster = topology_.cluster();
-  const bool is_needed = cluster.present(call.node) && !cluster.has_opened(call.node, call.shard);
+  const bool is_needed = cluster.present(call.node) && !cluster.may_open(call.node, call.shard, call.key).empty();
   if (is_needed)
-    openings_.watch(call.node, call.shard, id, now);
+    openings_.watch(id, now);
   else
     calls_.cancel(id);
   if (is_needed && cluster.node_count() == 1) return calls_.end_trial(id);  // there is no other node to ask
@@ -50,11 +58,11 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
 }
 
 /// The node that is probably opening the shard. A node that does not seem to be alive, or has a successor, is not.
-std::optional<std::size_t> Session::opening_node(std::uint32_t shard) const {
+std::optional<std::size_t> Session::opening_node(const Operation& op) const {
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {
     const bool seems_alive = cluster.health(node) == NodeHealth::up || !env_.options.connection.watch_topology;
-    if (router_.is_opening(node, shard) && seems_alive && !router_.has_moved(shard, node)) return node;
+    if (router_.is_opening(op, node) && seems_alive && !router_.has_moved(op.shard(), node)) return node;
   }
   return std::nullopt;
 }

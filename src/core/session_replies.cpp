@@ -40,7 +40,7 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
   if (reply.status != 0)
     learn_about_shard(call, verdict, now);
   else if (is_of_key(call.method))
-    topology_.on_shard_answer(call.shard, call.node, call.started);
+    topology_.on_shard_answer(call.shard, call.key, call.node, call.started);
   if (effect_of(call.method) == Effect::read) return;
   const bool unknown = reply.status != 0
                            ? verdict.applied_unknown
@@ -78,7 +78,10 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   observer_.on_attempt_end(op, call, std::nullopt, now);
   op.has_recovered = true;
   stop_waiting(op);  // a second request of it may have waited for a slot
-  if (is_of_key(call.method)) topology_.on_shard_answer(shard, call.node, call.started);
+  // A node that knows the user's idempotency key, perhaps from another key, answers without looking at the shard.
+  if (is_of_key(call.method) && !(op.request().user_idempotency_key && effect_of(call.method) == Effect::write))
+    topology_.on_served(call.key, call.node, call.started, now);
+  if (is_of_key(call.method)) topology_.on_shard_answer(shard, call.key, call.node, call.started);
   budget_.on_success(now);
   on_node_answer(call.node, now);
   // A former leader still answers a write whose idempotency key it knows.
@@ -117,7 +120,8 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
 
   learn_from_failure(op, call, verdict, hint, decision.kind == Kind::finish, now);
   // A node that has tried to serve the shard is its leader, so the search is complete.
-  if (op.route.searching() && !op.is_probe() && topology_.cluster().leader_is_confirmed(op.shard())) stop_searching(op);
+  if (op.route.searching() && !op.only_finds_leader() && topology_.cluster().leader_is_confirmed(op.shard()))
+    stop_searching(op);
   apply_decision(op, call, decision, now);
 }
 
@@ -177,7 +181,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
 /// Updates whether the shard is open on the node after a failed request.
 void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now) {
   if (is_of_key(call.method) && comes_from_shard(verdict)) {
-    topology_.on_shard_answer(call.shard, call.node, call.started);
+    topology_.on_shard_answer(call.shard, call.key, call.node, call.started);
     // A shard that has just been opened is electing its leader, however long the search has lasted before.
     if (call.opens) search_.restart_rounds(call.shard);
   }

@@ -2,6 +2,8 @@
 #include <memory>
 #include <utility>
 
+#include <norikv/routing.hpp>
+
 #include "core/session.hpp"
 
 // The search for a shard's leader: one operation tries the nodes, and the others wait for its result.
@@ -38,7 +40,7 @@ void Session::update_search(std::uint32_t shard, TimePoint now) {
     if (!search->searcher) start_search(*search, shard, now);
   } else if (!search->searcher) {
     search_.suspend(shard);
-  } else if (operations_.find(*search->searcher)->is_probe()) {
+  } else if (operations_.find(*search->searcher)->only_finds_leader()) {
     fail(*search->searcher, ErrorCode::cancelled, "nobody waits", now);
   }
 }
@@ -59,8 +61,6 @@ void Session::start_search(LeaderSearch::Search& search, std::uint32_t shard, Ti
 /// that is not the leader.
 Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t shard, TimePoint now) {
   Request request;
-  request.id = OpId{probe_id_bit | env_.counters.requests.probes.value()};
-  request.method = wire::Method::get;
   request.shard = shard;
   const auto of_key = std::ranges::find_if(search.waiters, [this](const LeaderSearch::Waiter& waiter) {
     return !wire::is_vector(operations_.find(waiter.id)->request().method);
@@ -68,8 +68,15 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
   request.payload = std::make_shared<const std::string>(
       of_key != search.waiters.end() ? wire::encode_get_of(*operations_.find(of_key->id)->payload())
                                      : wire::encode_get(key_of_shard_0));
-  request.submitted = now;
+  request.key = of_key != search.waiters.end() ? operations_.find(of_key->id)->request().key : key_hash(key_of_shard_0);
   request.deadline = TimePoint::max();  // it is cancelled when its last waiter leaves
+  return add_own_read(std::move(request), now);
+}
+
+Operation& Session::add_own_read(Request&& request, TimePoint now) {
+  request.id = OpId{probe_id_bit | env_.counters.requests.probes.value()};
+  request.method = wire::Method::get;
+  request.submitted = now;
   env_.counters.requests.probes.add();
   Operation& op = operations_.add(std::move(request), Callback{});
   observer_.on_start(op, now);
@@ -80,7 +87,7 @@ void Session::end_search(const LeaderSearch::Search& search, TimePoint now) {
   if (search.searcher) {
     Operation& searcher = *operations_.find(*search.searcher);
     searcher.route.stop_search();
-    if (searcher.is_probe()) {
+    if (searcher.only_finds_leader()) {
       fail(*search.searcher, ErrorCode::cancelled, "the leader is known", now);
     } else {
       schedule_second(searcher, now);

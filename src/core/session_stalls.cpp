@@ -22,6 +22,13 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
       if (is_opening || stalls_.is_transferring(call.node, now)) excused.insert(call.shard);
     });
   }
+  // In doubt an operation can wait for the opening request of another shard, and for the writes of others.
+  if (cluster.shard_number().in_doubt()) {
+    operations_.for_each([&](const Operation& op) {
+      if (op.spacing == Operation::Spacing::queued || (op.waits() == Waits::opening && opening_node(op)))
+        excused.insert(op.shard());
+    });
+  }
   stalls_.check(excused, now);
 }
 

@@ -27,7 +27,7 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
   const WritePipeline::Dequeued dequeued = writes_.take_ready(lane, now);
   for (const OpId id : dequeued.started) {
     Operation& op = *operations_.find(id);
-    execute(op, op.write.start(write_context(now)), now);
+    op.is_requeued ? resume_requeued(op) : execute(op, op.write.start(write_context(now)), now);
   }
   for (const OpId id : dequeued.late)
     fail(*operations_.find(id), Ending::waited_too_long, verdict_of(ErrorCode::overloaded), now);

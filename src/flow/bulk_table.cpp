@@ -36,6 +36,11 @@ void BulkTable::on_supplied(std::uint64_t id, Result<std::vector<KeyValue>> entr
   request_step(id);
 }
 
+void BulkTable::follow_shard_number(TimePoint now) {
+  if (std::exchange(total_shards_, context_.session.total_shards()) == context_.session.total_shards()) return;
+  for (auto& [id, pending] : pending_) pending.bulk->on_new_shard_number(now);
+}
+
 // --- steps ---
 
 void BulkTable::request_step(std::uint64_t id) {

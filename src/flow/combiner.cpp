@@ -260,6 +260,7 @@ void Combiner::advance_to(TimePoint now) {
 /// As `Session::postpone_deadline`, for a member.
 bool Combiner::postpone(Member& member, TimePoint now) {
   Request& request = member.request;
+  session_.locate(request, now);
   if (!request.clock_stopped) return false;
   deadlines_.erase({request.deadline, request.id});
   const bool has_time = session_.postpone_deadline(request, now);
@@ -295,7 +296,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     error.code = code;
     error.message = why;
     error.cause = ErrorCause::none;
-    error.shard = member.request.shard;
+    error.shard = session_.leader_table().shard_of(member.request);
     error.phase = Phase::queued;
     error.maybe_applied = member.has_stored;
   } else if (member.request.is_update()) {

@@ -28,6 +28,7 @@ void Flow::close(Duration grace, TimePoint now) {
 }
 
 std::size_t Flow::run(TimePoint now) {
+  bulks_.follow_shard_number(now);
   submitter_.run(now);
   const std::size_t started = scheduler_.start_jobs(now);
   waiters_.wake();

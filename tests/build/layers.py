@@ -28,7 +28,7 @@ LAYERS = {
                          ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
     "src/client": (["src/util", "src/wire", "src/core", "src/flow", "src/watch",
                     "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
-    "src/connect": (["src/util", "src/client"], ["uv.h"]),
+    "src/connect": (["src/util", "src/core", "src/client"], ["uv.h"]),
     "src/url": (["src/util", "src/loop", "src/client"], []),
     "src/testing": (["src/util", "src/wire", "src/transport/tls"],
                     ["grpc/", "grpcpp/", "norikv.pb.h", "norikv.grpc.pb.h", "uv.h", "google/protobuf/", "linux/filter.h"]),

@@ -25,7 +25,7 @@ test('client faults', client_fault_tests, suite: 'client', timeout: 180)
 
 # Bulk calls, combined writes, watched keys, connect, coroutines, futures and blocking calls. It counts allocations.
 adapter_tests = executable('adapter_tests',
-  files('bulk_test.cpp', 'combine_test.cpp',
+  files('bulk_test.cpp', 'combine_test.cpp', 'shard_number_test.cpp',
         'blocking_test.cpp', 'coro_allocation_test.cpp', 'coro_lifetime_test.cpp', 'coro_task_test.cpp', 'coro_test.cpp', 'future_test.cpp',
         'watch_test.cpp',
         '../connect/connect_test.cpp', '../connect/shard_search_test.cpp', '../support/allocations.cpp'),

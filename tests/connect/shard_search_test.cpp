@@ -10,7 +10,7 @@ namespace norikv::shard_search_test {
 
 using namespace std::chrono_literals;
 using connecting::ShardCounter;
-using connecting::ShardSearch;
+using core::ShardSearch;
 
 namespace {
 

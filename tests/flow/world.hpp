@@ -39,6 +39,7 @@ using Outcome = std::shared_ptr<std::optional<BulkResult>>;
 inline ClientOptions one_node(std::uint32_t shards = 4) {
   ClientOptions options = test::nodes(1);
   options.total_shards = shards;
+  options.shard_count = ShardCount::pinned;
   return options;
 }
 

@@ -42,6 +42,7 @@ inline ClientOptions nodes(std::size_t count) {
   ClientOptions options;
   for (std::size_t node = 0; node < count; ++node) options.nodes.push_back(address_of(node));
   options.total_shards = 16;
+  options.shard_count = ShardCount::pinned;  // a script chooses the shard of a request, whatever its key
   options.connection.watch_topology = false;
   options.writes.confirm = Confirm::never;
   return options;

@@ -45,6 +45,8 @@ unit_test_files = files(
   '../core/routing/rounds_test.cpp',
   '../core/routing/router_test.cpp',
   '../core/session/scenario_test.cpp',
+  '../core/session/shards_test.cpp',
+  '../core/shards/shard_number_test.cpp',
   '../core/operations/service_status_test.cpp',
   '../core/session/conditional_test.cpp',
   '../core/session/confirm_test.cpp',

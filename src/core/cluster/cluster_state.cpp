@@ -5,15 +5,16 @@
 
 namespace norikv::core {
 
-ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator)
-    : translator_(std::move(translator)), shards_(total_shards), table_(total_shards) {
+ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator,
+                           ShardCount mode)
+    : translator_(std::move(translator)), number_(total_shards, mode), shards_(total_shards), table_(total_shards) {
   Change first;
   for (const std::string& address : addresses) {
     const std::size_t index = index_of(address);
     nodes_[index].configured = true;
     add(index, first);
   }
-  snapshots_.set_total_shards(total_shards, false);
+  snapshots_.set_total_shards(total_shards, number_.in_doubt());
   publish(first);
 }
 
@@ -207,16 +208,13 @@ void ClusterState::on_written(std::uint32_t shard, std::size_t node, TimePoint n
 void ClusterState::on_possible_restart(std::size_t node, TimePoint now) {
   nodes_[node].possible_restart = now;
   nodes_[node].answered.assign(shards_.size(), false);
+  number_.on_possible_restart(node, now);
 }
 
 std::size_t ClusterState::nodes_up() const {
   return static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const Node& node) {
     return node.present && node.view.health == NodeHealth::up;
   }));
-}
-
-bool ClusterState::has_wrong_shard_count() const {
-  return std::ranges::any_of(nodes_, [](const Node& node) { return node.range_reported || node.absence_reported; });
 }
 
 std::int32_t ClusterState::find(std::string_view address_or_id) const {
@@ -265,7 +263,7 @@ void ClusterState::publish(const Change& change) {
   const bool membership = !change.added.empty() || !change.removed.empty();
   if (membership) snapshots_.rebuild(nodes_, shards_);
   if (members_.take_changed()) snapshots_.set_members(members_.list());
-  snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty());
+  snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty() || change.has_new_shard_number);
 }
 
 }  // namespace norikv::core

@@ -16,6 +16,7 @@
 #include "core/cluster/members.hpp"
 #include "core/cluster/snapshots.hpp"
 #include "core/server_assumptions.hpp"
+#include "core/shards/shard_number.hpp"
 #include "wire/view.hpp"
 
 namespace norikv::core {
@@ -40,7 +41,8 @@ class ClusterState {
  public:
   using Translator = std::function<std::optional<std::string>(std::string_view id, std::string_view address)>;
 
-  ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator = {});
+  ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator = {},
+               ShardCount mode = ShardCount::pinned);
 
   // A slice ends at whichever limit it reaches first. Unchanged shards are cheap.
   static constexpr std::size_t shards_per_slice = 16'384;
@@ -66,10 +68,12 @@ class ClusterState {
     /// A view omits this shard although its node has acknowledged a write to it, so `total_shards` is larger than the
     /// server's. Reported once per incarnation.
     std::optional<std::uint32_t> shard_not_listed;
+    bool has_new_shard_number = false;
     std::vector<std::uint32_t> confirmed;  ///< Shards whose leader is the same and now confirmed.
     std::optional<Rival> rival;            ///< Of the view's node. Reported once it has lasted.
     [[nodiscard]] bool empty() const {
-      return nodes.empty() && leaders.empty() && added.empty() && removed.empty() && confirmed.empty();
+      return nodes.empty() && leaders.empty() && added.empty() && removed.empty() && confirmed.empty() &&
+             !has_new_shard_number;
     }
   };
 
@@ -109,7 +113,10 @@ class ClusterState {
     if (asked >= nodes_[node].possible_restart) nodes_[node].answered[shard] = true;
   }
   /// Without a topology stream, a timeout may be the only sign of a restart.
-  void on_shard_timeout(std::uint32_t shard, std::size_t node) { nodes_[node].answered[shard] = false; }
+  void on_shard_timeout(std::uint32_t shard, std::size_t node) {
+    nodes_[node].answered[shard] = false;
+    number_.on_timeout(node);
+  }
   /// The node's open shards and leaderships count again only after a later answer or view.
   void on_possible_restart(std::size_t node, TimePoint now);
 
@@ -141,6 +148,8 @@ class ClusterState {
     return node.answered[shard] || !server::opens_on_request(shard) ||
            (lists(index, shard) && node.view.last_view > node.possible_restart);
   }
+  /// The shards that a request for the key, whose shard is taken to be `shard`, may open on the node.
+  [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
   /// Whether the node's latest view has the shard.
   [[nodiscard]] bool lists(std::size_t node, std::uint32_t shard) const {
     return nodes_[node].claims[shard] != unlisted;
@@ -162,6 +171,11 @@ class ClusterState {
   [[nodiscard]] std::size_t nodes_up() const;
   /// Whether the current stream of a node has shown that `total_shards` is wrong.
   [[nodiscard]] bool has_wrong_shard_count() const;
+  /// Also true while a shard that has acknowledged a write is not listed yet.
+  [[nodiscard]] bool may_have_wrong_shard_count() const;
+  [[nodiscard]] const ShardNumber& shard_number() const { return number_; }
+  /// For answers and the search. Views and restarts reach it through this class.
+  [[nodiscard]] ShardNumber& shard_number() { return number_; }
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
@@ -238,6 +252,9 @@ class ClusterState {
   void learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
                     const Translations& addresses, bool first_of_stream, TimePoint now, Change& change);
   void begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change);
+  void learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change);
+  [[nodiscard]] bool dials_all_of(const wire::LeaderView& view) const;
+  void adopt_shard_number(TimePoint now, Change& change);
   void process_slice(std::size_t index, Change& change);
   void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);
   [[nodiscard]] std::int32_t claim_of(std::size_t index, PendingView& pending, std::uint32_t leader) const;
@@ -256,7 +273,8 @@ class ClusterState {
   std::deque<std::size_t> free_indices_;
   std::size_t present_count_ = 0;
   std::uint64_t removals_ = 0;
-  std::vector<Shard> shards_;
+  ShardNumber number_;
+  std::vector<Shard> shards_;  // at least as many as `number_` has ever had
   LeaderTable table_;
   std::unordered_map<std::string, std::size_t> ids_;
   Members members_;

@@ -23,6 +23,7 @@ void ClusterState::on_stream_opened(std::size_t node, TimePoint now) {
   nodes_[node].fresh_stream = true;
   nodes_[node].stream_opened = now;
   nodes_[node].pending.reset();
+  if (number_.has_view(node)) number_.on_possible_restart(node, now);
 }
 
 ClusterState::Change ClusterState::on_view(std::size_t index, wire::LeaderView view, TimePoint now) {
@@ -62,6 +63,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   learn_self(index, self, change);
   members_.on_view(address(index), view.nodes, self, arrived);
   if (translator_) learn_others(index, view, self, addresses, first, arrived, change);
+  learn_shard_number(index, view, arrived, change);
   Node& node = nodes_[index];  // only now: adding nodes reallocates. A node's own view can't remove it
   if (node.view.health != NodeHealth::up) {
     node.view.health = NodeHealth::up;
@@ -174,7 +176,7 @@ void ClusterState::process_shards(std::size_t index, PendingView& pending, std::
       led = led && leader != wire::LeaderView::nobody;  // ignore duplicates after an entry without a leader
       if (led && claim == nobody) claim = claim_of(index, pending, leader);
     }
-    if (id >= shards_.size()) {
+    if (id >= number_.total()) {
       if (!std::exchange(nodes_[index].range_reported, true)) change.shard_out_of_range = id;
     } else if (!pending.listed[id]) {
       pending.listed[id] = true;

@@ -2,26 +2,51 @@
 
 #include <atomic>
 #include <cstdint>
-#include <memory>
+#include <list>
+#include <vector>
+
+#include <norikv/routing.hpp>
+
+#include "core/operations/request.hpp"
 
 namespace norikv::core {
 
-/// The last known leader of each shard, as a hint for admission. Written by the loop's thread, read by any.
-/// `ClusterState` is authoritative.
+/// The number of shards and the last known leader of each, as hints for admission. Written by the loop's thread, read
+/// by any. `ClusterState` is authoritative.
 class LeaderTable {
  public:
-  explicit LeaderTable(std::uint32_t total_shards) : leaders_(new std::atomic<std::int32_t>[total_shards]) {
-    for (std::uint32_t shard = 0; shard < total_shards; ++shard) leaders_[shard].store(-1, std::memory_order_relaxed);
-  }
+  explicit LeaderTable(std::uint32_t total_shards) { grow(total_shards); }
 
   /// A node's index in `ClusterState`; -1 if there is none.
   [[nodiscard]] std::int32_t leader(std::uint32_t shard) const {
-    return leaders_[shard].load(std::memory_order_relaxed);
+    return (*leaders_.load(std::memory_order_acquire))[shard].load(std::memory_order_relaxed);
   }
-  void set(std::uint32_t shard, std::int32_t node) { leaders_[shard].store(node, std::memory_order_relaxed); }
+  void set(std::uint32_t shard, std::int32_t node) { tables_.back()[shard].store(node, std::memory_order_relaxed); }
+
+  /// The request's shard under the current number. Requests are made with the configured number.
+  [[nodiscard]] std::uint32_t shard_of(const Request& request) const {
+    const std::uint32_t total = adopted_.load(std::memory_order_acquire);
+    return total != 0 && is_of_key(request.method) ? jump_hash(request.key, total) : request.shard;
+  }
+  void set_total_shards(std::uint32_t total) {
+    if (total > tables_.back().size()) grow(total);
+    adopted_.store(total, std::memory_order_release);
+  }
 
  private:
-  std::unique_ptr<std::atomic<std::int32_t>[]> leaders_;
+  using Leaders = std::vector<std::atomic<std::int32_t>>;
+
+  void grow(std::uint32_t shards) {
+    const std::size_t known = tables_.empty() ? 0 : tables_.back().size();
+    Leaders& larger = tables_.emplace_back(shards);
+    for (std::uint32_t shard = 0; shard < shards; ++shard)
+      larger[shard].store(shard < known ? leader(shard) : -1, std::memory_order_relaxed);
+    leaders_.store(&larger, std::memory_order_release);
+  }
+
+  std::list<Leaders> tables_;  // the earlier ones stay, because other threads may still read them
+  std::atomic<const Leaders*> leaders_{nullptr};
+  std::atomic<std::uint32_t> adopted_{0};  // 0 until the number has changed
 };
 
 }  // namespace norikv::core

@@ -1,11 +1,26 @@
 #include "core/cluster/topology.hpp"
 
+#include <chrono>
+
 namespace norikv::core {
+namespace {
+
+// A search for the number of shards takes up to 8 s. One that takes much longer probably may not read.
+constexpr Duration longest_correction = std::chrono::seconds{30};
+
+constexpr std::string_view has_more_shards = "the server has more shards: operations go to the wrong shards";
+constexpr std::string_view has_fewer_shards =
+    "the server seems to have fewer shards, so writes to the same server shard can overlap";
+
+}  // namespace
 
 Topology::Topology(Environment& environment)
     : env_(environment),
-      cluster_(environment.options.nodes, environment.options.total_shards, environment.options.address_translator),
-      slice_timers_(cluster_.index_count()) {}
+      cluster_(environment.options.nodes, environment.options.total_shards, environment.options.address_translator,
+               environment.options.connection.watch_topology ? environment.options.shard_count : ShardCount::pinned),
+      slice_timers_(cluster_.index_count()) {
+  if (environment.options.shard_count != ShardCount::unknown) trusted_shards_ = environment.options.total_shards;
+}
 
 void Topology::close() {
   for (TimerId& timer : slice_timers_) env_.timers.cancel(timer);
@@ -24,18 +39,11 @@ void Topology::on_view(std::size_t node, wire::LeaderView view, TimePoint now) {
 }
 
 void Topology::apply_slice(std::size_t node, const ClusterState::Change& change, TimePoint now) {
-  if (change.shard_out_of_range) {
-    warn_of_shard_count(node, *change.shard_out_of_range,
-                        "the server has more shards: operations go to the wrong shards");
-  }
-  if (change.shard_not_listed) {
-    warn_of_shard_count(node, *change.shard_not_listed,
-                        "the server seems to have fewer shards, "
-                        "so writes to the same server shard can overlap");
-  }
+  update_shard_fit();
   if (change.rival) warn_of_rival(node, *change.rival);
   if (change.empty()) cluster_.publish(change);  // the time of the last view is new, and perhaps a member
   apply(change);
+  report_shard_count(node, change, now);
   publish_members();
   // The delay defers the next slice to a later turn of the loop.
   TimerId& timer = slice_timers_[node];
@@ -64,15 +72,50 @@ void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival)
   env_.out.deliveries.emplace_back(std::move(event));
 }
 
-void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string_view what) {
+// --- the number of shards ---
+
+void Topology::update_shard_fit() {
+  env_.shard_fit = cluster_.may_have_wrong_shard_count() ? ShardFit::suspect : ShardFit::plausible;
+  if (cluster_.has_wrong_shard_count()) env_.shard_fit = ShardFit::wrong;
+}
+
+/// A number that is about to be corrected raises no warning, so that the correction is the only one.
+void Topology::report_shard_count(std::size_t node, const ClusterState::Change& change, TimePoint now) {
+  const ShardNumber& number = cluster_.shard_number();
+  const std::uint32_t total = number.total();
+  const std::optional<std::uint32_t> before = number.in_doubt() ? std::nullopt : std::exchange(trusted_shards_, total);
+  if (before && before != total) {
+    warn_of_shard_count(node, total - 1,
+                        "the shard count of " + cluster_.address(node) + " is " + std::to_string(total) + ", not " +
+                            std::to_string(*before) + ": the client has corrected its number");
+  }
+  if (change.shard_out_of_range && (!number.may_change() || total == number.limit()))
+    warn_of_wrong_count(node, *change.shard_out_of_range, has_more_shards);
+  if (change.shard_not_listed && !number.may_change())
+    warn_of_wrong_count(node, *change.shard_not_listed, has_fewer_shards);
+
+  if (!number.is_disproved() || !number.may_change()) return correction_due_.reset();
+  if (!correction_due_) correction_due_ = now + longest_correction;
+  if (now < *correction_due_) return;
+  correction_due_ = TimePoint::max();
+  trusted_shards_.reset();  // a late correction is no second warning
+  warn_of_wrong_count(node, number.possible().most, has_fewer_shards);
+}
+
+void Topology::warn_of_wrong_count(std::size_t node, std::uint32_t shard, std::string_view what) {
+  warn_of_shard_count(node, shard,
+                      "ClientOptions::total_shards is " + std::to_string(cluster_.shard_number().total()) +
+                          ", which is not the shard count of " + cluster_.address(node) + ", seen at shard " +
+                          std::to_string(shard) + ": " + std::string{what});
+}
+
+void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message) {
   env_.counters.cluster.shard_count_mismatches.add();
   WarningEvent event;
   event.kind = WarningKind::shard_count_mismatch;
   event.node = cluster_.address(node);
   event.shard = shard;
-  event.message = "ClientOptions::total_shards is " + std::to_string(env_.options.total_shards) +
-                  ", which is not the shard count of " + event.node + ", seen at shard " + std::to_string(shard) + ": ";
-  event.message += what;
+  event.message = std::move(message);
   env_.out.deliveries.emplace_back(std::move(event));
 }
 

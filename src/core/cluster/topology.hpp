@@ -64,9 +64,20 @@ class Topology {
   }
   /// Forgets the shard's leader if it is `node`. The event's cause is `why` ("refusal of") and the node's address.
   void forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
-  void on_written(std::uint32_t shard, std::size_t node, TimePoint now) { cluster_.on_written(shard, node, now); }
-  void on_shard_answer(std::uint32_t shard, std::size_t node, TimePoint asked) {
+  void on_written(std::uint32_t shard, std::size_t node, TimePoint now) {
+    cluster_.on_written(shard, node, now);
+    update_shard_fit();
+  }
+  /// `key`: the hash of the request's key.
+  void on_shard_answer(std::uint32_t shard, std::uint64_t key, std::size_t node, TimePoint asked) {
     cluster_.on_shard_answer(shard, node, asked);
+    cluster_.shard_number().on_answer(node, key, asked);
+  }
+  void on_served(std::uint64_t key, std::size_t node, TimePoint asked, TimePoint now) {
+    cluster_.shard_number().on_served(node, key, asked, now);
+  }
+  [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now) {
+    return cluster_.shard_number().take_search_key(now);
   }
   void on_shard_timeout(std::uint32_t shard, std::size_t node) { cluster_.on_shard_timeout(shard, node); }
   void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }
@@ -80,12 +91,17 @@ class Topology {
   void apply_slice(std::size_t node, const ClusterState::Change& change, TimePoint now);
   void publish_members();
   void warn_of_rival(std::size_t node, const ClusterState::Rival& rival);
-  void warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string_view what);
+  void update_shard_fit();
+  void report_shard_count(std::size_t node, const ClusterState::Change& change, TimePoint now);
+  void warn_of_wrong_count(std::size_t node, std::uint32_t shard, std::string_view what);
+  void warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message);
 
   Environment& env_;
   ClusterState cluster_;
   std::vector<TimerId> slice_timers_;  // by node, while a part of its view is unprocessed
   std::optional<Changes> changes_;
+  std::optional<std::uint32_t> trusted_shards_;  // configured or proven last; to find a first one is no correction
+  std::optional<TimePoint> correction_due_;      // while the number of shards is disproved
 };
 
 }  // namespace norikv::core

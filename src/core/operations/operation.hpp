@@ -29,7 +29,7 @@ enum class Waits : std::uint8_t {
   answer,
 };
 
-/// The ids of probes, the session's own reads for a leader search, have this bit set.
+/// The ids of probes, the session's own reads to find a leader or the number of shards, have this bit set.
 inline constexpr std::uint64_t probe_id_bit = std::uint64_t{1} << 63;
 
 /// One operation from submission to completion: what it sends next, and what it waits for.
@@ -44,6 +44,10 @@ class Operation {
   [[nodiscard]] OpId id() const { return request_.id; }
   [[nodiscard]] std::uint32_t shard() const { return request_.shard; }
   [[nodiscard]] bool is_probe() const { return (static_cast<std::uint64_t>(id()) & probe_id_bit) != 0; }
+  /// Whether it is a probe that ends with its leader search.
+  [[nodiscard]] bool only_finds_leader() const { return is_probe() && !request_.is_poll(); }
+  /// Whether it holds its place in the `WritePipeline`.
+  [[nodiscard]] bool has_place() const { return write.has_place() && !is_requeued; }
   [[nodiscard]] bool writes() const { return request_.effect() == Effect::write; }
   [[nodiscard]] Ticket& ticket() { return request_.ticket; }
   [[nodiscard]] Callback take_callback() { return std::move(callback_); }
@@ -84,6 +88,10 @@ class Operation {
   InFlight in_flight;
   AttemptLog failures;
   bool has_recovered = false;  ///< Its latest reply was a success.
+  /// A started write waits for its place in another shard. It may go on reading meanwhile.
+  bool is_requeued = false;
+  enum class Spacing : std::uint8_t { none, queued, granted };
+  Spacing spacing = Spacing::none;  ///< The state of its next write request in `WriteSpacing`.
   RetryPolicy retries;
   WriteFsm write;
   struct Timers {

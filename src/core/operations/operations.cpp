@@ -11,9 +11,7 @@ Operations::Operations(std::uint32_t shards, Output& out, std::pmr::memory_resou
 Operation& Operations::add(Request&& request, Callback&& callback) {
   const OpId id = request.id;
   Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback)).first->second;
-  Operation*& latest = by_shard_[op.shard()];
-  op.links_.older = std::exchange(latest, &op);
-  if (op.links_.older != nullptr) op.links_.older->links_.newer = &op;
+  link(op);
   if (op.request().is_poll()) ++polls_;
   if (op.is_probe() || op.request().is_poll()) return op;
   op.links_.generation = join();
@@ -28,11 +26,20 @@ Operation* Operations::find(OpId id) {
 Operations::Taken Operations::take(OpId id) {
   const auto found = operations_.find(id);
   if (found == operations_.end()) return {};
-  const Operation& op = found->second;
+  unlink(found->second);
+  if (found->second.request().is_poll()) --polls_;
+  return operations_.extract(found);
+}
+
+void Operations::link(Operation& op) {
+  op.links_.newer = nullptr;
+  op.links_.older = std::exchange(by_shard_[op.shard()], &op);
+  if (op.links_.older != nullptr) op.links_.older->links_.newer = &op;
+}
+
+void Operations::unlink(const Operation& op) {
   (op.links_.newer != nullptr ? op.links_.newer->links_.older : by_shard_[op.shard()]) = op.links_.older;
   if (op.links_.older != nullptr) op.links_.older->links_.newer = op.links_.newer;
-  if (op.request().is_poll()) --polls_;
-  return operations_.extract(found);
 }
 
 std::vector<OpId> Operations::ids() const {

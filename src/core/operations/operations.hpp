@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -25,6 +26,15 @@ class Operations {
   /// All of them, in the order of submission.
   [[nodiscard]] std::vector<OpId> ids() const;
   [[nodiscard]] std::size_t size() const { return operations_.size(); }
+
+  void add_shards(std::uint32_t total) { by_shard_.resize(std::max<std::size_t>(by_shard_.size(), total)); }
+  /// `change` gives the operation another shard.
+  template <class Change>
+  void change_shard(Operation& operation, Change change) {
+    unlink(operation);
+    change();
+    link(operation);
+  }
 
   /// Queues the operation as runnable, for `next` to return. Queueing instead of running it avoids recursion.
   void resume(Operation& operation);
@@ -58,6 +68,8 @@ class Operations {
     std::vector<Task> barriers;
   };
 
+  void link(Operation& operation);
+  void unlink(const Operation& operation);
   [[nodiscard]] std::uint64_t join();
   void leave(std::uint64_t generation);
 

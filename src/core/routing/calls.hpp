@@ -40,6 +40,7 @@ struct CallRecord {
   TimePoint deadline{};          ///< As in its `Call`, and postponed since.
   TimePoint latest{};            ///< As in its `Call`.
   Duration clock_stopped{};      ///< How long its link's `StallClock` had been stopped when `deadline` was computed.
+  std::uint64_t key = 0;         ///< The hash of its key.
 
   /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.
   [[nodiscard]] bool runs_on() const { return opens && effect_of(method) == Effect::read; }
@@ -89,6 +90,10 @@ class Calls {
   template <class Visit>
   void for_each(Visit visit) const {
     for (const auto& [id, call] : calls_) visit(call);
+  }
+  template <class Visit>
+  void for_each(Visit visit) {
+    for (auto& [id, call] : calls_) visit(call);
   }
   /// Removes a completed request and frees its slot; none if the id is unknown.
   [[nodiscard]] std::optional<CallRecord> take(CallId id);

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -12,39 +14,71 @@
 namespace norikv::core {
 
 /// The requests in flight that may be opening a shard on their node: at most one per node and shard, because two
-/// openings that overlap lose data. Each has a timer, at which the session checks it.
+/// openings that overlap lose data. While the number of shards is in doubt, a request can stand for several shards.
+/// Each request has a timer, at which the session checks it.
 class Openings {
  public:
+  using Shards = std::vector<std::uint32_t>;
+
   explicit Openings(Environment& environment) : env_(environment) {}
 
-  /// Registers the opening request, or sets its timer again.
-  void watch(std::size_t node, std::uint32_t shard, CallId call, TimePoint now) {
+  /// Registers the opening request, or replaces its shards.
+  void set_shards(CallId call, std::size_t node, Shards shards) {
+    Opening& opening = openings_[call];
+    for (const std::uint32_t shard : opening.shards) places_.erase(places_.find({shard, opening.node}));
+    opening.node = node;
+    opening.shards = std::move(shards);
+    for (const std::uint32_t shard : opening.shards) places_.insert({shard, node});
+  }
+  /// Sets the request's timer.
+  void watch(CallId call, TimePoint now) {
     const TimerToken token{TimerKind::opening, static_cast<std::uint64_t>(call)};
-    openings_[{shard, node}] = {call, env_.timers.schedule(now + env_.options.retry.attempt_timeout, token)};
+    openings_.at(call).timer = env_.timers.schedule(now + env_.options.retry.attempt_timeout, token);
   }
-  /// The opening request has completed.
-  void end(std::size_t node, std::uint32_t shard) {
-    env_.timers.cancel(openings_.at({shard, node}).timer);
-    openings_.erase({shard, node});
+  /// Notes an operation that waits for an opening of one of these shards.
+  void wait(OpId operation, std::size_t node, const Shards& shards) {
+    if (const auto shard = first_being_opened(node, shards); shard != shards.end()) waiters_[*shard].insert(operation);
   }
+  /// The opening request has completed. Returns the operations that were noted for its shards; some may have ended.
+  [[nodiscard]] std::set<OpId> end(CallId call) {
+    Opening& opening = openings_.at(call);
+    std::set<OpId> waiters;
+    for (const std::uint32_t shard : opening.shards) {
+      if (auto of_shard = waiters_.extract(shard)) waiters.merge(of_shard.mapped());
+    }
+    env_.timers.cancel(opening.timer);
+    set_shards(call, opening.node, {});
+    openings_.erase(call);
+    return waiters;
+  }
+  void forget_waiters() { waiters_.clear(); }
 
   [[nodiscard]] bool empty() const { return openings_.empty(); }
-  [[nodiscard]] bool has(std::size_t node, std::uint32_t shard) const { return openings_.contains({shard, node}); }
+  [[nodiscard]] bool has_any(std::size_t node, const Shards& shards) const {
+    return first_being_opened(node, shards) != shards.end();
+  }
   [[nodiscard]] std::vector<CallId> calls() const {
     std::vector<CallId> calls;
     calls.reserve(openings_.size());
-    for (const auto& [place, opening] : openings_) calls.push_back(opening.call);
+    for (const auto& [call, opening] : openings_) calls.push_back(call);
     return calls;
   }
 
  private:
   struct Opening {
-    CallId call{};
+    std::size_t node = 0;
+    Shards shards;
     TimerId timer;
   };
 
+  [[nodiscard]] Shards::const_iterator first_being_opened(std::size_t node, const Shards& shards) const {
+    return std::ranges::find_if(shards, [&](std::uint32_t shard) { return places_.contains({shard, node}); });
+  }
+
   Environment& env_;
-  std::map<std::pair<std::uint32_t, std::size_t>, Opening> openings_;  // by shard and node
+  std::map<CallId, Opening> openings_;
+  std::multiset<std::pair<std::uint32_t, std::size_t>> places_;  // the shards of all openings, with their nodes
+  std::map<std::uint32_t, std::set<OpId>> waiters_;              // by shard
 };
 
 }  // namespace norikv::core

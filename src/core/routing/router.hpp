@@ -32,13 +32,13 @@ class Router {
 
   /// Whether a request of the operation is in flight to the node.
   [[nodiscard]] bool has_request_at(const Operation& op, std::size_t node) const;
-  /// Whether a request in flight may be opening the shard on the node.
-  [[nodiscard]] bool is_opening(std::size_t node, std::uint32_t shard) const {
-    return openings_.has(node, shard) && !cluster_.has_opened(node, shard);
+  /// Whether a request in flight may be opening the operation's shard on the node.
+  [[nodiscard]] bool is_opening(const Operation& op, std::size_t node) const {
+    return !openings_.empty() && openings_.has_any(node, cluster_.may_open(node, op.shard(), op.request().key));
   }
   /// Whether the operation's request could open its shard on the node a second time.
   [[nodiscard]] bool must_wait(const Operation& op, std::size_t node) const {
-    return is_opening(node, op.shard()) && is_of_key(op.method());
+    return is_of_key(op.method()) && is_opening(op, node);
   }
   /// False if the node already has a request of the operation, is opening its shard, is full, or its pushback time has
   /// not elapsed.

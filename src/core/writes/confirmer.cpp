@@ -143,8 +143,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
     // With a wrong number of shards, `EntryOwners` mixes up the index differences of several shards.
-    if (owner == EntryOwners::Owner::unknown || (!own && env_.counters.cluster.shard_count_mismatches.value() > 0))
-      return {Fate::unknown};
+    if (owner == EntryOwners::Owner::unknown || (!own && env_.shard_fit == ShardFit::wrong)) return {Fate::unknown};
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
@@ -168,6 +167,8 @@ std::string never_stored(std::uint32_t losses) {
 }
 
 std::uint32_t Confirmer::count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now) {
+  // With a wrong number of shards the client's own writes collide, however often they are repeated.
+  if (env_.shard_fit != ShardFit::plausible) return 0;
   Losses& losses = losses_[shard];
   if (sent < losses.last) return losses.in_a_row;
   losses.last = now;

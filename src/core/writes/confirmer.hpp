@@ -51,7 +51,16 @@ class Confirmer {
     owners_.forget(shard);
     offsets_.forget(shard);
   }
+  /// After a change of the number of shards.
+  void forget_shards() {
+    owners_ = {};
+    offsets_ = {};
+    collisions_ = {};
+    losses_.clear();
+  }
 
+  /// Whether the leader, which may be unknown, has shown that it loses no writes.
+  [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
   /// Whether writes to this leader, which may be unknown, need no confirmation.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
   /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
@@ -116,7 +125,6 @@ class Confirmer {
     bool warned = false;
   };
 
-  [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
   void warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
                          const CollisionDetector::Write& other);
 

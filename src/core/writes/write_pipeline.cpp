@@ -17,19 +17,27 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
     drop_if_idle(place.lane, now);
     return full ? Entry::full : Entry::misses_deadline;
   }
-  for_places(place, [&](const Place& needed) {
-    const auto [taken, was_free] = places_.try_emplace(needed, Taken{write.id});
-    if (!was_free) taken->second.waiting.push_back(write);
-  });
+  take_or_await_places(write);
   if (starts) {
     begin(place.lane, lane, write, now);
     return Entry::started;
   }
-  if (is_free) lane.ready.push_back(write);
-  ++lane.queued;
-  if (place.by_key) ++lane.queued_by_key;
-  changed_.push_back(place.lane);
+  enqueue(lane, write);
   return Entry::queued;
+}
+
+void WritePipeline::take_or_await_places(const Write& write) {
+  for_places(write.place, [&](const Place& needed) {
+    const auto [taken, was_free] = places_.try_emplace(needed, Taken{write.id});
+    if (!was_free) taken->second.waiting.push_back(write);
+  });
+}
+
+void WritePipeline::enqueue(Lane& lane, const Write& write) {
+  if (holds_places(write)) lane.ready.push_back(write);
+  ++lane.queued;
+  if (write.place.by_key) ++lane.queued_by_key;
+  changed_.push_back(write.place.lane);
 }
 
 void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {

@@ -49,6 +49,13 @@ class WritePipeline {
   enum class Leave : std::uint8_t { at_once, settle };
   void leave(const Place& place, Leave how, TimePoint now);
 
+  // After a change of the number of shards, for writes that have left their former places. None is rejected.
+  /// Moves the places that are settling to their new lanes.
+  void move_settling(std::uint32_t total_shards);
+  /// For a write that may be at the server. Its place must be ordered by key, and free.
+  void enter_started(const Place& place, OpId write);
+  void enter_queued(const Write& write);
+
   /// Dequeued writes, in order. The `started` ones now hold their place. The `late` ones have so little time left that
   /// sending them would end in an unknown outcome.
   struct Dequeued {
@@ -146,6 +153,8 @@ class WritePipeline {
   }
   /// 0 = unlimited.
   [[nodiscard]] std::uint32_t most_in_flight(const Place& place) const;
+  void take_or_await_places(const Write& write);
+  void enqueue(Lane& lane, const Write& write);
   static void dequeue(Lane& lane, const Place& place);
   void pass_on(Lane& lane, const Place& held);
   void settle(Lane& lane, TimePoint now);

@@ -1,11 +1,19 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 
-namespace norikv::connecting {
+#include <norikv/types.hpp>
+
+namespace norikv::core {
+
+/// When a view was certainly made after an answer. The first one may have been on its way, and after a stall several
+/// old ones arrive together.
+inline constexpr std::uint32_t views_for_proof = 2;
+inline constexpr Duration time_for_proof = std::chrono::milliseconds{250};
 
 /// Chooses the keys whose reads reveal the server's number of shards. Pure.
 ///
@@ -18,8 +26,8 @@ class ShardSearch {
   /// The limit of `ClientOptions::total_shards`.
   static constexpr std::uint32_t max_shards = 1U << 20U;
 
-  /// Every `highest` is the highest shard in a view, and must be less than `max_shards`.
-  explicit ShardSearch(std::uint32_t highest);
+  /// Every `highest` is the highest shard in a view, and must be less than `max_shards`. `most`: an upper bound.
+  explicit ShardSearch(std::uint32_t highest, std::uint32_t most = max_shards);
 
   /// The key to read next.
   [[nodiscard]] const std::string& key() const { return key_; }
@@ -37,4 +45,4 @@ class ShardSearch {
   std::string key_;
 };
 
-}  // namespace norikv::connecting
+}  // namespace norikv::core

@@ -1,4 +1,4 @@
-#include "connect/shard_search.hpp"
+#include "core/shards/shard_search.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -6,7 +6,7 @@
 
 #include <norikv/routing.hpp>
 
-namespace norikv::connecting {
+namespace norikv::core {
 namespace {
 
 // Its sequence has a shard between any two powers of two up to 2^17, among them 1, 3 and 1,023. So one read leaves at
@@ -36,8 +36,9 @@ std::uint32_t likeliest(std::uint32_t least, std::uint32_t most) {
 
 }  // namespace
 
-ShardSearch::ShardSearch(std::uint32_t highest) : at_least_(highest + 1) {
+ShardSearch::ShardSearch(std::uint32_t highest, std::uint32_t most) : at_least_(highest + 1) {
   existing_.insert(highest);
+  if (most < 2 * at_least_) at_most_ = most;  // then the survey would add nothing
   // A server in use probably has its highest shard already.
   key_ = highest == 0 ? std::string{survey_key} : key_through(at_least_);
 }
@@ -72,4 +73,4 @@ std::string ShardSearch::key_through(std::uint32_t shard) const {
   return found;
 }
 
-}  // namespace norikv::connecting
+}  // namespace norikv::core

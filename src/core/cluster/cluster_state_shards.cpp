@@ -1,0 +1,61 @@
+#include <algorithm>
+
+#include "core/cluster/cluster_state.hpp"
+
+// The number of shards, and the tables that depend on it.
+namespace norikv::core {
+
+void ClusterState::learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
+  const std::uint32_t before = number_.total();
+  number_.on_view(index, view, dials_all_of(view), now);
+  snapshots_.set_total_shards(number_.total(), number_.in_doubt());
+  if (number_.total() == before) return;
+  change.has_new_shard_number = true;
+  adopt_shard_number(now, change);
+}
+
+/// A node that is dialled and has not sent a view has no id yet, so it can be any one of the view's nodes.
+bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
+  const auto is_stranger = [this](const wire::Node& node) { return !ids_.contains(node.id); };
+  const auto has_no_id = [](const Node& node) { return node.present && node.view.id.empty(); };
+  return std::ranges::count_if(view.nodes, is_stranger) <= std::ranges::count_if(nodes_, has_no_id);
+}
+
+void ClusterState::adopt_shard_number(TimePoint now, Change& change) {
+  const std::uint32_t total = number_.total();
+  const std::size_t size = std::max<std::size_t>(shards_.size(), total);  // the tables never shrink
+  const bool grows = size > shards_.size();
+  shards_.resize(size);
+  table_.set_total_shards(total);
+  for (Node& node : nodes_) {
+    node.answered.assign(size, false);  // the answers were for keys of other shards
+    node.claims.resize(size, unlisted);
+    std::fill(node.claims.begin() + total, node.claims.end(), unlisted);
+    if (node.pending != nullptr) node.pending->listed.resize(size);
+    node.range_reported = node.absence_reported = false;
+    node.unlisted_writes.clear();
+  }
+  if (grows) snapshots_.rebuild(nodes_, shards_);
+  for (std::uint32_t shard = total; shard < size; ++shard) {
+    if (likely_leader(shard)) set_leader(shard, -1, LeaderSource::none, now, change);
+    forget_unlisted(shard);
+  }
+}
+
+std::vector<std::uint32_t> ClusterState::may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
+  if (number_.in_doubt()) return number_.may_open(node, key);
+  return has_opened(node, shard) ? std::vector<std::uint32_t>{} : std::vector{shard};
+}
+
+bool ClusterState::has_wrong_shard_count() const {
+  if (number_.mode() == ShardCount::unknown && number_.may_change()) return false;  // nobody has given a number
+  return std::ranges::any_of(nodes_, [](const Node& node) { return node.range_reported || node.absence_reported; });
+}
+
+bool ClusterState::may_have_wrong_shard_count() const {
+  return number_.is_disproved() || std::ranges::any_of(nodes_, [](const Node& node) {
+           return node.range_reported || node.absence_reported || !node.unlisted_writes.empty();
+         });
+}
+
+}  // namespace norikv::core

@@ -1,0 +1,177 @@
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <norikv/routing.hpp>
+
+#include "core/session.hpp"
+#include "support/session_script.hpp"
+
+// A session with real keys, unlike a `Script`, because a change of the number of shards moves them by their hash.
+namespace norikv::shards_test {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// A client that trusts 16 shards, and a server with one, whose reads answer at once.
+class OneShard {
+ public:
+  explicit OneShard(WriteOptions writes = {.confirm = Confirm::never})
+      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1) {
+    session_.start(now_);
+    settle();
+    show_view();
+  }
+
+  /// A key that has this shard of 16, and 1 in its sequence, so that one answer proves the server's number.
+  static std::string key_of(std::uint32_t shard) {
+    for (int i = 0;; ++i) {
+      std::string key = "key " + std::to_string(i);
+      if (shard_of(key, 16) == shard && shard_of(key, 2) == 1) return key;
+    }
+  }
+
+  core::OpId put(const std::string& key, const std::string& value) {
+    core::Request request;
+    request.id = core::OpId{++last_id_};
+    request.method = wire::Method::put;
+    request.key = key_hash(key);
+    request.shard = shard_of(key, 16);
+    request.payload = std::make_shared<const std::string>(wire::encode(wire::PutRequest{key, value, 0, {}, {}}));
+    request.submitted = now_;
+    request.deadline = now_ + 1min;
+    session_.submit(std::move(request), PutCallback{[this, value](Result<Written> written) {
+                      if (written) succeeded.push_back(value);
+                    }},
+                    now_);
+    settle();
+    return core::OpId{last_id_};
+  }
+  void cancel(core::OpId id) {
+    session_.cancel(id, now_);
+    settle();
+  }
+  void answer(const std::string& value, core::Reply reply) {
+    reply.id = in_flight_.extract(value).mapped();
+    session_.on_reply(std::move(reply), now_);
+    settle();
+  }
+  void acknowledge(const std::string& value) { answer(value, test::written(++index_)); }
+  void wait(Duration time) {
+    session_.advance_to(now_ += time);
+    settle();
+  }
+  void correct_number() {
+    for (int i = 0; i < 2; ++i) {
+      wait(130ms);
+      show_view();
+    }
+    REQUIRE(session_.cluster()->total_shards == 1);
+  }
+
+  /// The values of the puts that the server has not answered.
+  [[nodiscard]] std::string in_flight() const {
+    std::string values;
+    for (const auto& [value, id] : in_flight_) values += (values.empty() ? "" : " ") + value;
+    return values;
+  }
+  [[nodiscard]] const core::Session& session() const { return session_; }
+
+  std::vector<std::string> succeeded;
+  std::vector<WarningEvent> warnings;
+
+ private:
+  void show_view() {
+    session_.on_view(stream_, wire::View{++epoch_, {{"a", "a:1", "unknown"}}, {{0, {{"a", true}}}}}, now_);
+    settle();
+  }
+
+  void settle() {
+    for (;;) {
+      const std::span<core::Action> taken = session_.take_actions();
+      if (taken.empty()) break;
+      for (const core::Action& action : std::vector<core::Action>{taken.begin(), taken.end()}) carry_out(action);
+    }
+    for (auto& deliveries = session_.deliveries(); !deliveries.empty(); deliveries.pop_front()) {
+      if (auto* const done = std::get_if<core::Completion>(&deliveries.front()))
+        core::invoke_callback(done->callback, std::move(done->outcome));
+      if (const auto* const warning = std::get_if<WarningEvent>(&deliveries.front())) warnings.push_back(*warning);
+    }
+  }
+
+  void carry_out(const core::Action& action) {
+    if (const auto* const watch = std::get_if<core::StartWatch>(&action)) stream_ = watch->id;
+    const auto* const call = std::get_if<core::Call>(&action);
+    if (call == nullptr) return;
+    if (call->method == wire::Method::put) {
+      in_flight_.emplace(wire::stored_by(*call->payload).value, call->id);
+      return;
+    }
+    core::Reply reply = test::missing();
+    reply.id = call->id;
+    session_.on_reply(std::move(reply), now_);
+  }
+
+  core::Session session_;
+  TimePoint now_ = TimePoint{} + 1h;
+  core::WatchId stream_{};
+  std::uint64_t last_id_ = 0, epoch_ = 0, index_ = 0;
+  std::map<std::string, core::CallId> in_flight_;  // by value
+};
+
+}  // namespace
+
+TEST_CASE("At a change of the number of shards, queued writes go on in their order, behind those in flight") {
+  OneShard client{{.queued_per_shard = 2, .confirm = Confirm::never}};
+  for (const char* const value : {"a1", "b1", "a2", "b2", "a3"}) client.put(OneShard::key_of(*value - 'a' + 5), value);
+  CHECK(client.in_flight() == "a1 b1");
+  client.correct_number();
+  CHECK(client.in_flight() == "a1 b1");
+  client.acknowledge("b1");
+  CHECK(client.in_flight() == "a1");
+  client.acknowledge("a1");
+  for (const char* const value : {"a2", "b2", "a3"}) {
+    client.wait(20ms);
+    REQUIRE(client.in_flight() == value);
+    client.acknowledge(value);
+  }
+  CHECK(client.succeeded.size() == 5);
+  CHECK(client.session().held().keys == 0);
+  REQUIRE(client.warnings.size() == 1);
+  CHECK(client.warnings[0].message == "the shard count of a:1 is 1, not 16: the client has corrected its number");
+  CHECK(client.session().cluster()->shards.size() == 16);
+  CHECK(client.session().cluster()->leader_of(5) == nullptr);
+}
+
+TEST_CASE("A write that the server may still apply holds its key across a change of the number of shards") {
+  OneShard client{{.lane_settle = 1s, .confirm = Confirm::never}};
+  client.cancel(client.put(OneShard::key_of(5), "first"));
+  core::Reply cancelled;
+  cancelled.status = 1;
+  const bool ends_before = GENERATE(true, false);
+  if (ends_before) client.answer("first", cancelled);
+  client.put(OneShard::key_of(5), "second");
+  client.correct_number();
+  if (!ends_before) client.answer("first", cancelled);
+  client.wait(500ms);
+  CHECK(client.in_flight().empty());
+  client.wait(500ms);
+  CHECK(client.in_flight() == "second");
+}
+
+TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is not listed") {
+  OneShard client{{}};
+  client.put(OneShard::key_of(5), "lost");
+  for (int losses = 0; losses < 10;) {
+    client.wait(50ms);
+    if (client.in_flight().empty()) continue;
+    client.acknowledge("lost");
+    ++losses;
+  }
+  CHECK(client.warnings.empty());
+}
+
+}  // namespace norikv::shards_test

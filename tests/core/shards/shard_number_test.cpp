@@ -1,0 +1,190 @@
+#include "core/shards/shard_number.hpp"
+
+#include <algorithm>
+#include <random>
+#include <set>
+
+#include <norikv/routing.hpp>
+
+#include "core/shards/write_spacing.hpp"
+#include "support/catch.hpp"
+
+namespace norikv::shard_number_test {
+
+using namespace std::chrono_literals;
+using core::ShardNumber;
+using core::ShardRange;
+
+namespace {
+
+/// One node that opens shards on request, and a client's decision about it.
+struct World {
+  World(std::uint32_t server, std::uint32_t configured, ShardCount mode) : shards(server), number(configured, mode) {
+    show();
+  }
+
+  void serve(std::uint64_t key) {
+    open.insert(jump_hash(key, shards));
+    number.on_answer(0, key, now);
+    number.on_served(0, key, now, now);
+  }
+  /// Each view was made before the previous one arrived, which is the oldest that the proof permits.
+  void show() {
+    now += 1s;
+    wire::LeaderView view;
+    view.epoch = ++epoch;
+    for (const std::uint32_t shard : std::exchange(in_transit, open)) view.shards.push_back({shard});
+    number.on_view(0, view, is_one_node, now);
+    if (const std::optional<std::string> key = number.take_search_key(now)) {
+      ++searches;
+      serve(key_hash(*key));
+    }
+  }
+  void show(int views) {
+    for (int i = 0; i < views; ++i) show();
+  }
+  void use(int keys) {
+    for (int i = 0; i < keys; ++i) serve(random());
+  }
+  void restart(std::uint32_t new_shards) {
+    shards = new_shards;
+    in_transit = open = {0};
+    number.on_possible_restart(0, now);
+    show();
+  }
+
+  std::uint32_t shards;
+  ShardNumber number;
+  std::set<std::uint32_t> open{0}, in_transit{0};
+  bool is_one_node = true;
+  TimePoint now = TimePoint{} + 1h;
+  std::uint64_t epoch = 0;
+  int searches = 0;
+  std::mt19937_64 random{shards};
+};
+
+}  // namespace
+
+TEST_CASE("The server's number of shards stays possible, and is found after any use") {
+  const ShardCount mode = GENERATE(ShardCount::automatic, ShardCount::unknown);
+  const int keys = GENERATE(3, 200);
+  for (const std::uint32_t shards : {1U, 2U, 3U, 4U, 7U, 16U, 33U, 100U, 256U}) {
+    CAPTURE(mode, keys, shards);
+    World world{shards, 1024, mode};
+    world.use(keys);
+    for (int view = 0; view < 40 && world.number.in_doubt(); ++view) {
+      world.show();
+      REQUIRE(world.number.possible().contains(shards));
+      REQUIRE((world.number.total() == 1024 || world.number.total() == shards));
+    }
+    CHECK_FALSE(world.number.in_doubt());
+    CHECK(world.number.total() == shards);
+    if (keys > 10 * static_cast<int>(shards)) CHECK(world.searches == 0);
+  }
+}
+
+TEST_CASE("A request may open exactly the shards that it opens under some possible number") {
+  for (const std::uint32_t shards : {1U, 4U, 7U, 100U, 1024U}) {
+    World world{shards, 1024, ShardCount::automatic};
+    std::vector<std::uint64_t> answered;
+    for (int round = 0; round < 12 && world.number.in_doubt(); ++round) {
+      CAPTURE(shards, round);
+      const std::set<std::uint32_t> listed = world.in_transit;
+      world.show();
+      if (world.searches > 0 || !world.number.in_doubt()) break;
+      for (int i = 0; i < 3; ++i) {
+        const std::uint64_t key = world.random();
+        std::set<std::uint32_t> expected;
+        for (std::uint32_t n = world.number.possible().least; n <= world.number.possible().most; ++n) {
+          const std::uint32_t shard = jump_hash(key, n);
+          const auto is_there = [&](std::uint64_t other) { return jump_hash(other, n) == shard; };
+          if (!listed.contains(shard) && std::ranges::none_of(answered, is_there)) expected.insert(shard);
+        }
+        const std::vector<std::uint32_t> found = world.number.may_open(0, key);
+        REQUIRE(std::set<std::uint32_t>{found.begin(), found.end()} == expected);
+        world.serve(key);
+        answered.push_back(key);
+      }
+    }
+  }
+}
+
+TEST_CASE("A client without requests, or with a number that may be right, reads nothing to find the number") {
+  World idle{4, 1024, ShardCount::unknown};
+  idle.show(10);
+  CHECK(idle.searches == 0);
+  World right{1024, 1024, ShardCount::automatic};
+  right.use(5);
+  right.show(10);
+  CHECK(right.searches == 0);
+  CHECK(right.number.total() == 1024);
+}
+
+TEST_CASE("Another number than 1,024 is trusted until it is disproved, and is never exceeded") {
+  const auto [server, mode, expected] =
+      GENERATE(table<std::uint32_t, ShardCount, std::uint32_t>({{4, ShardCount::automatic, 4},
+                                                                {16, ShardCount::automatic, 16},
+                                                                {40, ShardCount::automatic, 16},
+                                                                {4, ShardCount::pinned, 16},
+                                                                {40, ShardCount::unknown, 40}}));
+  World world{server, 16, mode};
+  CHECK(world.number.in_doubt() == (mode == ShardCount::unknown));
+  world.use(5);
+  world.show(20);
+  CHECK(world.number.total() == expected);
+  CHECK_FALSE(world.number.in_doubt());
+}
+
+TEST_CASE("No number is adopted while an address may be a balancer") {
+  World world{4, 1024, ShardCount::unknown};
+  world.is_one_node = false;
+  world.use(100);
+  world.show(10);
+  CHECK(world.number.possible() == ShardRange{4});
+  CHECK(world.number.total() == 1024);
+  world.is_one_node = true;
+  world.show();
+  world.use(100);
+  world.show(2);
+  CHECK(world.number.total() == 4);
+}
+
+TEST_CASE("A restart raises no doubt, but the new process can prove another number") {
+  World world{4, 1024, GENERATE(ShardCount::automatic, ShardCount::unknown)};
+  for (const std::uint32_t shards : {4U, 16U, 2U, 2U, 7U}) {
+    world.restart(shards);
+    CHECK(world.number.in_doubt() == (world.number.total() == 1024));
+    world.use(10);
+    world.show(20);
+    CHECK(world.number.total() == shards);
+  }
+}
+
+TEST_CASE("An answer of an earlier process proves nothing") {
+  World world{64, 1024, ShardCount::automatic};
+  const TimePoint asked = world.now - 1ms;
+  world.restart(64);
+  for (int i = 0; i < 50; ++i) world.number.on_served(0, world.random(), asked, world.now);
+  world.show(5);
+  CHECK(world.number.possible() == ShardRange{1, 1024});
+}
+
+TEST_CASE("Writes that may be in one shard are sent apart, and those with a certain shard at once") {
+  using core::OpId;
+  core::TimerQueue timers;
+  core::WriteSpacing spacing{timers, {1, 1024}};
+  const TimePoint now = TimePoint{} + 1h;
+  const auto try_send = [&](std::uint64_t write) { return spacing.try_send(OpId{write}, write, now); };
+  CHECK(try_send(1));
+  for (const std::uint64_t write : {2U, 3U, 4U}) CHECK_FALSE(try_send(write));
+  CHECK(timers.next_deadline() == now + 10ms);
+  // A late timer does not shorten the next interval, and a write that has ended uses none.
+  REQUIRE(timers.take_due(now + 50ms));
+  CHECK(spacing.take_next(0, now + 50ms, [](OpId write) { return write != OpId{2}; }) == OpId{3});
+  CHECK(timers.next_deadline() == now + 60ms);
+  CHECK(spacing.set_possible({4, 4}) == std::vector{OpId{4}});
+  for (const std::uint64_t write : {4U, 5U, 6U}) CHECK(try_send(write));
+  CHECK(timers.size() == 0);
+}
+
+}  // namespace norikv::shard_number_test
