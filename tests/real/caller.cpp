@@ -2,8 +2,8 @@
 //
 // Each line of input starts an operation: `ID get KEY`, `ID put KEY VALUE`, `ID remove KEY`, `ID append KEY TEXT`,
 // `ID put_many PREFIX COUNT`, `ID remove_many PREFIX COUNT`, `ID count_stored PREFIX COUNT`, `ID breaker_opens`, `ID
-// warnings`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if a write may have been applied, `ID unknown
-// ERROR`.
+// shards`, `ID warnings`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if a write may have been applied,
+// `ID unknown ERROR`.
 #include <algorithm>
 #include <iostream>
 #include <map>
@@ -11,6 +11,7 @@
 #include <string>
 
 #include <norikv/norikv.hpp>
+#include <norikv/url.hpp>
 
 namespace {
 
@@ -18,6 +19,7 @@ norikv::ClientOptions options_from(std::map<std::string, std::string> given) {
   norikv::ClientOptions options{.total_shards = static_cast<std::uint32_t>(std::stoul(given.at("shards")))};
   std::istringstream nodes{given.at("node")};
   for (std::string node; std::getline(nodes, node, ',');) options.nodes.push_back(node);
+  if (given.contains("url")) options = norikv::options_from_url(given["url"]).value();
   if (given["transport"] == "h2") options.connection.transport = norikv::TransportKind::h2;
   if (given.contains("seconds")) options.timeout = std::chrono::seconds{std::stoi(given["seconds"])};
   if (given["writes"] == "pipelined") options.writes = norikv::pipelined;
@@ -83,6 +85,10 @@ void start(norikv::Client& client, const std::string& line, const std::string& w
   if (verb == "append") client.update(key, append, on_write);
   if (verb.ends_with("_many") || verb == "count_stored") start_many(client, id, verb, key, std::stoi(value));
   if (verb == "breaker_opens") succeed(id, std::to_string(client.stats().breaker_opens));
+  if (verb == "shards") {
+    const auto cluster = client.cluster();
+    succeed(id, cluster->total_shards_in_doubt ? "in doubt" : std::to_string(cluster->total_shards));
+  }
   if (verb == "warnings") succeed(id, warnings);
 }
 

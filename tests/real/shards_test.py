@@ -4,7 +4,7 @@ import subprocess
 import sys
 import time
 
-from programs import NORIKV, Case, environment, main, real_server
+from programs import NORIKV, Case, Server, client, environment, main, real_server, wait_until
 
 
 class Shards(Case):
@@ -26,6 +26,27 @@ class Shards(Case):
                 created = self.check(server, "new")
                 server.do("restart")
                 self.assertEqual(self.check(server, "restarted"), created)
+
+    def store(self, server: Server, prefix: str, options: dict[str, object], warnings: str) -> None:
+        began = time.monotonic()
+        with client(server, **options) as writer:
+            self.expect(writer.call("put_many", prefix, 1000), "ok", "^1000$")
+            print(f"{server.shards} shards, {prefix} {time.monotonic() - began:.1f} s", file=sys.stderr)
+            self.expect(writer.call("count_stored", prefix, 1000), "ok", "^1000$")
+            wait_until(lambda: writer.call("shards").text == str(server.shards), "the client has found the number")
+            self.assertEqual(writer.call("warnings").text.strip(), warnings)
+        self.assertEqual(server.openings(), dict.fromkeys(range(1, server.shards), 1))
+
+    def test_wrong_number(self) -> None:
+        """with 1,024 shards or a URL, put_many stores every entry, and each shard is opened once"""
+        for shards, kind in (1, "url"), (4, "url"), (4, "default"), (7, "default"):
+            with self.subTest(shards=shards, client=kind), real_server(shards) as server:
+                options: dict[str, object] = {"url": f"norikv://{server.address}"} if kind == "url" else {"shards": 1024}
+                warnings = "" if kind == "url" else "shard_count_mismatch"
+                self.store(server, f"{kind}/new/", options, warnings)
+                self.store(server, f"{kind}/warm/", options, warnings)
+                server.do("restart")
+                self.store(server, f"{kind}/restarted/", options, warnings)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # A library of its own, so that no unit of compilation mixes these checks with code that knows the client's state.
 guarantees = static_library('guarantees', 'guarantees/effects.cpp', 'guarantees/failed_writes.cpp',
   'guarantees/flow_guarantees.cpp', 'guarantees/guarantees.cpp', 'guarantees/history.cpp', 'guarantees/limits.cpp',
-  'guarantees/linearizability.cpp', 'guarantees/results.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp',
+  'guarantees/linearizability.cpp', 'guarantees/results.cpp', 'guarantees/shard_number.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp',
   'guarantees/topology_events.cpp', 'guarantees/warnings.cpp', include_directories: tests_include,
   build_by_default: false,
   cpp_args: ['-include', meson.current_source_dir() / 'guarantees/no_client_state.hpp'],

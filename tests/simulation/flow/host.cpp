@@ -81,7 +81,7 @@ flow::BulkOrder FlowHost::order_of(std::uint64_t first) {
   order.timeout = scenario_.options.timeout;
   order.check = [this](const KeyValue& entry) -> Result<std::uint32_t> {
     if (entry.second == "invalid") return tl::make_unexpected(flow::error_of(ErrorCode::invalid_argument, "invalid"));
-    return shard_of(entry.first, scenario_.options.total_shards);
+    return shard_of(entry.first, session_.total_shards());
   };
   order.encode = [this, first](const KeyValue& entry, std::uint64_t index) {
     return request_of(first + index, entry.second);
@@ -190,6 +190,10 @@ void FlowHost::deliver(core::Delivery delivery) {
     ready->callback(std::move(ready->result));
   } else if (auto* const deferred = std::get_if<core::Deferred>(&delivery)) {
     deferred->task();
+  } else if (const auto* const event = std::get_if<TopologyEvent>(&delivery)) {
+    guarantees_.on_topology(*event);
+  } else if (const auto* const warning = std::get_if<WarningEvent>(&delivery)) {
+    guarantees_.on_warning(*warning);
   }
 }
 

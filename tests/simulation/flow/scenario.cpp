@@ -49,6 +49,16 @@ void draw_sizes(FlowScenario& scenario, Dice& dice) {
       std::min<std::size_t>(scenario.bytes_per_second * 10, 1'200'000) / scenario.value_bytes, 4, scenario.entries);
 }
 
+// The client has the default, a number that is too large, or none, and may then assume too few.
+void draw_wrong_shards(FlowScenario& scenario, Dice dice) {
+  if (!dice.chance(0.3)) return;
+  ClientOptions& options = scenario.options;
+  if (dice.chance(0.4)) scenario.cluster.total_shards = static_cast<std::uint32_t>(dice.between(5, 20));
+  if (dice.chance(0.4)) options.shard_count = ShardCount::unknown;
+  const std::uint64_t least = options.shard_count == ShardCount::unknown ? 1 : scenario.cluster.total_shards + 1;
+  options.total_shards = dice.chance(0.6) ? 1024 : static_cast<std::uint32_t>(dice.between(least, 32));
+}
+
 void draw_failures(Faults& faults, Dice& dice) {
   for (double* const rate : {&faults.not_sent, &faults.broken_before, &faults.broken_after, &faults.vanished_before,
                              &faults.vanished_after, &faults.scripted, &faults.commit_timeout, &faults.slow_answer}) {
@@ -71,6 +81,7 @@ FlowScenario draw_flow_scenario(std::uint64_t seed) {
   scenario.chaos = 200ms + dice.up_to(3s);
   draw_servers(scenario, dice);
   draw_options(scenario, dice);
+  draw_wrong_shards(scenario, Dice{seed, 1005});
   draw_sizes(scenario, dice);
   if (scenario.health == Health::faulty) draw_failures(scenario.faults, dice);
   if (scenario.health != Health::dies && dice.chance(0.3)) scenario.longest_pause = dice.chance(0.5) ? 1s : 15s;
@@ -80,11 +91,12 @@ FlowScenario draw_flow_scenario(std::uint64_t seed) {
 
 std::string FlowScenario::describe_flow() const {
   constexpr const char* healths[] = {"healthy", "one restart", "faulty", "dies"};
-  return fmt::format("flow: {}, {}, values of {} bytes, {}, pauses of up to {}, timeout {}, {} operations{}",
-                     healths[static_cast<std::size_t>(health)], describe(), value_bytes,
-                     bytes_per_second == 0 ? "fast links" : fmt::format("{} bytes/s", bytes_per_second),
-                     util::to_text(longest_pause), util::to_text(options.timeout), options.limits.operations,
-                     options.writes.combine ? ", combined" : "");
+  return fmt::format(
+      "flow: {}, {}, values of {} bytes, {}, pauses of up to {}, timeout {}, {} operations{}, {} shards {}",
+      healths[static_cast<std::size_t>(health)], describe(), value_bytes,
+      bytes_per_second == 0 ? "fast links" : fmt::format("{} bytes/s", bytes_per_second), util::to_text(longest_pause),
+      util::to_text(options.timeout), options.limits.operations, options.writes.combine ? ", combined" : "",
+      options.total_shards, options.shard_count == ShardCount::unknown ? "assumed" : "configured");
 }
 
 }  // namespace norikv::simulation

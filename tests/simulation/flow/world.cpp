@@ -42,6 +42,7 @@ class FlowWorld {
     if (scenario_.closes_in_chaos) agenda_.after(dice_.up_to(scenario_.chaos), [this] { close(); });
     if (!run_until(10min, [this] { return users_.done(); }))
       guarantees_.fail("endless", "a user still waits for a callback");
+    check_openings();
     close();
 
     run_until(1min, [this] { return host_.closing() && host_.network().open() == 0 && !host_.flow().busy(); });
@@ -50,6 +51,14 @@ class FlowWorld {
     guarantees_.at_end();
     host_.check_released();
     throw_violation();
+  }
+
+  // Another number than the default is trusted, and a fault can end a request while its opening goes on.
+  void check_openings() {
+    const ClientOptions& options = scenario_.options;
+    const bool is_careful = options.shard_count == ShardCount::unknown || options.total_shards == 1024;
+    if (is_careful && scenario_.health == FlowScenario::Health::healthy && servers_.openings().overlapping() > 0)
+      guarantees_.fail("opened-twice", "a node opened a shard twice at once");
   }
 
   void close() {

@@ -82,6 +82,10 @@ class FlowGuarantees {
   void on_reply(const core::Reply& reply);
 
   void at_end();
+
+  // The number of shards (shard_number.cpp).
+  void on_topology(const TopologyEvent& event);
+  void on_warning(const WarningEvent& event);
   void fail(std::string check, std::string detail);
 
   [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
@@ -106,6 +110,7 @@ class FlowGuarantees {
 
   const FlowScenario& scenario_;
   Agenda& agenda_;
+  bool is_warned_of_shards_ = false;
   std::optional<Violation> violation_;
   std::size_t requests_ = 0;
   std::deque<Asked> asked_;
