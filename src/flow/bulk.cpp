@@ -104,20 +104,14 @@ void Bulk::supersede(Item& earlier, Item& later) {
 void Bulk::on_new_shard_number(TimePoint now) {
   skipped_until_.clear();
   for (Item& item : entries_) {
-    if (item.operation)
-      item.has_former_shard = true;
+    const std::uint32_t shard = order_.check(item.entry).value_or(item.demand.shard);
+    item.has_uncertain_shard = true;
+    if (shard == item.demand.shard) continue;
+    if (item.operation || item.is_waiting())
+      context_.scheduler.move(item, shard, now);
     else
-      move_to_new_shard(item, now);
+      item.demand.shard = shard;
   }
-}
-
-void Bulk::move_to_new_shard(Item& item, TimePoint now) {
-  const std::uint32_t shard = order_.check(item.entry).value_or(item.demand.shard);
-  if (shard == item.demand.shard) return;
-  const bool is_waiting = item.is_waiting();
-  if (is_waiting) context_.scheduler.withdraw(item, now);
-  item.demand.shard = shard;
-  if (is_waiting) context_.scheduler.add(item, now);
 }
 
 // --- 2. start it ---
@@ -127,6 +121,7 @@ void Bulk::start(Job& job, Duration timeout, TimePoint now) {
   core::Request request = order_.encode(item.entry, item.index);
   request.origin = core::Request::Origin::bulk;
   context_.session.locate(request, now);
+  item.has_uncertain_shard = context_.session.cluster_state().shard_number().in_doubt();
   request.submitted = now;
   request.deadline = std::min(now + timeout, order_.deadline.value_or(TimePoint::max()));
   if (request.deadline != order_.deadline)
@@ -169,7 +164,6 @@ void Bulk::on_error(Item& item, Error error, TimePoint now) {
   const bool may_go_on = may_requeue(item, error);
   if (may_go_on && !stopped_) {
     context_.scheduler.requeue(item, now);
-    if (std::exchange(item.has_former_shard, false)) move_to_new_shard(item, now);
     if (item.successor != nullptr) supersede(item, *std::exchange(item.successor, nullptr));
     return;
   }
@@ -187,12 +181,11 @@ void Bulk::on_error(Item& item, Error error, TimePoint now) {
 }
 
 /// Whether the failure is neither the entry's fault nor a sign of a stall, and the entry is safe to start again.
-/// An entry that was running at a change of the number of shards may have queued behind many others of its new shard.
 bool Bulk::may_requeue(Item& item, const Error& error) const {
   if (error.maybe_applied && !order_.repeatable) return false;
   if (error.code == ErrorCode::overloaded) return true;
   return error.code == ErrorCode::deadline_exceeded &&
-         (error.phase == Phase::queued || item.has_former_shard || context_.scheduler.try_grant_new_timeout(item));
+         (error.phase == Phase::queued || context_.scheduler.try_grant_new_timeout(item));
 }
 
 // --- 4. give up ---

@@ -78,7 +78,7 @@ class Bulk final : private JobSource {
   void report_progress();
   /// Starts nothing more, and cancels the running entries. The first reason counts.
   void stop(Error why, TimePoint now);
-  /// Moves the waiting entries to their new shards. The session moves the running ones.
+  /// Moves the entries to their new shards in the scheduler.
   void on_new_shard_number(TimePoint now);
 
   [[nodiscard]] bool done() const { return (source_ended_ || stopped_) && entries_.empty(); }
@@ -94,7 +94,6 @@ class Bulk final : private JobSource {
     std::vector<std::uint64_t> superseded;  // earlier entries of the key, which get this one's outcome
     std::optional<core::OpId> operation;    // while it runs
     bool maybe_applied = false;             // by an operation before it was queued again
-    bool has_former_shard = false;          // it was running when the number of shards changed
     Item* successor = nullptr;              // the next write of its key, which waits for this one to end
     Items::iterator self;
   };
@@ -109,7 +108,6 @@ class Bulk final : private JobSource {
   void end_source(std::optional<Error> error);
   void add(KeyValue entry, TimePoint now);
   void schedule(Item& item, TimePoint now);
-  void move_to_new_shard(Item& item, TimePoint now);
   void supersede(Item& earlier, Item& later);
   [[nodiscard]] core::Callback callback_of(Item& item);
   void on_success(Item& item, std::size_t reply_bytes, TimePoint now);

@@ -36,8 +36,9 @@ class JobSource {
 class Job {
  public:
   JobSource* source = nullptr;
-  std::uint64_t source_id = 0;    ///< Sources are served in the order of this number, one job each.
-  core::Capacity::Demand demand;  ///< The scheduler fills in the node.
+  std::uint64_t source_id = 0;       ///< Sources are served in the order of this number, one job each.
+  core::Capacity::Demand demand;     ///< The scheduler fills in the node.
+  bool has_uncertain_shard = false;  ///< Since its start the number of shards has been in doubt, or has changed.
 
   [[nodiscard]] bool is_waiting() const { return list_ != nullptr; }
 

@@ -126,15 +126,28 @@ void Scheduler::start(ShardQueue& queue, Job& job, TimePoint now) {
     update(queue, now);
     return job.source->expire(job, stall, now);
   }
-  job.usage_ = capacity_.occupy(job.demand, client_time(now));
   job.answers_before_ = answers_;
+  occupy(queue, job, now);
+  job.source->start(job, left, now);
+}
+
+void Scheduler::occupy(ShardQueue& queue, Job& job, TimePoint now) {
+  job.usage_ = capacity_.occupy(job.demand, client_time(now));
   if (queue.running == 0) queue.progress = client_time(now);
   Total& total = total_of(queue.effect);
   ++total.running;
   total.running_bytes += job.demand.bytes;
   if (queue.running++ == 0 && queue.silence.at(shard_time(queue, now)) == Duration{0}) queue.answers_before = answers_;
   update(queue, now);
-  job.source->start(job, left, now);
+}
+
+void Scheduler::move(Job& job, std::uint32_t shard, TimePoint now) {
+  const bool is_waiting = job.is_waiting();
+  ShardQueue& former = queue_of(job);
+  is_waiting ? dequeue(former, job) : vacate(former, job, now);
+  update(former, now);
+  job.demand.shard = shard;
+  is_waiting ? add(job, now) : occupy(queue_of(job), job, now);
 }
 
 // --- 3. end ---
@@ -166,7 +179,9 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
 }
 
 bool Scheduler::try_grant_new_timeout(Job& job) {
-  return queue_of(job).recovered > job.usage_.started && !std::exchange(job.has_new_timeout_, true);
+  const bool has_recovered =
+      queue_of(job).recovered > job.usage_.started || (job.has_uncertain_shard && job.answers_before_ != answers_);
+  return has_recovered && !std::exchange(job.has_new_timeout_, true);
 }
 
 void Scheduler::requeue(Job& job, TimePoint now) {

@@ -44,8 +44,11 @@ class Scheduler {
   /// A started job has failed. Returns whether that shows a stall.
   Stall on_failure(Job& job, const Error& error, TimePoint now);
   /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
-  /// for a job, so that one which hangs ends nevertheless.
+  /// for a job, so that one which hangs ends nevertheless. The silence of an uncertain shard can't be measured, so for
+  /// such a job any answer since its start counts.
   [[nodiscard]] bool try_grant_new_timeout(Job& job);
+  /// Gives a waiting or started job another shard.
+  void move(Job& job, std::uint32_t shard, TimePoint now);
   /// Queues a started job again. Its shard gets no job until another one has ended, or until the next `check`, so that
   /// a job which is refused does not spin.
   void requeue(Job& job, TimePoint now);
@@ -94,6 +97,7 @@ class Scheduler {
   [[nodiscard]] bool yields_to_waiter() const;
   [[nodiscard]] std::size_t wanted_capacity() const;
   void start(ShardQueue& queue, Job& job, TimePoint now);
+  void occupy(ShardQueue& queue, Job& job, TimePoint now);
   void enqueue(ShardQueue& queue, Job& job, bool at_front);
   void dequeue(ShardQueue& queue, Job& job);
   void vacate(ShardQueue& queue, Job& job, TimePoint now);
