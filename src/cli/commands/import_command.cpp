@@ -55,7 +55,7 @@ class FailedFile {
 
   [[nodiscard]] std::string advice(const EntryFile& input) const {
     if (entries_ == 0 && unread_) return "";
-    const std::string left = fmt::format("; {} has {} left to import", path_, counted(entries_, "entry"));
+    std::string left = fmt::format("; {} has {} left to import", path_, counted(entries_, "entry"));
     if (unread_) return left;
     return fmt::format("{}, but lacks what follows the entry in line {} of {}", left, last_line_, input.name());
   }

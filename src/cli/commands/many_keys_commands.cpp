@@ -9,6 +9,7 @@
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/entry_file.hpp"
+#include "cli/output/events.hpp"
 #include "cli/output/load_report.hpp"
 #include "cli/output/output.hpp"
 

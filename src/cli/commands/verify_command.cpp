@@ -35,7 +35,7 @@ struct Comparison {
 Outcome<void> compare(const Verify& verify, Client& client, EntryFile& input, Work& work) {
   LastEntries last;
   std::uint64_t entries = 0;
-  const Outcome<void> checked = attempt([&] {
+  Outcome<void> checked = attempt([&] {
     input.keep_copy();
     entries = input.check([&last](const Record& record) { last.add(record.key); });
   });
@@ -50,7 +50,7 @@ Outcome<void> compare(const Verify& verify, Client& client, EntryFile& input, Wo
   }};
   work.start("comparing", [&] { return progress_of(comparison.compared + replaced, entries); });
   const auto visit = [&](const Record& record, const auto& stored) { comparison.add(record, stored, work); };
-  const Outcome<void> read = read_all(client, verify.target, {}, source, visit, work);
+  Outcome<void> read = read_all(client, verify.target, {}, source, visit, work);
   if (!read && read.error().name == "broken_pipe") return read;
 
   const auto [compared, missing, different] = comparison;
