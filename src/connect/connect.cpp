@@ -69,6 +69,7 @@ class ShardFinder final : public Observer {
       return finish(not_counted(ErrorCode::invalid_argument, "ConnectionOptions::watch_topology is off"));
     options.total_shards = 1;
     options.shard_count = ShardCount::pinned;
+    options.key_prefix.clear();  // the search chooses its keys by their hashes
     // The client can't know which reads open a shard, and the server starts over if such a read is cancelled.
     options.retry.attempt_timeout = timeout_;
     options.log = {};  // it would warn of the wrong number of shards

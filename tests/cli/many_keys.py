@@ -184,6 +184,11 @@ class Warm(Case):
                 status = json.loads(run("status", "--json", "--nodes", f"127.0.0.1:{port}", "--shards", "7")[1])
                 self.assertEqual(status["unused"], 0)
 
+    def test_count_with_prefix(self) -> None:
+        """a key prefix does not change the number of shards that is found; the search once found 99 here"""
+        with serving(shards=100) as server:
+            self.assert_run(b"100\n", "count-shards", "--url", f"{server.addresses[0]}?key_prefix=p/")
+
     def test_many(self) -> None:
         """more than 64 shards need a flag"""
         with serving("--profile", "replicated", shards=65) as server:
