@@ -45,6 +45,25 @@ test('the parameters of a URL apply, and options override them', async (t) => {
   await assert.rejects(silent.get('a', { signal: AbortSignal.timeout(4000) }), { code: /DEADLINE_EXCEEDED|UNAVAILABLE/ });
 });
 
+test('totalShards and shardOf follow the number that the server proves, unless it is pinned', async (t) => {
+  const keys = Array.from({ length: 100 }, (_, index) => `${index}`);
+  const right = support.client(t, options);
+  const pinned = [support.client(t, { nodes: options.nodes, pinShards: true }), support.client(t, `${url}?shards=1024`)];
+  const finding = [support.client(t, { nodes: options.nodes }), support.client(t, url)];
+  for (const client of [...pinned, ...finding]) client.on('warning', () => {});
+  for (const client of finding) {
+    const watch = client.watchKey('followed', { interval: 3_600_000, encoding: 'utf8' });
+    await watch.next();
+    while (client.cluster().totalShardsInDoubt) await Promise.all([client, ...pinned].map((each) => each.getMany(keys)));
+    assert.equal(client.totalShards, options.totalShards);
+    assert.deepEqual(keys.map((key) => client.shardOf(key)), keys.map((key) => right.shardOf(key)));
+    await client.put('followed', `${finding.indexOf(client)}`);
+    assert.equal((await watch.next()).value.after.value, `${finding.indexOf(client)}`);
+    await watch.return();
+  }
+  assert.deepEqual(pinned.map((client) => client.totalShards), [1024, 1024]);
+});
+
 test('a wrong URL, and options that contradict it, are errors that name the cause', () => {
   for (const [given, more, message] of [
     [`${url}?timout=2s`, {}, /^URL parameter timout: unknown/],
