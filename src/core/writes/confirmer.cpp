@@ -42,10 +42,10 @@ WriteFacts facts_of(const Request& request, const WriteHistory& history) {
 /// None if a restart may have changed the offset, unless the entry is exactly what the write has stored.
 std::optional<Before> inferred_before(const IndexOffset& known, Version acknowledged, const std::optional<Entry>& found,
                                       bool own, std::optional<WatchId> stream) {
-  if (!found) return Before{};
+  if (!found) return before_of(found);
   const std::int64_t offset = offset_between(acknowledged, found->version);
   if (stream != known.stream && !(own && offset == known.value)) return std::nullopt;
-  return offset < known.value ? before_of(found) : Before{};
+  return offset < known.value ? before_of(found) : before_of(std::nullopt);
 }
 
 }  // namespace
