@@ -8,6 +8,13 @@
 
 // What a doubt about the number of shards, and a change of that number, mean for operations.
 namespace norikv::core {
+namespace {
+
+bool expects_views(const ShardNumber& number, const Streams& streams, std::size_t node) {
+  return number.has_view(node) || streams.is(node, ConnectionState::connecting);
+}
+
+}  // namespace
 
 // --- in doubt ---
 
@@ -17,8 +24,7 @@ bool Session::try_pass_spacing(Operation& op, std::size_t node, TimePoint now) {
   if (op.spacing == Spacing::queued) return false;
   const ShardNumber& number = topology_.cluster().shard_number();
   if (std::exchange(op.spacing, Spacing::none) == Spacing::granted || !number.in_doubt()) return true;
-  const bool expects_views = number.has_view(node) || streams_.is(node, ConnectionState::connecting);
-  if (!expects_views || !is_of_key(op.method()) || confirmer_.is_reliable(node)) return true;
+  if (!expects_views(number, streams_, node) || !is_of_key(op.method()) || confirmer_.is_reliable(node)) return true;
   if (spacing_.try_send(op.id(), op.request().key, now)) return true;
   op.spacing = Spacing::queued;
   return false;
@@ -26,11 +32,16 @@ bool Session::try_pass_spacing(Operation& op, std::size_t node, TimePoint now) {
 
 void Session::on_spacing_timer(std::uint32_t shard, TimePoint now) {
   const auto is_pending = [this](OpId id) { return operations_.find(id) != nullptr; };
-  const std::optional<OpId> next = spacing_.take_next(shard, now, is_pending);
-  if (!next) return;
-  Operation& op = *operations_.find(*next);
-  op.spacing = Operation::Spacing::granted;
-  resume_write(op);
+  const ClusterState& cluster = topology_.cluster();
+  bool keeps_spacing = false;  // not after all streams were refused or have stayed silent
+  for (std::size_t node = 0; node < cluster.index_count(); ++node)
+    keeps_spacing = keeps_spacing || expects_views(cluster.shard_number(), streams_, node);
+  while (const std::optional<OpId> next = spacing_.take_next(shard, now, is_pending)) {
+    Operation& op = *operations_.find(*next);
+    op.spacing = Operation::Spacing::granted;
+    resume_write(op);
+    if (keeps_spacing) break;
+  }
 }
 
 /// Does nothing if the write also waits for something else, which will continue it.

@@ -26,6 +26,18 @@ class OneShard {
     show_view();
   }
 
+  /// A client with the default number of shards, which has not received a view.
+  struct WithoutView {};
+  explicit OneShard(WithoutView /*tag*/)
+      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::never}}, 1) {
+    session_.start(now_);
+    settle();
+  }
+  void refuse_stream() {
+    session_.on_stream_end({stream_, 12, "unimplemented"}, now_);
+    settle();
+  }
+
   /// A key that has this shard of 16, and 1 in its sequence, so that one answer proves the server's number.
   static std::string key_of(std::uint32_t shard) {
     for (int i = 0;; ++i) {
@@ -39,7 +51,7 @@ class OneShard {
     request.id = core::OpId{++last_id_};
     request.method = wire::Method::put;
     request.key = key_hash(key);
-    request.shard = shard_of(key, 16);
+    request.shard = shard_of(key, static_cast<std::uint32_t>(session_.cluster()->shards.size()));
     request.payload = std::make_shared<const std::string>(wire::encode(wire::PutRequest{key, value, 0, {}, {}}));
     request.submitted = now_;
     request.deadline = now_ + 1min;
@@ -172,6 +184,15 @@ TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is no
     ++losses;
   }
   CHECK(client.warnings.empty());
+}
+
+TEST_CASE("Writes are no longer kept apart once the topology stream is refused, because no proof will come") {
+  OneShard script{OneShard::WithoutView{}};
+  for (std::uint32_t shard = 1; shard <= 9; ++shard) script.put(OneShard::key_of(shard), std::to_string(shard));
+  REQUIRE(script.in_flight().size() == 1);
+  script.refuse_stream();
+  script.wait(10ms);
+  CHECK(script.in_flight() == "1 2 3 4 5 6 7 8 9");
 }
 
 }  // namespace norikv::shards_test
