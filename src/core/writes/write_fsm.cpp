@@ -204,6 +204,9 @@ WriteStep WriteFsm::on_lost(const WriteContext& context, const std::optional<Ent
   context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
   if (lost_by_) replaced_.reset();  // another node may still apply this repetition
   if (replaced_) return repeat_replaced(context, found);
+  // With a wrong offset the write's own entry looks older than the write, so an error must not say "not applied".
+  const bool puts = request_.method == wire::Method::put;
+  if (history_.offset && puts && found && found->value == wire::stored_by(*request_.payload).value) repeated_ = true;
   renew_idempotency_key(context);
   WriteStep again = start(context);
 

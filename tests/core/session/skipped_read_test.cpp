@@ -141,6 +141,16 @@ TEST_CASE("Without a first read an older entry shows that the write was lost, ho
   CHECK(put.succeeded());
 }
 
+TEST_CASE("Without a first read a put whose bytes were found may have been applied, although the entry looks older") {
+  Known script;
+  const auto put = script.repeatable();
+  script.acknowledge();
+  const std::string bytes = GENERATE("old", "value");
+  script.read(script.entry(bytes, -1));
+  script.cancel(put);
+  CHECK(put.error().maybe_applied == (bytes == "value"));
+}
+
 TEST_CASE("Without a first read a lost remove and a lost put of a new key are repeated") {
   Known script;
   const bool removes = GENERATE(false, true);
