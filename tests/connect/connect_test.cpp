@@ -39,6 +39,16 @@ TEST_CASE("connect gives a client with the server's number of shards, in every s
   CHECK(blocking::Client::connect(options).value().client().cluster()->shards.size() == 7);
 }
 
+TEST_CASE("A connected client does not doubt its number of shards, and keeps a pinned one") {
+  const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 20ms});
+  ClientOptions options = without_count(cluster);
+  options.total_shards = 9;
+  options.shard_count = GENERATE(ShardCount::unknown, ShardCount::pinned);
+  const auto view = blocking::Client::connect(options).value().client().cluster();
+  CHECK(view->total_shards == (options.shard_count == ShardCount::pinned ? 9 : 7));
+  CHECK_FALSE(view->total_shards_in_doubt);
+}
+
 TEST_CASE("The number of shards is found with a node down, also if no leader is elected") {
   const Profile profile = GENERATE(Profile::norikv, Profile::replicated, Profile::electing);
   Cluster cluster = start({.nodes = 3, .total_shards = 16, .profile = profile, .view_interval = 20ms});
