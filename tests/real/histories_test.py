@@ -121,6 +121,9 @@ class Histories(Case):
         self.assertGreater(total["get ok"], 200)
         self.assertGreater(total["put ok"] + total["remove ok"], 10)
         self.assertEqual(total["swap ok"] > 5, "update" in kinds)
+        if not pauses:  # a paused write gives up, because its read-back is late
+            self.assertGreater(total["repeated"], 0)
+            self.assertLessEqual(total["given up"], 3 + (total["put ok"] + total["remove ok"]) // 100)
         # Measured: 1 in 200 conditional writes on an overloaded machine, and at most 3 in one history.
         self.assertLessEqual(total["one_version"] + total["later_commit"], 5 + total["swap ok"] // 100)
 

@@ -143,6 +143,7 @@ class Members(Case):
         self.listed[2].__exit__()
         self.step("node2", "suspected", "node2 role to suspect")
         self.step("node2", "failed", "node2 role to failed")
+        restarted_at = time.time()
         restarted = self.start("node2", self.listed[2].port)
         self.step("node2", "recovered")
         self.assertTrue(restarted.times_of("Member joined: node3"))
@@ -155,7 +156,7 @@ class Members(Case):
         count = len(self.expected["node2"])
         for name, watcher in self.watchers.items():
             changes = [change for change, _ in watcher.events["node2"]]
-            suspected_anew = any(node.times_of(r"suspected: node2 \(incarnation [1-9]") for node in self.listed)
+            suspected_anew = any(at > restarted_at for node in self.listed for at in node.times_of("Member suspected: node2"))
             self.assertEqual(changes[:count], self.expected["node2"], name)
             self.assertEqual(changes[count:], ["suspected", "recovered"][: len(changes) - count] if suspected_anew else [], name)
 

@@ -8,8 +8,9 @@ namespace norikv::simulation {
 namespace {
 
 // Whether a read after an acknowledgement has found a concurrent write. The operation then counts as overwritten by it,
-// also if it was sent again without effect.
+// also if it was sent again without effect. For a write with a condition that is a conflict, and excuses nothing.
 bool was_overwritten(const ObservedOperation& operation, const Effects& effects) {
+  if (operation.looks != Looks::never || operation.wanted) return false;
   const auto acknowledged =
       std::ranges::find_if(operation.requests, [](const auto& each) { return each.is_write() && each.succeeded(); });
   return std::any_of(acknowledged, operation.requests.end(), [&](const ObservedRequest& read) {
