@@ -78,6 +78,7 @@ Operation start_call(Client& client, Write write, BulkOptions options, const std
   }
   const auto ask = [feed](Supply<std::string> supply) {
     feed->ask([supply = std::move(supply)](Result<std::vector<KeyValue>> entries) mutable {
+      if (!entries) return supply(tl::make_unexpected(std::move(entries.error())));
       std::vector<std::string> keys;
       keys.reserve(entries->size());
       for (KeyValue& entry : *entries) keys.push_back(std::move(entry.first));
