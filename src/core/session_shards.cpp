@@ -31,17 +31,21 @@ bool Session::try_pass_spacing(Operation& op, std::size_t node, TimePoint now) {
 }
 
 void Session::on_spacing_timer(std::uint32_t shard, TimePoint now) {
-  const auto is_pending = [this](OpId id) { return operations_.find(id) != nullptr; };
   const ClusterState& cluster = topology_.cluster();
   bool keeps_spacing = false;  // not after all streams were refused or have stayed silent
   for (std::size_t node = 0; node < cluster.index_count(); ++node)
     keeps_spacing = keeps_spacing || expects_views(cluster.shard_number(), streams_, node);
-  while (const std::optional<OpId> next = spacing_.take_next(shard, now, is_pending)) {
-    Operation& op = *operations_.find(*next);
-    op.spacing = Operation::Spacing::granted;
-    resume_write(op);
-    if (keeps_spacing) break;
-  }
+  const auto grant = [this](OpId id) {
+    Operation* const op = operations_.find(id);
+    if (op == nullptr) return;
+    op->spacing = Operation::Spacing::granted;
+    resume_write(*op);
+  };
+  const auto is_pending = [this](OpId id) { return operations_.find(id) != nullptr; };
+  if (!keeps_spacing)
+    std::ranges::for_each(spacing_.take_all(), grant);
+  else if (const std::optional<OpId> next = spacing_.take_next(shard, now, is_pending))
+    grant(*next);
 }
 
 /// Does nothing if the write also waits for something else, which will continue it.
