@@ -155,16 +155,17 @@ export function checkCount(name: string, value: unknown): number {
   return value as number;
 }
 
-/** Returns a key or value. Throws for anything else. */
-export function checkBytes(name: string, value: unknown): Bytes {
+/** Returns a key or value. Throws for anything else, also for a string that UTF-8 would change, with `advice`. */
+export function checkBytes(name: string, value: unknown, advice = 'toWellFormed() replaces it by U+FFFD'): Bytes {
   if (!isBytes(value)) throw wrongType(name, 'a string or a Uint8Array', value);
+  if (typeof value === 'string' && loneSurrogate.test(value))
+    throw typeError(`${name} must not contain half of a surrogate pair; ${advice}`);
   return value;
 }
 
-/** Returns a key. Throws for anything else, also for a string that UTF-8 would turn into the key of other strings. */
+/** Returns a key. Throws for anything else. */
 export function checkKey(key: unknown): Bytes {
-  if (typeof key === 'string' && loneSurrogate.test(key)) throw typeError('key must not contain half of a surrogate pair');
-  return checkBytes('key', key);
+  return checkBytes('key', key, 'key.toWellFormed() reaches an existing entry that was stored under such a key');
 }
 
 /** A single key is iterable too, but its characters are not meant as keys. */

@@ -201,6 +201,7 @@ export class Client extends EventEmitter {
   /**
    * Yields the key's current state, then each change of its bytes or existence, and the start and end of each outage,
    * until the client closes. It polls, so it can miss a value that is replaced within one interval. Keeps the process alive.
+   * With the encoding `json`, a value that is not JSON gives the event `invalid`, and the loop goes on.
    */
   watchKey(key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent, void, undefined>;
   watchKey(key: Bytes, options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<string>, void, undefined>;

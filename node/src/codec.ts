@@ -1,24 +1,28 @@
 import { inspect } from 'node:util';
-import { isArrayBufferView, isBoxedPrimitive, isMap, isNativeError, isSet } from 'node:util/types';
+import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNativeError, isNumberObject, isSet } from 'node:util/types';
 
-import { checkBytes, kindOf, wrongType } from './checks';
+import { checkBytes, kindOf, typeError, wrongType } from './checks';
 import type { Bytes, Encoding } from './options';
 
 /** The bytes to store for a value. Throws a TypeError that mentions `name` if there are none. */
 export function encode(name: string, value: unknown, encoding: Encoding | undefined): Bytes {
   if (encoding !== 'json') return checkBytes(name, value);
   const expected = 'a value that JSON can represent';
-  const text = JSON.stringify(value, (property, part: unknown) => {
-    if (!isLostInJson(part)) return part;
-    throw wrongType(property === '' ? name : `the property ${inspect(property)} in ${name}`, expected, part);
+  const text = JSON.stringify(value, function (this: Record<string, unknown>, property, part: unknown) {
+    // The `toJSON` of an invalid Date has already returned null.
+    const isInvalidDate = part === null && isDate(this[property]);
+    if (!isInvalidDate && !isLostInJson(part, Array.isArray(this))) return part;
+    const place = property === '' ? name : `the property ${inspect(property)} in ${name}`;
+    throw isInvalidDate ? typeError(`${place} must be ${expected}, not an invalid Date`) : wrongType(place, expected, part);
   });
   if (text === undefined) throw wrongType(name, expected, value);
   return text;
 }
 
 /** Whether `JSON.stringify` would replace a value without `toJSON` by `null`, or drop its content. */
-function isLostInJson(value: unknown): boolean {
-  if (typeof value === 'number') return !Number.isFinite(value);
+function isLostInJson(value: unknown, isElement: boolean): boolean {
+  if (typeof value === 'number' || isNumberObject(value)) return !Number.isFinite(Number(value));
+  if (value === undefined || typeof value === 'function' || typeof value === 'symbol') return isElement;
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   if (typeof (value as PromiseLike<unknown>).then === 'function') return true;  // a forgotten `await`
   if (kindOf(value) === 'Object' || isBoxedPrimitive(value)) return false;

@@ -4,28 +4,31 @@ import { type NativeError, type NorikvError, toError } from './errors';
 import type { Events } from './events';
 import type { AnyEncoding, Bytes, Entry, WatchKeyOptions } from './options';
 
-/** The state of a watched key, a change of it, or the start or end of an outage. null is a missing key. */
+/** The state of a watched key, a change of it, a value that is not JSON, or the start or end of an outage. null is a missing key. */
 export type KeyEvent<Value = Buffer> = { key: Bytes } & (
   | { change: 'current'; before: Entry<Value> | null; after: Entry<Value> | null; error?: undefined }
   | { change: 'created'; before: null; after: Entry<Value>; error?: undefined }
   | { change: 'updated'; before: Entry<Value>; after: Entry<Value>; error?: undefined }
   | { change: 'removed'; before: Entry<Value>; after: null; error?: undefined }
+  | ({ change: 'invalid'; error: SyntaxError & { key: Bytes } } & LastState<Value>)
   | ({ change: 'interrupted'; error: NorikvError } & LastState<Value>)
   | ({ change: 'resumed'; error?: undefined } & LastState<Value>)
 );
 
-/** Both repeat the last state; they are undefined if the key has not been read yet. */
+/** Both repeat the last valid state; they are undefined if there has been none. */
 interface LastState<Value> {
   before: Entry<Value> | null | undefined;
   after: Entry<Value> | null | undefined;
 }
 
 interface NativeKeyEvent {
-  change: KeyEvent['change'] | 'rejected';
-  before: Entry | null;
+  change: Exclude<KeyEvent['change'], 'invalid'> | 'rejected';
   after: Entry | null;
   error: NativeError | null;
 }
+
+/** undefined before the first valid state. */
+type State = Entry | null | undefined;
 
 /** `Client.watchKey`. */
 export async function* watchKey(events: Events, key: Bytes,
@@ -33,13 +36,30 @@ export async function* watchKey(events: Events, key: Bytes,
   checkOptions('watchKey', options);
   checkKey(key);
   const { interval, encoding, signal } = options;
-  let wasRead = false;
-  const decoded = (entry: Entry | null) => (wasRead ? entry && { ...entry, value: decode(key, entry.value, encoding) } : undefined);
+  const decoded = (entry: State) => entry && { ...entry, value: decode(key, entry.value, encoding) };
+  const event = (change: KeyEvent['change'], before: State, after: State, error?: unknown) =>
+    ({ change, key, before: decoded(before), after: decoded(after), ...(error ? { error } : {}) }) as KeyEvent<unknown>;
+  let last: State;
   const source = events.follow<NativeKeyEvent>(signal, (native, id, listener) => native.watchKey(id, key, listener, interval));
-  for await (const { change, before, after, error } of source) {
+  for await (const { change, after, error } of source) {
     if (change === 'rejected') throw toError(error, undefined, key);
-    wasRead ||= change === 'current';
-    const event = { change, key, before: decoded(before), after: decoded(after) };
-    yield (error === null ? event : { ...event, error: toError(error, undefined, key) }) as KeyEvent<unknown>;
+    if (change === 'interrupted' || change === 'resumed') {
+      yield event(change, last, last, error && toError(error, undefined, key));
+      continue;
+    }
+    let next: KeyEvent<unknown>;
+    try {
+      next = event(changeOf(last, after), last === undefined ? after : last, after);
+      last = after;
+    } catch (notJson) {
+      next = event('invalid', last, last, notJson);
+    }
+    yield next;
   }
+}
+
+/** The add-on's own `change` can refer to an invalid value, which the caller has not seen. */
+function changeOf(last: State, after: Entry | null): KeyEvent['change'] {
+  if (last) return after ? 'updated' : 'removed';
+  return last === null && after ? 'created' : 'current';
 }

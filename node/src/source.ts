@@ -1,5 +1,7 @@
+import type { Interface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { ReadableStream } from 'node:stream/web';
+import { isAnyArrayBuffer, isArrayBufferView } from 'node:util/types';
 
 import { checkIterable, kindOf, typeError } from './checks';
 import type { Source } from './options';
@@ -21,23 +23,41 @@ export function open(name: string, source: Source<unknown>): OpenSource {
     const iterator = (Array.isArray(source) ? source.slice() : (source as Iterable<unknown>))[Symbol.iterator]();
     return { waits: false, next: () => iterator.next(), release: () => iterator.return?.() };
   }
-  if (isByteStream(source))
-    throw typeError(`${name} must not be a stream of bytes, which has arbitrary chunks; split it, as readline does`);
-  if (isWebStream(source)) {
-    const reader = source.getReader();
-    const next = async () => {
-      const result = await reader.read();
-      if (result.done) reader.releaseLock();
-      return result as IteratorResult<unknown>;
-    };
-    return { waits: true, next, release: () => reader.cancel().finally(() => reader.releaseLock()) };
-  }
+  if (isByteStream(source)) throw bytesError(name);
+  if (isWebStream(source)) return openWebStream(name, source);
   const iterator = (source as AsyncIterable<unknown>)[Symbol.asyncIterator]();
   const release = () => {
     if ('readableObjectMode' in source) (source as Readable).destroy();
+    else if (isReadline(source)) source.close();
     return iterator.return?.();
   };
   return { waits: true, next: () => iterator.next(), release };
+}
+
+function openWebStream(name: string, source: ReadableStream<unknown>): OpenSource {
+  const reader = source.getReader();
+  const release = () => reader.cancel().finally(() => reader.releaseLock());
+  const next = async () => {
+    const result = await reader.read();
+    if (result.done) reader.releaseLock();
+    // Many web streams of bytes, such as those of `Readable.toWeb`, can be recognized only by their chunks.
+    if (isArrayBufferView(result.value) || isAnyArrayBuffer(result.value)) {
+      release().catch(() => {});
+      throw bytesError(name);
+    }
+    return result as IteratorResult<unknown>;
+  };
+  return { waits: true, next, release };
+}
+
+function bytesError(name: string): TypeError {
+  return typeError(`${name} must not be a stream of bytes, which has arbitrary chunks; split it with readline (a web stream ` +
+                   'after Readable.fromWeb), or yield whole binary keys from a generator');
+}
+
+/** Also true for the class of `node:readline/promises`, which has no public base in common with the other. */
+function isReadline(source: object): source is Interface {
+  return ['close', 'prompt', 'question'].every((method) => typeof Reflect.get(source, method) === 'function');
 }
 
 function isWebStream(source: object): source is ReadableStream<unknown> {

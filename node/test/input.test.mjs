@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { createReadStream } from 'node:fs';
+import readline from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
 import { ReadableStream } from 'node:stream/web';
 import { test } from 'node:test';
@@ -19,17 +21,40 @@ test('a stream of bytes is no source, and a stream of objects is one', async (t)
     assert.equal((await client.removeMany(source)).succeeded, 2);
 });
 
+test('a binary chunk of a web stream stops the call, and the stream is ended', async (t) => {
+  const client = support.client(t, options);
+  for (const highWaterMark of [16, 65_536]) {
+    const file = createReadStream(new URL(import.meta.url), { highWaterMark });
+    const error = await failure(client.removeMany(Readable.toWeb(file)));
+    assert.match(error.message, /stream of bytes.*readline.*Readable\.fromWeb/);
+    assert.deepEqual([error.cause.name, error.result.taken, file.destroyed], ['TypeError', 0, true]);
+  }
+});
+
+test('half of a surrogate pair is refused in a value, and kept by JSON', async (t) => {
+  const client = support.client(t, options);
+  const refused = { name: 'TypeError', message: /surrogate/ };
+  await assert.rejects(client.put('half', 'a\ud83d'), refused);
+  await assert.rejects(client.update('half', () => '\udc00'), refused);
+  const { result } = await failure(client.putMany([['half', '\ud83d'], ['whole', '\u{1f600}']]));
+  assert.deepEqual([result.failed.map(({ key }) => key), await client.get('half')], [['half'], null]);
+  await client.put('half', '\ud83d', json);
+  assert.equal(await client.get('half', json), '\ud83d');
+});
+
 test('what JSON would lose is refused, at any depth', async (t) => {
   const client = support.client(t, options);
   const lost = [new Map([['a', 1]]), new Set([1]), new WeakMap(), /a/, new Error('a'), new Uint8Array(1), new ArrayBuffer(1),
-    [1].values(), Promise.resolve(), Number.NaN, Number.POSITIVE_INFINITY];
+    [1].values(), Promise.resolve(), Number.NaN, Number.POSITIVE_INFINITY, Object(Number.NaN), new Date('never')];
   for (const value of lost) {
     await assert.rejects(client.put('json', value, json), TypeError);
     await assert.rejects(client.update('json', () => [{ part: value }], json), { name: 'TypeError', message: /'part'/ });
   }
+  for (const value of [[undefined], new Array(1), [() => 1], [Symbol()]])
+    await assert.rejects(client.put('json', { value }, json), { name: 'TypeError', message: /'0'/ });
   const withToJson = Object.assign(new Map(), { toJSON: () => 1 });
-  await client.put('json', [new Date(0), withToJson, new (class { a = 1; })(), Object.create(null), { b: undefined }], json);
-  assert.deepEqual(await client.get('json', json), ['1970-01-01T00:00:00.000Z', 1, { a: 1 }, {}, {}]);
+  await client.put('json', [new Date(0), withToJson, new (class { a = 1; })(), Object.create(null), { b: undefined }, null], json);
+  assert.deepEqual(await client.get('json', json), ['1970-01-01T00:00:00.000Z', 1, { a: 1 }, {}, {}, null]);
 });
 
 test('a third element of an entry, half of a surrogate pair in a key, and a Map of options are refused', async (t) => {
@@ -37,7 +62,7 @@ test('a third element of an entry, half of a surrogate pair in a key, and a Map 
   const { result } = await failure(client.putMany([['third', 'x', { ttl: 5 }], ['\ud83d', 'x'], ['\u{1f600}', 'x']]));
   assert.deepEqual([result.failed.map(({ key }) => key), result.succeeded], [['third', '\ud83d'], 1]);
   assert.equal(await client.get('third'), null);
-  await assert.rejects(client.get('\udc00'), TypeError);
+  await assert.rejects(client.get('\udc00'), { name: 'TypeError', message: /toWellFormed\(\) reaches an existing entry/ });
   await assert.rejects(client.put('a', 'b', new Map([['ttl', 5]])), { code: 'INVALID_ARGUMENT' });
 });
 
@@ -53,6 +78,17 @@ test('a stopped bulk call ends a stream that has nothing to give', async (t) => 
     assert.deepEqual([error.cause, error.result.succeeded, error.result.taken], ['why', 1, 1]);
   }
   assert.deepEqual([stream.destroyed, cancelled], [true, true]);
+});
+
+test('a stopped bulk call closes a readline interface', async (t) => {
+  const client = support.client(t, options);
+  for (const { createInterface } of [readline, readline.promises]) {
+    const input = new PassThrough();
+    input.write('a\n');
+    const controller = new AbortController();
+    await failure(client.removeMany(createInterface({ input }), { signal: controller.signal, progress: () => controller.abort() }));
+    assert.deepEqual([input.readableFlowing, input.listenerCount('data')], [false, 0]);
+  }
 });
 
 test('a stopped bulk call lists every entry that it has taken from its source', async (t) => {

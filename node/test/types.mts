@@ -46,6 +46,7 @@ new Client('norikv://a', { nodes: 'b:1' });
 for await (const event of client.watchKey<{ name: string }>('a', { encoding: 'json', interval: 5 })) {
   if (event.change === 'updated') event.before.value.name + event.after.value.name;
   if (event.change === 'interrupted') event.error.code;
+  if (event.change === 'invalid') event.error.key;
   // @ts-expect-error: the key may be missing
   event.after.value;
 }

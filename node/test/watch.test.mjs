@@ -50,14 +50,32 @@ test('an outage repeats the last state, and has none before the first read', asy
   assert.deepEqual([change, after, error.name, error.key], ['interrupted', undefined, 'NorikvError', 'b']);
 });
 
-test('watchKey ends with an error for wrong arguments, a value that is not JSON, and a signal', async (t) => {
+test('a value that is not JSON is an event that repeats the last valid state, and the loop goes on', async (t) => {
+  const cluster = await serve();
+  t.after(() => cluster.close());
+  const client = support.client(t, cluster.options);
+  await client.put('a', '{typo');
+  const watch = client.watchKey('a', { interval: 10, encoding: 'json' });
+  const { change, after, error } = (await watch.next()).value;
+  assert.deepEqual([change, after, error.name, error.key], ['invalid', undefined, 'SyntaxError', 'a']);
+  for (const [text, ...expected] of [
+    ['1', 'current', 1, 1], ['{', 'invalid', 1, 1], ['{{', 'invalid', 1, 1], ['2', 'updated', 1, 2],
+    ['{', 'invalid', 2, 2], [null, 'removed', 2, null], ['{', 'invalid', null, null], [null, 'current', null, null],
+    ['{', 'invalid', null, null], ['3', 'created', null, 3], ['{', 'invalid', 3, 3],
+  ]) {
+    await (text === null ? client.remove('a') : client.put('a', text));
+    assert.deepEqual(await next(watch), expected);
+  }
+  await cluster.close();
+  assert.deepEqual(await next(watch), ['interrupted', 3, 3]);
+});
+
+test('watchKey ends with an error for wrong arguments and a signal', async (t) => {
   const client = support.client(t, options);
   await assert.rejects(client.watchKey(5).next(), TypeError);
   await assert.rejects(client.watchKey('k'.repeat(1025)).next(), { code: 'INVALID_ARGUMENT' });
   await assert.rejects(client.watchKey('k', { interval: 0.5 }).next(), { message: /^interval must be/ });
   await assert.rejects(client.watchKey('k', { every: 5 }).next(), { message: /no option every/ });
-  await client.put('text', 'no JSON');
-  await assert.rejects(client.watchKey('text', { encoding: 'json' }).next(), { name: 'SyntaxError', key: 'text' });
   await assert.rejects(async () => { for await (const _ of client.watchKey('k', { signal: AbortSignal.timeout(20) })); }, { name: 'AbortError' });
 });
 
