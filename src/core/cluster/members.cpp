@@ -70,15 +70,17 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
   const auto [place, is_new] = members_.try_emplace(entry.id);
   Member& member = place->second;
   const MemberState listed_as = is_self ? MemberState::alive : state_of_role(entry.role);
-  if (is_self || (report.of_this_stream && listed_as < report.listed_as)) member.lost_address.clear();
-  const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
-  const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listed_as;
-  const Report before = std::exchange(report, {state, true, source.views, entry.address, is_self, listed_as});
   // A node that has just started lists all members that there ever were, as alive. And the suspicions in a first view
   // can be of any age.
   const bool is_starting = now < source.first_view + server::gossip_delay;
-  if (before.view == 0 && !is_starting && state == MemberState::alive) take_address(source, entry);
-  const bool has_moved = before.address != entry.address;
+  const bool has_moved = report.address != entry.address;
+  const bool has_arrived = has_moved && !is_starting && listed_as == MemberState::alive;
+  if (is_self || (has_arrived && report.view != 0) || (report.of_this_stream && listed_as < report.listed_as))
+    member.lost_address.clear();
+  const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
+  const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listed_as;
+  const Report before = std::exchange(report, {state, true, source.views, entry.address, is_self, listed_as});
+  if (has_arrived && state == MemberState::alive) take_address(source, entry);
   if (is_self ? has_moved || !before.of_this_stream : !before.of_this_stream && member.state == MemberState::left) {
     member.address = entry.address;
     member.moved_to.clear();

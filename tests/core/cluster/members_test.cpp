@@ -223,6 +223,30 @@ TEST_CASE("Members: one that peers keep alive at the address of a newer one has 
   CHECK(says("follower") == "x recovered " + address + ";");
 }
 
+TEST_CASE("Members: one that a peer keeps alive at the address to which a known one has moved has failed") {
+  Hosts hosts;
+  const auto says = [&](const char* x, const char* y) {
+    return hosts.view("B", {{"b", "B", "unknown"}, {"x", x, "follower"}, {"y", y, "follower"}});
+  };
+  says("P", "Q");
+  says("P", "P");
+  says("P", "P");
+  CHECK(hosts.list() == "b alive B;x failed P;y alive P;");
+  CHECK(says("Q", "P") == "x recovered Q;");
+}
+
+TEST_CASE("Members: two whose swap of addresses a peer reports stay alive, also when they swap back") {
+  Hosts hosts;
+  const auto says = [&](const char* x, const char* y) {
+    return hosts.view("B", {{"b", "B", "unknown"}, {"x", x, "follower"}, {"y", y, "follower"}});
+  };
+  says("P", "Q");
+  for (int views = 0; views < 2; ++views) CHECK(says("Q", "P").empty());
+  CHECK(hosts.list() == "b alive B;x alive Q;y alive P;");
+  for (int views = 0; views < 2; ++views) CHECK(says("P", "Q").empty());
+  CHECK(hosts.list() == "b alive B;x alive P;y alive Q;");
+}
+
 TEST_CASE("Members: two that swap their addresses are both alive at the new ones") {
   Hosts hosts;
   hosts.start("A", {{"x", "A", "unknown"}});
