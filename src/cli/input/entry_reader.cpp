@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/arguments/parse.hpp"
+#include "util/given_text.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -45,6 +46,29 @@ void refuse_inner_mark(std::string_view start, std::uint64_t line, const InputOp
   throw InputError{line, "the line begins with a byte-order mark, as if files had been joined: read them one by one"};
 }
 
+/// Whether two names of columns mean the same.
+bool is_same_name(std::string_view one, std::string_view other) {
+  const auto stem = [](std::string_view name) {
+    constexpr std::string_view suffix = "_base64";
+    const std::size_t length = name.size() - std::min(name.size(), suffix.size());
+    return equal_but_for_case(name.substr(length), suffix) ? name.substr(0, length) : name;
+  };
+  return equal_but_for_case(stem(util::trimmed(one)), stem(util::trimmed(other)));
+}
+
+/// Whether the row names the columns of key and value, in any order. One name alone could be data, so if only one
+/// column is read, the row must have all names.
+bool is_like_header(const Row& row, const TableLayout& table) {
+  if (table.header.empty()) return false;
+  const auto names = [&](Field field) {
+    return std::ranges::any_of(row.cells,
+                               [&](const std::string& cell) { return is_same_name(cell, table.header[field.index]); });
+  };
+  if (!names(table.key)) return false;
+  if (table.value && table.value->index != table.key.index) return names(*table.value);
+  return std::ranges::is_permutation(row.cells, table.header, is_same_name);
+}
+
 void check_row(const Row& row, const TableLayout& table) {
   const auto wrong = [&row](std::string message) { return InputError{row.line, std::move(message)}; };
   if (row.cells.size() != table.columns) {
@@ -59,7 +83,11 @@ void check_row(const Row& row, const TableLayout& table) {
                             column + 1,
                             table.header.empty() ? "choose its column with --value-field" : "give the column a name"));
   }
-  if (row.cells == table.header) throw wrong("the row repeats the header, as if files had been joined: remove it");
+  if (is_like_header(row, table)) {
+    throw wrong(
+        "the row repeats the header, as if files had been joined: read them one by one, or pass --no-header and "
+        "--skip-lines if it is an entry");
+  }
   if (row.has_quotes && !table.quotes_are_known) {
     throw wrong(
         "a cell is in quotes, which in TSV may be part of its text: pass --format tsv to drop them, or "
@@ -109,7 +137,6 @@ std::optional<Record> EntryReader::next_row() {
     const Row row = take_row(text_, table_->dialect);
     const bool is_empty = std::ranges::all_of(row.cells, &std::string::empty);
     if (is_empty || (row.cells.size() == 1 && !row.has_quotes && row.filled() == 0)) continue;
-    table_->quotes_are_known |= row.needs_quotes;
     refuse_inner_mark(row.cells.front(), row.line, options_);
     check_row(row, *table_);
     const auto bytes = [&](Part part, Field field) {

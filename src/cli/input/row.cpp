@@ -45,7 +45,6 @@ class RowScanner {
     text_.take();
     for (int byte = text_.take(); byte != '"' || text_.try_take("\""); byte = text_.take()) {
       if (byte == Text::end) throw InputError{line, fmt::format("a quote is never closed; {}", advice)};
-      row_.needs_quotes |= byte == '"' || byte == dialect_.delimiter || ends_line(byte);
       append(cell, byte, "; a closing quote may be missing");
     }
     if (at_end_of_cell()) return;

@@ -18,8 +18,6 @@ struct Row {
   std::vector<std::string> cells;
   std::uint64_t line = 0;
   bool has_quotes = false;  ///< A cell was in quotes.
-  /// A cell was in quotes and contains a delimiter, a line break or a quote.
-  bool needs_quotes = false;
 
   /// How many cells hold more than white space.
   [[nodiscard]] std::size_t filled() const;

@@ -19,7 +19,7 @@ struct TableLayout {
   std::size_t named_columns = 0;
   Field key{};
   std::optional<Field> value{};  ///< Unset if only keys are read.
-  /// Some programs quote cells of TSV and others do not, so this is false until the options or the file have shown it.
+  /// Some programs quote cells of TSV and others do not, so this is false unless the options or the header show it.
   bool quotes_are_known = true;
   std::string note{};  ///< Tells the user what was skipped, if anything.
 };

@@ -143,12 +143,30 @@ TEST_CASE("a wrong table is refused with line and cause") {
   check_refusal("PK\x03\x04", 1, "workbook");
 }
 
-TEST_CASE("quotes in TSV are dropped only if the file or an option shows that they are quoting") {
+TEST_CASE("quotes in TSV are dropped only if the header or an option shows that they are quoting") {
   const std::string file = "key\tvalue\na\t\"x\"\n";
   check_refusal(file, 2, "--format raw-tsv");
   CHECK(entries_of(file, {.format = FileFormat::tsv}) == Entries{{"a", "x"}});
   CHECK(entries_of(file, {.format = FileFormat::raw_tsv}) == Entries{{"a", "\"x\""}});
-  CHECK(entries_of("key\tvalue\na\t\"1\n2\"\nb\t\"x\"\n") == Entries{{"a", "1\n2"}, {"b", "x"}});
+  const std::string rows = "a\t\"open\nb\tmid\nc\t5\"\n";
+  const Entries joined{{"a", "open\nb\tmid\nc\t5"}};
+  check_refusal("key\tvalue\n" + rows, 2, "--format raw-tsv");
+  check_refusal("key\tvalue\na\t\"1\"\"2\"\n", 2, "--format raw-tsv");
+  CHECK(entries_of("key\tvalue\n" + rows, {.format = FileFormat::raw_tsv}) ==
+        Entries{{"a", "\"open"}, {"b", "mid"}, {"c", "5\""}});
+  CHECK(entries_of("key\tvalue\n" + rows, {.format = FileFormat::tsv}) == joined);
+  CHECK(entries_of("\"key\"\t\"value\"\n" + rows) == joined);
+}
+
+TEST_CASE("a second header is refused in any letter case and order") {
+  for (const std::string header : {"Key,Value", "value,key", "VALUE, key", "key,value_base64"}) {
+    check_refusal("key,value\na,1\n" + header + "\n", 3, "repeats the header");
+    check_refusal("key,value\na,1\n" + header + "\n", 3, "repeats the header",
+                  {.format = FileFormat::csv, .keys_only = true});
+  }
+  check_refusal("key,value,note\na,1,\ncomment,value,key\n", 3, "repeats the header");
+  CHECK(entries_of("key,value\nkey,key\nvalue,1\n") == Entries{{"key", "key"}, {"value", "1"}});
+  CHECK(entries_of("key,value\nvalue,key\n", {.has_header = false, .skip_lines = 1}) == Entries{{"value", "key"}});
 }
 
 TEST_CASE("JSON may be lines, indented objects or an array") {
