@@ -93,7 +93,7 @@ class Import(WithServer):
         code, _, stderr = run(*self.url, "import", "-", "--failed", self.left, "--timeout", "200ms", stdin=content)
         self.server.process.send_signal(signal.SIGCONT)
         self.assertEqual(code, 3, stderr)
-        self.assertIn("8,001 entries left", stderr)
+        self.assertIn("has 8,001 entries left to import\n", stderr)
         left = objects(Path(self.left).read_bytes())
         self.assertEqual([f"{entry['key']},{entry['value']}" for entry in left], content.decode().splitlines()[1:])
 
@@ -109,6 +109,33 @@ class Import(WithServer):
         self.assertRegex(stderr, rb"interrupted; .* lacks what follows the entry in line 2 of stdin")
         self.assertNotIn(b"hal", Path(self.left).read_bytes())
         self.assertEqual(run(*self.url, "get", "b")[0], 1)
+
+    def test_hangup(self) -> None:
+        """SIGHUP gives a summary and the file of --failed, unless it was ignored at the start"""
+        for inherited, code in ((signal.SIG_DFL, 4), (signal.SIG_IGN, 0)):
+            Path(self.left).write_text("old")
+            before = signal.signal(signal.SIGHUP, inherited)
+            process = self.start("import", "-", "--failed", self.left)
+            signal.signal(signal.SIGHUP, before)
+            process.stdin.write(b"key,value\n%d,1\n" % code)
+            self.wait_until(lambda key=str(code): run(*self.url, "get", key)[0] == 0)
+            process.send_signal(signal.SIGHUP)
+            stdout, _ = process.communicate(timeout=LIMIT)
+            self.assertEqual(process.returncode, code)
+            self.assertRegex(stdout, rb"\AStored [01] entr")
+            self.assertNotIn("old", Path(self.left).read_text())
+
+    def test_incomplete_failed_file(self) -> None:
+        """neither the error nor the help advises to import a file of --failed that is old or incomplete"""
+        content = table(2) + b"oops\nz,1\n"
+        Path(self.left).write_text("old")
+        code, _, stderr = run(*self.url, "import", self.file(content), "--failed", self.left)
+        self.assertEqual((code, Path(self.left).read_text()), (2, "old"))
+        self.assertNotIn("left to import", stderr)
+        code, _, stderr = run(*self.url, "import", "-", "--failed", self.left, stdin=content)
+        self.assertEqual(code, 4)
+        self.assertIn("left to import, but lacks what follows the entry in line 3", stderr)
+        self.assertNotIn(b"||", run("import", "--help")[1])
 
     def test_failed_file(self) -> None:
         """--failed does not overwrite the input, and is empty after a complete load"""

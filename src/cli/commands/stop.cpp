@@ -19,6 +19,8 @@ namespace {
 std::array<int, 2> wake_pipe{-1, -1};
 volatile std::sig_atomic_t stop_requested = 0;
 
+bool stops_on_hangup = false;
+
 void poke() {
   const int saved = errno;
   const char byte = 0;
@@ -37,12 +39,16 @@ void mask_stop_signals(int how) {
   sigset_t set;
   sigemptyset(&set);
   for (const int signal : stop_signals) sigaddset(&set, signal);
+  if (stops_on_hangup) sigaddset(&set, SIGHUP);
   (void)pthread_sigmask(how, &set, nullptr);
 }
 
 }  // namespace
 
-Stop::Stop() {
+Stop::Stop(Hangup hangup) {
+  struct sigaction inherited {};
+  stops_on_hangup =
+      hangup == Hangup::stops && sigaction(SIGHUP, nullptr, &inherited) == 0 && inherited.sa_handler != SIG_IGN;
   mask_stop_signals(SIG_BLOCK);
   if (::pipe(wake_pipe.data()) == 0) {
     for (const int end : wake_pipe) util::prepare_descriptor(end);
@@ -51,10 +57,14 @@ Stop::Stop() {
   action.sa_handler = on_stop_signal;
   action.sa_flags = static_cast<int>(SA_RESETHAND);  // no SA_RESTART: the signal must interrupt a blocked write
   for (const int signal : stop_signals) (void)sigaction(signal, &action, nullptr);
+  // A closed terminal sends SIGHUP twice, from the shell and from the kernel, so the second must not terminate.
+  action.sa_flags = 0;
+  if (stops_on_hangup) (void)sigaction(SIGHUP, &action, nullptr);
 }
 
 Stop::~Stop() {
   for (const int signal : stop_signals) (void)std::signal(signal, SIG_DFL);
+  if (stops_on_hangup) (void)std::signal(SIGHUP, SIG_DFL);
   for (int& end : wake_pipe) {
     (void)::close(end);
     end = -1;

@@ -11,7 +11,10 @@ namespace norikv::cli {
 /// of the same kind terminates the process.
 class Stop {
  public:
-  Stop();
+  enum class Hangup : bool { terminates, stops };
+
+  /// With `Hangup::stops`, SIGHUP is a stop signal too, unless it is ignored, as under nohup.
+  explicit Stop(Hangup hangup = Hangup::terminates);
   ~Stop();
   Stop(const Stop&) = delete;
   Stop& operator=(const Stop&) = delete;

@@ -48,7 +48,7 @@ class Work {
   void hide_bar();
 
   const Format format_;
-  Stop stop_;
+  Stop stop_{Stop::Hangup::stops};
   std::string label_;
   std::function<Progress()> progress_;
   TimePoint started_ = TimePoint::clock::now();
