@@ -175,7 +175,7 @@ TEST_CASE("A write that the server may still apply holds its key across a change
 }
 
 TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is not listed") {
-  OneShard client{{}};
+  OneShard client{WriteOptions{}};
   client.put(OneShard::key_of(5), "lost");
   for (int losses = 0; losses < 10;) {
     client.wait(50ms);
