@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include <norikv/client.hpp>
+#include <norikv/detail/found_shards.hpp>
 
 #include "client/scope_state.hpp"
 #include "connect/shard_counter.hpp"
@@ -199,11 +200,7 @@ void Client::connect(uv_loop_s* loop, ClientOptions options, const ConnectOption
   auto then = [loop, options, callback = std::move(callback)](Result<std::uint32_t> shards) mutable {
     if (!callback) return;
     if (!shards) return callback(tl::make_unexpected(std::move(shards.error())));
-    if (options.shard_count != ShardCount::pinned) {
-      options.total_shards = *shards;
-      // The number is proven, so the client must not begin in doubt, as it does with the default.
-      options.shard_count = *shards == ClientOptions{}.total_shards ? ShardCount::pinned : ShardCount::automatic;
-    }
+    detail::use_found_shards(options, *shards);
     callback(create(loop, std::move(options)));
   };
   find_total_shards(loop, std::move(options), how, std::move(then));
