@@ -74,7 +74,8 @@ TEST_CASE("status shows how many nodes have each shard, and the members") {
                              "member  state      reported by\n"
                              "a       alive      a:1, b:1\n"
                              "x       failed     b:1\n") != std::string::npos);
-  CHECK(to_json(status).ends_with(R"({"id":"x","address":"x:1","state":"failed","reported_by":["b:1"]}]})"));
+  CHECK(to_json(status).ends_with(
+      R"({"id":"x","address":"x:1","state":"failed","reported_by":["b:1"]}],"shards_unconfirmed":false})"));
 }
 
 }  // namespace norikv::status_report_test

@@ -72,6 +72,10 @@ void Policy::at_end() const {
 
 void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t node, const ClusterView& before,
                      const ClusterView& after, const core::ClusterState& state) {
+  // The client counts no loss while its number of shards may be wrong, as until a view lists a shard that it has
+  // written.
+  if (owner != nullptr && owner->is_write() && state.may_have_wrong_shard_count())
+    last_stored_[owner->shard] = std::max(last_stored_[owner->shard], owner->begin);
   OnWire& entry = on_wire_[call.id];
   entry.method = call.method;
   entry.node = node;
