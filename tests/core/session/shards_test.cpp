@@ -55,7 +55,7 @@ class OneShard {
     request.payload = std::make_shared<const std::string>(wire::encode(wire::PutRequest{key, value, 0, {}, {}}));
     request.submitted = now_;
     request.deadline = now_ + 1min;
-    session_.submit(std::move(request), PutCallback{[this, value](Result<Written> written) {
+    session_.submit(std::move(request), PutCallback{[this, value](const Result<Written>& written) {
                       if (written) succeeded.push_back(value);
                     }},
                     now_);
