@@ -16,17 +16,26 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
     any_transfer = any_transfer || stalls_.is_transferring(node, now);
   }
   std::set<std::uint32_t> excused;
+  std::set<std::size_t> working;  // the nodes that are opening a shard or moving bytes
   if (any_transfer || !openings_.empty()) {
     calls_.for_each([&](const CallRecord& call) {
       const bool is_opening = call.opens && streams_.is(call.node, ConnectionState::connected);
-      if (is_opening || stalls_.is_transferring(call.node, now)) excused.insert(call.shard);
+      if (!is_opening && !stalls_.is_transferring(call.node, now)) return;
+      excused.insert(call.shard);
+      working.insert(call.node);
     });
   }
+  // Such calls can hold all slots of a node. Then a shard that waits for a slot has no call of its own to excuse it.
+  bool excuses_slots = calls_.queued() > 0;
+  for (std::size_t node = 0; node < calls_.nodes(); ++node)
+    excuses_slots = excuses_slots && (!calls_.has_queue(node) || working.contains(node));
   // In doubt an operation can wait for the opening request of another shard, and for the writes of others.
-  if (cluster.shard_number().in_doubt()) {
+  const bool in_doubt = cluster.shard_number().in_doubt();
+  if (excuses_slots || in_doubt) {
     operations_.for_each([&](const Operation& op) {
-      if (op.spacing == Operation::Spacing::queued || (op.waits() == Waits::opening && opening_node(op)))
-        excused.insert(op.shard());
+      const bool waits_for_others =
+          op.spacing == Operation::Spacing::queued || (op.waits() == Waits::opening && opening_node(op));
+      if ((excuses_slots && op.waits() == Waits::slot) || (in_doubt && waits_for_others)) excused.insert(op.shard());
     });
   }
   stalls_.check(excused, now);

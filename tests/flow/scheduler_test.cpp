@@ -274,6 +274,19 @@ TEST_CASE("A bulk call waits for the opening of a shard while the node sends vie
   CHECK(world.elapsed() < (!views ? 6s : opening == 30s ? 31s : 66s));
 }
 
+TEST_CASE("A bulk call waits for a slot while the openings of other shards hold all slots") {
+  ClientOptions options = one_node(8);
+  options.connection.watch_topology = true;
+  options.limits.in_flight_per_node = 2;
+  World world{options};
+  world.send_views();
+  world.serve = [&](const Seen& seen) {
+    return seen.shard > 0 && world.elapsed() < 20s ? Service{20s - world.elapsed()} : Service{};
+  };
+  for (const char* key : {"6", "7"}) world.submit(Effect::read, {key, ""}, 1s, [](const Error*) {});
+  CHECK(world.run(world.order(Effect::write, 4)).succeeded == 4);
+}
+
 TEST_CASE("An outage that is shorter than the timeout fails no entry") {
   World world;
   auto healthy = at_rate(world, 100);
