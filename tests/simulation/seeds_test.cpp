@@ -59,6 +59,14 @@ TEST_CASE("Seed 79645: a full client with several nodes accepts no further opera
 // Entries that had waited in a full client timed out before their shard counted as stalled.
 TEST_CASE("Seed 99370: a bulk call that starts late on a dead cluster ends in time") { check_flow_seed(99370); }
 
+// Openings held all slots of the node, and the stall clock of a shard that waited for a slot kept running.
+TEST_CASE("Seed 3706: a bulk call waits for a slot behind openings") { check_flow_seed(3706); }
+
+// An error told the user to correct a number of shards that the client was about to correct itself.
+TEST_CASE("Seed 5310: a number of shards that will be corrected is not the cause of an error") {
+  check_flow_seed(5310);
+}
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.
