@@ -67,6 +67,9 @@ TEST_CASE("Seed 5310: a number of shards that will be corrected is not the cause
   check_flow_seed(5310);
 }
 
+// Beside slow sources an entry waited for its send interval for nearly its whole timeout, and was sent all the same.
+TEST_CASE("Seed 35737: an entry that has waited for most of its time is started again") { check_flow_seed(35737); }
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.

@@ -82,9 +82,12 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   const std::uint32_t lane = request_.place().lane;
   // A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown.
   const Duration left = request_.deadline - context.now;
-  // That can't be predicted for a write whose timeout does not run while a slow link carries it.
-  const bool has_waited = !request_.clock_stopped && left < context.now - request_.submitted;
-  if (has_waited && !may_be_applied() && context.pipeline.is_too_late(lane, left)) return {request_.deadline};
+  const bool has_waited = left < context.now - request_.submitted;
+  // A bulk write is started again with a new timeout instead, so it keeps a wide margin. The time of its first read
+  // does not count as waiting, because a slow link would take that time at each start.
+  const bool is_too_late = request_.clock_stopped ? 4 * left < context.now - std::max(read_at_, request_.submitted)
+                                                  : has_waited && context.pipeline.is_too_late(lane, left);
+  if (is_too_late && !may_be_applied()) return {request_.deadline};
 
   // The offset may have become uncertain while the write waited.
   if (history_.offset && !try_skip_first_read(context)) return enter(Stage::first_read);
