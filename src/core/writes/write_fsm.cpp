@@ -82,12 +82,13 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   const std::uint32_t lane = request_.place().lane;
   // A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown.
   const Duration left = request_.deadline - context.now;
-  const bool has_waited = left < context.now - request_.submitted;
-  // A bulk write is started again with a new timeout instead, so it keeps a wide margin. The time of its first read
-  // does not count as waiting, because a slow link would take that time at each start.
-  const bool is_too_late = request_.clock_stopped ? 4 * left < context.now - std::max(read_at_, request_.submitted)
-                                                  : has_waited && context.pipeline.is_too_late(lane, left);
-  if (is_too_late && !may_be_applied()) return {request_.deadline};
+  // A bulk write is then started again with a new timeout, so it can afford a wider margin. Its first read does not
+  // count as waiting, because a slow link would take that time at each start.
+  const bool is_bulk = request_.clock_stopped.has_value();
+  const TimePoint waits_since = is_bulk ? std::max(read_at_, request_.submitted) : request_.submitted;
+  if (left < context.now - waits_since && !may_be_applied() &&
+      (is_bulk ? left < 2 * server::slowest_prompt_answer : context.pipeline.is_too_late(lane, left)))
+    return {request_.deadline};
 
   // The offset may have become uncertain while the write waited.
   if (history_.offset && !try_skip_first_read(context)) return enter(Stage::first_read);
