@@ -52,6 +52,8 @@ TEST_CASE("A client from a URL takes a thousand puts in a loop, on the caller's 
   CAPTURE(errors);
   CHECK(errors.empty());
   CHECK(cluster.stored("key7") == "507");
+  client->close();
+  CHECK(loop.run_until_idle(60s));
 }
 
 TEST_CASE("One URL gives mutual TLS, a token that is renewed in its file, and a key prefix") {
