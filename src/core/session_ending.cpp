@@ -90,7 +90,8 @@ void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, Ti
     record_attempt(op, unanswered.back(), verdict_of(verdict.code, "no answer yet"), now);
   }
   const bool out_of_time = ending == Ending::out_of_time;
-  const Duration late = out_of_time ? now - op.request().deadline : Duration{0};
+  // The user's deadline can lie any time before the call, so the plain difference could overflow.
+  const Duration late = out_of_time ? now - std::max(op.request().deadline, op.request().submitted) : Duration{0};
   const bool answer_is_late = out_of_time && late < noticeable_delay;
   finish(op.id(), tl::make_unexpected(error_of(op, ending, verdict, late)), now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
