@@ -157,7 +157,8 @@ class Client {
   /// Failures: an invalid entry fails alone. If nothing has succeeded for about one timeout (`BulkOptions::timeout`
   /// says when that runs), the call stops; if that holds only for one shard, the shard's entries are skipped for one
   /// more timeout. Beyond `LimitOptions::operations` pending bulk calls, or `LimitOptions::bytes` in their containers
-  /// (each counts as at most half of that), further calls stop with `overloaded`; `has_room` does not show this.
+  /// (each counts as at most half of that), further calls stop with `overloaded`; `has_room` does not show this. So
+  /// does a call that other operations keep out of the client for a whole timeout.
   ///
   /// For `cancel`, scopes, `drain` and `close` the call is one operation, also while it waits for its source. For
   /// `stats` and observers each started entry is one.
@@ -205,6 +206,10 @@ class Client {
   /// - What a node lists just after its start revives no member that another node reports as failed or left.
   /// - A state that no connected node reports any more gives way to the worst that one does. A member that nobody
   ///   reports on has failed if it is a node of this client and `NodeHealth::down`.
+  ///
+  /// A member is its id. If another id takes its address, it has left, or failed while a peer still lists it. A new
+  /// address shows in `cluster()` and in the next event, and raises none itself. The client keeps at most 4,096 members
+  /// per view, and 256 that have departed.
   [[nodiscard]] NORIKV_EXPORT Observable<MemberEvent> members() const;
   /// State changes of the topology streams. A subscription starts with one replay per node.
   [[nodiscard]] NORIKV_EXPORT Observable<ConnectionEvent> connections() const;

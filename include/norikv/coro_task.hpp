@@ -1,5 +1,8 @@
 #pragma once
 
+#include <norikv/detail/standard.hpp>
+
+// These come second, because before C++20 <coroutine> has a misleading error of its own.
 #include <atomic>
 #include <coroutine>
 #include <exception>

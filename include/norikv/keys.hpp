@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <norikv/detail/standard.hpp>
+
 namespace norikv {
 
 /// The keys of one call: a braced list, or any container of strings or string views. Meant to be a temporary argument:

@@ -13,10 +13,10 @@ class Slot;
 }  // namespace detail
 
 /// Keeps a subscription alive; destroying it unsubscribes. Move-only.
-class [[nodiscard]] Subscription {
+class [[nodiscard("no event arrives unless you keep the Subscription, or detach it")]] Subscription {
  public:
   NORIKV_EXPORT Subscription() noexcept;
-  NORIKV_EXPORT Subscription(Subscription&&) noexcept;
+  NORIKV_EXPORT Subscription(Subscription &&) noexcept;
   NORIKV_EXPORT Subscription& operator=(Subscription&&) noexcept;
   NORIKV_EXPORT ~Subscription();
 
@@ -44,8 +44,7 @@ class NORIKV_EXPORT Observable {
   /// Calls `on_event` on the loop's thread for every event from now on, and `on_end` once when the client closes.
   /// [any thread] Events arrive in the order in which they happened. References in an event are valid only during the
   /// call. On a client that has finished closing `on_end` is called at once.
-  [[nodiscard]] Subscription subscribe(UniqueFunction<void(const Event&)> on_event,
-                                       UniqueFunction<void()> on_end = {}) const;
+  Subscription subscribe(UniqueFunction<void(const Event&)> on_event, UniqueFunction<void()> on_end = {}) const;
 
  private:
   friend class Client;

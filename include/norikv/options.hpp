@@ -17,8 +17,8 @@
 
 namespace norikv {
 
-// Plain structs with a default on every field: name the ones you change with designated initialisers.
-// Fields are only ever appended.
+// Plain structs with a default on every field: name the ones you change with designated initialisers, in the order of
+// the struct. Fields are only ever appended.
 
 /// How writes are ordered, spaced and confirmed. NoriKV 0.1.0 acknowledges and loses writes that reach one shard within
 /// a few milliseconds of each other, even from different clients. The client rewrites a lost write before it calls
@@ -53,9 +53,9 @@ struct WriteOptions {
   bool combine = false;
 };
 
-/// Preset for high write throughput: `options.writes = norikv::pipelined`. About 40 times the rate of the
-/// default with NoriKV 0.1.0, which takes 150 ms for a write. Writes of one key keep their order, those of different
-/// keys do not.
+/// Preset for high write throughput: `options.writes = norikv::pipelined`. NoriKV 0.1.0 takes about 150 ms for a write,
+/// so the default of one in flight completes about 6 per second and shard. Writes of one key keep their order, those of
+/// different keys do not.
 inline constexpr WriteOptions pipelined{.in_flight_per_shard = 256, .queued_per_shard = 4096};
 
 /// Exponential back-off with full jitter: before the n-th retry, a random time in (0, min(cap, base * 2^(n-1))].
@@ -88,13 +88,13 @@ struct RetryOptions {
   Backoff not_leader{std::chrono::milliseconds{20}, std::chrono::milliseconds{250}};
   /// The request was definitely not sent.
   Backoff unavailable{std::chrono::milliseconds{20}, std::chrono::seconds{1}};
-  /// The outcome is unknown. Only reads, and writes with an idempotency key, are retried.
+  /// The outcome is unknown. Only reads, repeatable writes and writes with an idempotency key are retried.
   Backoff ambiguous{std::chrono::milliseconds{25}, std::chrono::seconds{1}};
   /// The server is out of some resource.
   Backoff throttled{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
   /// Timeout of a retryable attempt, not counting a slow transfer or a blocked loop. Other attempts may run until the
-  /// operation's deadline. A read that may be opening a shard on its node is left running for a minute, or for this
-  /// time if that is longer.
+  /// operation's deadline, and a repeatable write has at least half of its remaining time. A read that may be opening a
+  /// shard on its node is left running for a minute, or for this time if that is longer.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <norikv/detail/standard.hpp>
+
 namespace norikv {
 
 /// A read-only sequence. Copies share all elements, and versions created by an `Editor` share the unchanged ones: a

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include <norikv/detail/standard.hpp>
+
 namespace norikv {
 
 /// Every duration of this API. Converts implicitly from `5s`, `20ms`, ...

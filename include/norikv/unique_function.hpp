@@ -6,6 +6,8 @@
 #include <type_traits>
 #include <utility>
 
+#include <norikv/detail/standard.hpp>
+
 namespace norikv {
 
 template <class Signature>

@@ -86,8 +86,7 @@ class NORIKV_EXPORT Observable<KeyEvent> {
  public:
   /// Calls `on_event` on the loop's thread for each event, and `on_end` once when the client closes or after
   /// `KeyChange::rejected`. [any thread] On a client that has finished closing `on_end` is called at once.
-  [[nodiscard]] Subscription subscribe(UniqueFunction<void(const KeyEvent&)> on_event,
-                                       UniqueFunction<void()> on_end = {}) const;
+  Subscription subscribe(UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end = {}) const;
 
  private:
   friend class Client;

@@ -50,9 +50,9 @@ def if_there(header, source):
     return f"#if __has_include(<{first}>)\n{source}#endif\n"
 
 
-def compile_alone(compiler, source):
-    return subprocess.run([compiler, *FLAGS, f"-I{ROOT / 'include'}", *include_paths, "-"], input=source, capture_output=True,
-                          text=True)
+def compile_alone(compiler, source, *flags):
+    return subprocess.run([compiler, *FLAGS, *flags, f"-I{ROOT / 'include'}", *include_paths, "-"], input=source,
+                          capture_output=True, text=True)
 
 
 class Alone(unittest.TestCase):
@@ -80,6 +80,23 @@ class Headers(unittest.TestCase):
         macros = "#include <bits/stdc++.h>\n#include <tl/expected.hpp>\n#define min(a, b) no\n#define max(a, b) no\n"
         done = compile_alone("c++", macros + "#include <norikv/norikv.hpp>\n#include <norikv/testing/cluster.hpp>\n")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+    def test_older_standard(self):
+        """as C++17 each public header compiles, or says that it needs C++20 and stops"""
+        for header in HEADERS:
+            # The preprocessor finds the message; compiling each header would take several times as long.
+            source = if_there(header, f"#include <{name(header)}>\n")
+            stopped = compile_alone("c++", source, "-std=c++17", "-E")
+            done = stopped if stopped.returncode != 0 else compile_alone("c++", source, "-std=c++17")
+            if errors := re.findall(r"error: .*", done.stderr):
+                self.assertIn("norikv needs C++20", errors[0], name(header))
+                self.assertLessEqual(len(errors), 2, name(header))
+
+    def test_discarded_subscription(self):
+        """the warning about a discarded subscription says what follows from it"""
+        done = compile_alone("c++", """#include <norikv/watch.hpp>
+            void f(norikv::Client& client) { client.members().subscribe({}); client.watch("key").subscribe({}); }""")
+        self.assertEqual(len(re.findall(r"error: .*no event arrives unless you keep the Subscription", done.stderr)), 2, done.stderr)
 
     def test_includes(self):
         """public headers include only the standard library, tl/expected.hpp and each other"""

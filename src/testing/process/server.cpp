@@ -121,7 +121,8 @@ Result<void> Server::stop() {
   kill();
   if (ended) return {};
   return server_failure(ErrorCode::deadline_exceeded,
-                        "the server was killed after ServerConfig::stop_timeout; close its clients before it stops");
+                        "the server was killed after ServerConfig::stop_timeout; close its clients before it stops, "
+                        "and allow 10 s for each shard");
 }
 
 void Server::kill() { impl_->workspace.kill(); }
