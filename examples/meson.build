@@ -30,6 +30,11 @@ glib_dep = dependency('glib-2.0', required: false, allow_fallback: false, includ
 if glib_dep.found()
   example_programs += {'glib_loop': [norikv_user_dep, norikv_testing_user_dep, glib_dep]}
 endif
+otel_trace_dep = dependency('opentelemetry_trace', required: false, allow_fallback: false, include_type: 'system')
+otel_stdout_dep = dependency('opentelemetry_exporter_ostream_span', required: false, allow_fallback: false, include_type: 'system')
+if otel_trace_dep.found() and otel_stdout_dep.found()
+  example_programs += {'tracing': [norikv_user_dep, norikv_testing_user_dep, threads_dep, otel_trace_dep, otel_stdout_dep]}
+endif
 # They spend their time in the library, and compile faster without optimisation.
 example_options = ['optimization=0']
 examples = {}

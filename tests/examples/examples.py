@@ -99,6 +99,19 @@ class Examples(unittest.TestCase):
         self.assertRegex(text, r'norikv_client_operations_total\{client="orders",kind="put",outcome="ok"\} 10\b')
         self.assertIn("# TYPE norikv_client_operation_duration_seconds histogram", text)
 
+    def test_tracing(self):
+        """the tracing example reports a put and a get as children of the caller's span"""
+        if not (programs / "example_tracing").exists():
+            self.skipTest("there is no opentelemetry-cpp")
+        code, out, err = run("example_tracing")
+        self.assertEqual((code, err), (0, ""), out)
+        spans = [dict(re.findall(r"^  (\w+) *: (.*)", text, re.MULTILINE)) for text in out.split("{\n")[1:]]
+        self.assertEqual([span["name"] for span in spans], ["put", "get", "checkout"])
+        *children, parent = spans
+        for child in children:
+            self.assertEqual((child["trace_id"], child["parent_span_id"]), (parent["trace_id"], parent["span_id"]))
+            self.assertLess(int(child["duration"]), int(parent["duration"]))
+
     def test_quickstart_alone(self):
         """the quickstart without a server says why it ends, and fails"""
         # Nothing listens on port 1, or this machine is a museum.
