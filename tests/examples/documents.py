@@ -22,6 +22,7 @@ README_LINES = 150
 PUT_STEPS = 20
 PUT_FILES = 8
 COLUMNS = 100
+GROUPS = {"writes": "WriteOptions", "retry": "RetryOptions", "limits": "LimitOptions", "connection": "ConnectionOptions"}
 
 # What the snippets of the documents may use without declaring it. They are compiled, never run.
 CONTEXT = """
@@ -106,9 +107,8 @@ def structs(header):
 def option_fields():
     """Every field of ClientOptions as it is written after `options.`: its name, or `group.name`."""
     found = structs("options.hpp")
-    groups = {"writes": "WriteOptions", "retry": "RetryOptions", "limits": "LimitOptions", "connection": "ConnectionOptions"}
-    plain = set(found["ClientOptions"]) - groups.keys()
-    return plain | {f"{group}.{field}" for group, struct in groups.items() for field in found[struct]}
+    plain = set(found["ClientOptions"]) - GROUPS.keys()
+    return plain | {f"{group}.{field}" for group, struct in GROUPS.items() for field in found[struct]}
 
 
 def first_cells(text):
@@ -142,6 +142,14 @@ class Reference(unittest.TestCase):
         self.assertGreater(len(fields), 25)
         listed = first_cells(section(DOCS / "options.md", "## ClientOptions"))
         self.assertEqual(sorted(listed), sorted(fields))
+
+    def test_option_order(self):
+        """docs/options.md lists the fields of each struct in the order that designated initialisers need"""
+        listed = first_cells(section(DOCS / "options.md", "## ClientOptions"))
+        found = structs("options.hpp")
+        self.assertEqual([name for name in listed if "." not in name], [name for name in found["ClientOptions"] if name not in GROUPS])
+        self.assertEqual([name for name in listed if "." in name],
+                         [f"{group}.{field}" for group, struct in GROUPS.items() for field in found[struct]])
 
     def test_operation_options(self):
         """docs/options.md has every option of an operation, and no other"""
@@ -192,16 +200,27 @@ class Snippets(unittest.TestCase):
         guide = read(DOCS / "guide.md")
         self.assertEqual([path.name for path in (ROOT / "examples" / "guide").glob("*.*") if read(path) not in guide], [])
 
-    def test_compiled(self):
-        """every other program text in a document compiles"""
+    def compile(self, program):
         compiler = os.environ.get("CXX") or shutil.which("c++")
         folders = [ROOT / "include", *ROOT.glob("subprojects/*/include")]
         command = [*(compiler or "").split(), "-std=c++20", "-fsyntax-only", "-x", "c++", *(f"-I{folder}" for folder in folders), "-"]
-        if not compiler or subprocess.run(command, input=CONTEXT, capture_output=True, text=True).returncode != 0:
+        if not compiler or subprocess.run([*command, "-E"], input=CONTEXT, capture_output=True, text=True).returncode != 0:
             self.skipTest("there is no compiler that finds libuv and tl-expected")
+        done = subprocess.run(command, input=program, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_readme(self):
+        """the README's snippets compile in its program, before the first uv_run"""
+        added = [text for document, _, path, text in snippets() if document == README and not path]
+        self.assertNotEqual(added, [])
+        before, call, after = marked_program(read(README)).partition("  uv_run(")
+        self.compile(before + "".join(added) + call + after)
+
+    def test_compiled(self):
+        """every other program text in a document compiles"""
         program, count = CONTEXT, 0
         for document, line, path, text in snippets():
-            if path:
+            if path or document == README:
                 continue
             count += 1
             # Its headers stand in front of its function; a snippet whose headers are not installed is left out.
@@ -212,8 +231,7 @@ class Snippets(unittest.TestCase):
             program += (f"#if {guard}\n" + "".join(f"#include {header}\n" for header in headers) +
                         f'{kind} snippet_{count}() {{\n#line {line} "{document.name}"\n{body}}}\n#endif\n')
         self.assertGreaterEqual(count, 15)
-        done = subprocess.run(command, input=program, capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.compile(program)
 
 
 class Architecture(unittest.TestCase):
