@@ -99,4 +99,7 @@ TEST_CASE("Seed 93840: a denial during the leader search does not make a key unr
 // A node refused the token of a request that the client had abandoned, and the check expected another token.
 TEST_CASE("Seed 98452: the refusal of an abandoned request does not renew the token") { check_seed(98452); }
 
+// `set_nodes` replaced the only node between a repetition and its read-back, and the check expected a success.
+TEST_CASE("Seed 25500: a repetition that another node does not show may still be applied") { check_seed(25500); }
+
 }  // namespace norikv::simulation_seeds_test

@@ -228,7 +228,8 @@ WriteStep WriteFsm::on_lost(const WriteContext& context, const std::optional<Ent
 /// The write is not visible, but may have taken effect.
 WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found) {
   if (!history_.acknowledged) return step::Fail{*history_.unknown_outcome};
-  if (context.cluster.node_count() > 1) replaced_.reset();  // as in `on_lost`
+  // As in `on_lost`. A client with one node meets another leader when `set_nodes` replaces that node.
+  if (context.cluster.node_count() > 1 || history_.acknowledged->leader_changed) replaced_.reset();
   if (history_.acknowledged->leader_changed) {
     if (request_.may_apply_twice) return repeat(context);
     return abort_with(Ending::leader_changed);

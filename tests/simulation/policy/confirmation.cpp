@@ -159,7 +159,7 @@ void Policy::confirm(OperationRecord& operation, AttemptRecord& attempt) {
   }
   if (attempt.node != write->node) write->leader_changed = true;
   write->confirmation = outcome_of_acknowledged(operation, *write, attempt);
-  write->others_may_have_it = members_.size() > 1;
+  write->others_may_have_it = members_.size() > 1 || write->leader_changed;
   const bool had_no_effect = write->refuted() || write->confirmation == Confirmation::replaced;
   if (had_no_effect && members_.size() > 1) operation.lost_by = write->node;
   attempt.precedes_repetition = had_no_effect && may_give_up(operation) != nullptr;
