@@ -36,8 +36,7 @@ void BulkTable::on_supplied(std::uint64_t id, Result<std::vector<KeyValue>> entr
   request_step(id);
 }
 
-void BulkTable::follow_shard_number(TimePoint now) {
-  if (std::exchange(total_shards_, context_.session.total_shards()) == context_.session.total_shards()) return;
+void BulkTable::on_new_shard_number(TimePoint now) {
   for (auto& [id, pending] : pending_) pending.bulk->on_new_shard_number(now);
 }
 

@@ -34,8 +34,8 @@ class BulkTable {
   /// The calls may go on until `grace_ends`.
   void close(TimePoint grace_ends, TimePoint now);
 
-  /// Call it before jobs start, in case the number of shards has changed.
-  void follow_shard_number(TimePoint now);
+  /// Call it before further jobs start.
+  void on_new_shard_number(TimePoint now);
   /// Continues a step that was cut short. Call it at the end of a turn.
   void run();
   void advance_to(TimePoint now);
@@ -56,8 +56,7 @@ class BulkTable {
   Admission& admission_;
   const Bulk::Context context_;
   std::unordered_map<std::uint64_t, Pending> pending_;
-  std::deque<std::uint64_t> due_;                                 // the calls that need a step
-  std::uint32_t total_shards_ = context_.session.total_shards();  // under which the entries have their shards
+  std::deque<std::uint64_t> due_;  // the calls that need a step
   bool step_is_queued_ = false;
   std::set<std::pair<TimePoint, std::uint64_t>> deadlines_;
   std::optional<TimePoint> grace_ends_;

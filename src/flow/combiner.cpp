@@ -257,10 +257,14 @@ void Combiner::advance_to(TimePoint now) {
   }
 }
 
+/// Must not wait for a member's deadline, because until then it would follow the stall clock of its former shard.
+void Combiner::on_new_shard_number(TimePoint now) {
+  for (auto& [id, position] : members_) session_.locate(position.member->request, now);
+}
+
 /// As `Session::postpone_deadline`, for a member.
 bool Combiner::postpone(Member& member, TimePoint now) {
   Request& request = member.request;
-  session_.locate(request, now);
   if (!request.clock_stopped) return false;
   deadlines_.erase({request.deadline, request.id});
   const bool has_time = session_.postpone_deadline(request, now);

@@ -34,6 +34,7 @@ class Combiner {
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
   /// Continues after groups have ended. Call it after deliveries.
   void run(TimePoint now);
+  void on_new_shard_number(TimePoint now);
 
   // The driver answers the `Decide` of a group with `take_change`, after it has run each `next_update`.
   [[nodiscard]] bool is_group(core::OpId id) const { return groups_.contains(id); }

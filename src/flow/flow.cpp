@@ -28,7 +28,10 @@ void Flow::close(Duration grace, TimePoint now) {
 }
 
 std::size_t Flow::run(TimePoint now) {
-  bulks_.follow_shard_number(now);
+  if (std::exchange(total_shards_, session_.total_shards()) != session_.total_shards()) {
+    bulks_.on_new_shard_number(now);
+    submitter_.on_new_shard_number(now);
+  }
   submitter_.run(now);
   const std::size_t started = scheduler_.start_jobs(now);
   waiters_.wake();

@@ -50,6 +50,7 @@ class Flow {
   RoomWaiters waiters_;
   Scheduler scheduler_;
   BulkTable bulks_;
+  std::uint32_t total_shards_ = session_.total_shards();  // under which the waiting work has its shards
 };
 
 }  // namespace norikv::flow

@@ -35,6 +35,7 @@ class Submitter {
 
   /// Continues after combined writes have ended. Call it after deliveries.
   void run(TimePoint now) { combiner_.run(now); }
+  void on_new_shard_number(TimePoint now) { combiner_.on_new_shard_number(now); }
   void advance_to(TimePoint now) { combiner_.advance_to(now); }
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return combiner_.next_deadline(); }
 

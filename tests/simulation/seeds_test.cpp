@@ -70,6 +70,12 @@ TEST_CASE("Seed 5310: a number of shards that will be corrected is not the cause
 // Beside slow sources an entry waited for its send interval for nearly its whole timeout, and was sent all the same.
 TEST_CASE("Seed 35737: an entry that has waited for most of its time is started again") { check_flow_seed(35737); }
 
+// A combined entry followed the stall clock of its former shard, and timed out during a transfer or an opening.
+TEST_CASE("Seed 10511 and others: a combined entry keeps its time when the number of shards changes") {
+  for (const std::uint64_t seed : {10511U, 41437U, 51223U, 61002U, 64307U, 81311U, 81352U, 91955U})
+    check_flow_seed(seed);
+}
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.
