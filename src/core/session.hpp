@@ -191,6 +191,9 @@ class Session {
   void on_opening_timer(CallId id, TimePoint now);
   [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op) const;
 
+  // session_stalls.cpp: the shards whose stall clock stops
+  [[nodiscard]] bool waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const;
+
   // session_shards.cpp: a number of shards that is in doubt, or changes
   [[nodiscard]] bool try_pass_spacing(Operation& op, std::size_t node, TimePoint now);
   void on_spacing_timer(std::uint32_t shard, TimePoint now);

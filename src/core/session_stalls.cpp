@@ -25,20 +25,24 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
       working.insert(call.node);
     });
   }
-  // Such calls can hold all slots of a node. Then a shard that waits for a slot has no call of its own to excuse it.
-  bool excuses_slots = calls_.queued() > 0;
-  for (std::size_t node = 0; node < calls_.nodes(); ++node)
-    excuses_slots = excuses_slots && (!calls_.has_queue(node) || working.contains(node));
-  // In doubt an operation can wait for the opening request of another shard, and for the writes of others.
-  const bool in_doubt = cluster.shard_number().in_doubt();
-  if (excuses_slots || in_doubt) {
+  if (!working.empty() || cluster.shard_number().in_doubt()) {
     operations_.for_each([&](const Operation& op) {
-      const bool waits_for_others =
-          op.spacing == Operation::Spacing::queued || (op.waits() == Waits::opening && opening_node(op));
-      if ((excuses_slots && op.waits() == Waits::slot) || (in_doubt && waits_for_others)) excused.insert(op.shard());
+      if (waits_behind_others(op, working)) excused.insert(op.shard());
     });
   }
   stalls_.check(excused, now);
+}
+
+/// Whether requests of other shards keep the operation from sending its own. They can hold all slots of a working node.
+/// While the number of shards is in doubt, they can also open its shard there, or be writes to that shard.
+bool Session::waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const {
+  if (op.spacing == Operation::Spacing::queued) return true;
+  // A search goes on with the other nodes, although the one that it leaves out may be the leader.
+  const bool needs_node = op.waits() == Waits::opening || op.route.searching();
+  return std::ranges::any_of(working, [&](std::size_t node) {
+    return op.queued_at() == node ||
+           (needs_node && router_.is_opening(op, node) && !router_.has_moved(op.shard(), node));
+  });
 }
 
 bool Session::postpone_deadline(Request& request, TimePoint now) const {

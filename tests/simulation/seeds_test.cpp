@@ -76,6 +76,9 @@ TEST_CASE("Seed 10511 and others: a combined entry keeps its time when the numbe
     check_flow_seed(seed);
 }
 
+// The search left out the leader, where a request behind a slow transfer might open the shard, and its clock ran.
+TEST_CASE("Seed 94720: a leader search waits for the opening request of another shard") { check_flow_seed(94720); }
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.

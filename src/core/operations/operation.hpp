@@ -74,6 +74,7 @@ class Operation {
     waits_ = Waits::slot;
     queued_at_ = node;
   }
+  [[nodiscard]] std::optional<std::size_t> queued_at() const { return queued_at_; }
   /// Returns the node in whose queue it was, if any.
   std::optional<std::size_t> leave_queue() { return std::exchange(queued_at_, std::nullopt); }
   [[nodiscard]] Phase phase() const;
