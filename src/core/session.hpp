@@ -195,6 +195,7 @@ class Session {
   [[nodiscard]] bool waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const;
 
   // session_shards.cpp: a number of shards that is in doubt, or changes
+  [[nodiscard]] bool has_uncertain_shard(const Operation& op) const;
   [[nodiscard]] bool try_pass_spacing(Operation& op, std::size_t node, TimePoint now);
   void on_spacing_timer(std::uint32_t shard, TimePoint now);
   void resume_write(Operation& op);

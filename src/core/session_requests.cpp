@@ -26,7 +26,10 @@ void Session::send_second(Operation& op, TimePoint now) {
   if (op.route.wants_leader()) {
     if (!router_.hangs_at_old_leader(op)) return;
     const std::size_t leader = *topology_.cluster().known_leader(op.shard());
-    if (op.stage_effect() == Effect::read && !router_.can_send_to(op, leader, now)) return schedule_second(op, now);
+    // The leader that another key has found is no reason to cancel a write that may be in another shard.
+    const bool must_wait =
+        op.stage_effect() == Effect::write ? has_uncertain_shard(op) : !router_.can_send_to(op, leader, now);
+    if (must_wait) return schedule_second(op, now);
     counters.requests.moved_attempts.add();
     if (op.stage_effect() == Effect::write) return calls_.cancel(op.in_flight.first());
     return launch(op, leader, AttemptReason::moved, now);

@@ -18,6 +18,12 @@ bool expects_views(const ShardNumber& number, const Streams& streams, std::size_
 
 // --- in doubt ---
 
+/// It can be true of a trusted number too, because views take two seconds to disprove a wrong one.
+bool Session::has_uncertain_shard(const Operation& op) const {
+  const ShardNumber& number = topology_.cluster().shard_number();
+  return is_of_key(op.method()) && number.may_not_exist(jump_hash(op.request().key, number.possible_or_assumed().most));
+}
+
 /// Whether the write request may be sent now. It is not delayed without views, because the doubt would then never end.
 bool Session::try_pass_spacing(Operation& op, std::size_t node, TimePoint now) {
   using Spacing = Operation::Spacing;

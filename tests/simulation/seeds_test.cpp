@@ -79,6 +79,11 @@ TEST_CASE("Seed 10511 and others: a combined entry keeps its time when the numbe
 // The search left out the leader, where a request behind a slow transfer might open the shard, and its clock ran.
 TEST_CASE("Seed 94720: a leader search waits for the opening request of another shard") { check_flow_seed(94720); }
 
+// With too many shards the keys of one shard have several leaders, and each answer cancelled the writes at the others.
+TEST_CASE("Seed 12561 and others: a write is not moved to the leader of a shard that may not exist") {
+  for (const std::uint64_t seed : {12561U, 19081U, 81427U, 90908U}) check_flow_seed(seed);
+}
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.

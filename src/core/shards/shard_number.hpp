@@ -43,6 +43,11 @@ class ShardNumber {
   /// The same, extended to `total`. Only a key that has one shard in this range is certainly in the right lane.
   [[nodiscard]] ShardRange possible_or_assumed() const { return {possible().least, std::max(possible().most, total_)}; }
   [[nodiscard]] bool is_disproved() const { return !proven_.contains(total_); }
+  /// Whether views list only lower shards. The keys of this shard may then be in several shards of the server.
+  [[nodiscard]] bool may_not_exist(std::uint32_t shard) const {
+    return shard >= proven_.least &&
+           std::ranges::any_of(nodes_, [](const NodeEvidence& each) { return each.highest().has_value(); });
+  }
   /// Whether a number that is proven now would be adopted.
   [[nodiscard]] bool may_change() const;
   /// The number never exceeds this.

@@ -179,8 +179,10 @@ void Policy::check_moved(const core::ClusterState& state) {
       return static_cast<std::int32_t>(other.second.node) == entry.leader && other.second.shard == entry.shard &&
              !state.has_opened(*state.known_leader(entry.shard), entry.shard);
     };
-    const bool doubted =
-        !state.leader_is_confirmed(entry.shard) || (entry.moved && std::ranges::any_of(on_wire_, may_open));
+    // A write is not cancelled until a view has shown that its shard exists.
+    const bool doubted = (writes(entry.method) && state.shard_number().may_not_exist(entry.shard)) ||
+                         !state.leader_is_confirmed(entry.shard) ||
+                         (entry.moved && std::ranges::any_of(on_wire_, may_open));
     const bool was_doubted = std::exchange(entry.leader_doubted, doubted);
     if (entry.moved && (was_doubted || entry.leader_doubted)) entry.moved = agenda_.now();
     if (!entry.moved || entry.given_up || operation == nullptr || !operation->pending()) continue;
