@@ -16,7 +16,7 @@ Duration margin_of(Duration timeout) { return timeout / 5; }
 Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, Admission& admission, RoomWaiters& waiters)
     : capacity_(session.capacity()),
       clock_(session.stall_clock()),
-      leaders_(session.leader_table()),
+      cluster_(session.cluster_state()),
       admission_(admission),
       waiters_(waiters),
       most_running_bytes_(std::max<std::size_t>(limits.bytes / 4, 1)) {
@@ -88,7 +88,7 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
   const Total& total = total_of(demand.effect);
   if (total.is_refused) return Choice::wait_for_client;  // smaller jobs must not overtake the refused one for ever
   if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_) return Choice::wait_for_others;
-  demand.node = leaders_.leader(demand.shard);
+  demand.node = cluster_.leader_table().leader(demand.shard);
   if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Choice::wait_for_others;
   switch (capacity_.shortage(demand)) {
     case core::Capacity::Shortage::shard_window:
@@ -168,10 +168,11 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   ShardQueue& queue = queue_of(job);
   if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
   const bool has_stalled = silence_of(job, now) >= job.demand.timeout - margin_of(job.demand.timeout);
-  // A silence of all shards does not prove that the cluster is dead: the entries of one dead shard can fill the
+  // A silence of all shards alone does not prove that the cluster is dead: the entries of one dead shard can fill the
   // read-ahead of a source, which leaves the other shards without work. Then those have answered since this shard fell
   // silent, or since this job started.
-  const bool others_answer = queue.answers_before != answers_ || job.answers_before_ != answers_;
+  const bool others_answer =
+      (queue.answers_before != answers_ || job.answers_before_ != answers_) && !is_cluster_dead(job, now);
   vacate(queue, job, now);
   update(queue, now);
   if (!has_stalled) return Stall::none;
@@ -209,6 +210,12 @@ Duration Scheduler::silence_of(const Job& job, TimePoint now) const {
   if (const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect)); found != queues_.end())
     silence = std::max(silence, found->second.silence.at(shard_time(found->second, now)));
   return silence;
+}
+
+/// Whether no shard has answered for the job's timeout, and no node shows another sign of life.
+bool Scheduler::is_cluster_dead(const Job& job, TimePoint now) const {
+  return silence_.at(cluster_time(now)) >= job.demand.timeout - margin_of(job.demand.timeout) &&
+         cluster_.nodes_up() == 0;
 }
 
 Duration Scheduler::time_left(const Job& job, TimePoint now) const {
@@ -257,7 +264,7 @@ void Scheduler::collect_expired(ShardQueue& queue, TimePoint now) {
 Stall Scheduler::stall_of_expired(const Job& job, TimePoint now) const {
   const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect));
   if (found != queues_.end() && found->second.silence.at(shard_time(found->second, now)) >= job.demand.timeout)
-    return found->second.answers_before == answers_ ? Stall::cluster : Stall::shard;
+    return found->second.answers_before == answers_ || is_cluster_dead(job, now) ? Stall::cluster : Stall::shard;
   return running() == 0 && !admission_.fits(job.demand.bytes, job.demand.effect) ? Stall::client : Stall::cluster;
 }
 

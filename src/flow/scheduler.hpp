@@ -106,6 +106,7 @@ class Scheduler {
   [[nodiscard]] Duration time_left(const Job& job, TimePoint now) const;
   void collect_expired(ShardQueue& queue, TimePoint now);
   [[nodiscard]] Stall stall_of_expired(const Job& job, TimePoint now) const;
+  [[nodiscard]] bool is_cluster_dead(const Job& job, TimePoint now) const;
   [[nodiscard]] Duration silence_of(const Job& job, TimePoint now) const;
 
   [[nodiscard]] static std::uint64_t key_of(std::uint32_t shard, core::Effect effect);
@@ -122,7 +123,7 @@ class Scheduler {
 
   core::Capacity& capacity_;
   const core::StallClock& clock_;
-  const core::LeaderTable& leaders_;
+  const core::ClusterState& cluster_;
   Admission& admission_;
   RoomWaiters& waiters_;
   const std::size_t most_running_bytes_;

@@ -84,6 +84,11 @@ TEST_CASE("Seed 12561 and others: a write is not moved to the leader of a shard 
   for (const std::uint64_t seed : {12561U, 19081U, 81427U, 90908U}) check_flow_seed(seed);
 }
 
+// One shard had answered while others were being opened, so its next entries got a second timeout on the frozen node.
+TEST_CASE("Seed 96685: a bulk call stops when all shards and all topology streams are silent") {
+  check_flow_seed(96685);
+}
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.
