@@ -188,6 +188,7 @@ class Session {
   void await_opening(Operation& op, TimePoint now);
   void resume_opening_waiters(std::uint32_t shard, std::set<OpId> others = {});
   void resume_opening_waiters(const std::set<OpId>& waiters);
+  void find_further_openings(TimePoint now);
   void on_opening_timer(CallId id, TimePoint now);
   [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op) const;
 
@@ -266,6 +267,7 @@ class Session {
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = env_.options.total_shards;  // under which the operations have their shards
   std::uint64_t shard_revision_ = 0;                        // of the `ShardNumber`, when it was last followed
+  bool shards_in_doubt_ = topology_.cluster().shard_number().in_doubt();  // likewise
 };
 
 }  // namespace norikv::core

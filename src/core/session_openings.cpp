@@ -1,6 +1,9 @@
+#include <algorithm>
 #include <set>
+#include <utility>
 
 #include "core/grpc_status.hpp"
+#include "core/server_assumptions.hpp"
 #include "core/session.hpp"
 
 // Requests that may be opening a shard. The server replays the shard's log inside such a request and starts over if it
@@ -29,6 +32,21 @@ void Session::resume_opening_waiters(const std::set<OpId>& waiters) {
   for (const OpId id : waiters) {
     Operation* const op = operations_.find(id);
     if (op != nullptr && op->waits() == Waits::opening) operations_.resume(*op);
+  }
+}
+
+/// A trusted number of shards has come into doubt, so a request for a shard that seemed open may be opening another
+/// one.
+void Session::find_further_openings(TimePoint now) {
+  for (const CallId id : calls_.ids()) {
+    CallRecord& call = calls_.at(id);
+    if (call.opens || call.cancelled || !is_of_key(call.method)) continue;
+    Openings::Shards closed = topology_.cluster().may_open(call.node, call.shard, call.key);
+    if (closed.empty()) continue;
+    call.opens = true;
+    if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);
+    openings_.set_shards(id, call.node, std::move(closed));
+    openings_.watch(id, now);
   }
 }
 

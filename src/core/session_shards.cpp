@@ -87,6 +87,7 @@ void Session::follow_shard_number(TimePoint now) {
     op->spacing = Operation::Spacing::none;
     resume_write(*op);
   }
+  if (!std::exchange(shards_in_doubt_, number.in_doubt()) && number.in_doubt()) find_further_openings(now);
   for (const CallId id : openings_.calls()) {
     const CallRecord& call = calls_.at(id);
     openings_.set_shards(id, call.node, cluster.may_open(call.node, call.shard, call.key));

@@ -92,6 +92,14 @@ CallId Calls::add(CallRecord call, bool may_be_resent) {
   return id;
 }
 
+std::vector<CallId> Calls::ids() const {
+  std::vector<CallId> ids;
+  ids.reserve(calls_.size());
+  for (const auto& [id, call] : calls_) ids.push_back(id);
+  std::ranges::sort(ids);
+  return ids;
+}
+
 std::optional<CallRecord> Calls::take(CallId id) {
   const auto found = calls_.find(id);
   if (found == calls_.end()) return std::nullopt;

@@ -95,6 +95,8 @@ class Calls {
   void for_each(Visit visit) {
     for (auto& [id, call] : calls_) visit(call);
   }
+  /// Of all requests, in the order of their start.
+  [[nodiscard]] std::vector<CallId> ids() const;
   /// Removes a completed request and frees its slot; none if the id is unknown.
   [[nodiscard]] std::optional<CallRecord> take(CallId id);
   /// Asks the transport to cancel the request. A reply still follows.
