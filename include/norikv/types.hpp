@@ -97,6 +97,7 @@ enum class ShardCount : std::uint8_t {
   automatic,
   pinned,   ///< The client never changes the number.
   unknown,  ///< The client finds any number as it works; `total_shards` is only its first assumption.
+  trusted,  ///< As `automatic`, but the client trusts 1,024 too. `Client::connect` sets this with the number it found.
 };
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to

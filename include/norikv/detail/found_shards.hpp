@@ -10,8 +10,7 @@ namespace norikv::detail {
 inline void use_found_shards(ClientOptions& options, std::uint32_t shards) {
   if (options.shard_count == ShardCount::pinned) return;
   options.total_shards = shards;
-  // The client must not begin in doubt, as it would with the default number.
-  options.shard_count = shards == ClientOptions{}.total_shards ? ShardCount::pinned : ShardCount::automatic;
+  options.shard_count = ShardCount::trusted;
 }
 
 }  // namespace norikv::detail

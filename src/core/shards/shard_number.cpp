@@ -8,11 +8,13 @@
 namespace norikv::core {
 namespace {
 
-// The default of `ClientOptions::total_shards`, which usually means that the user has not set it.
-constexpr std::uint32_t default_total_shards = 1024;
-
 // A read of the search that has failed is repeated after this time, which makes its load negligible.
 constexpr Duration search_read_interval = std::chrono::seconds{5};
+
+/// The default number usually means that the user has not set one.
+bool begins_in_doubt(std::uint32_t configured, ShardCount mode) {
+  return mode == ShardCount::unknown || (mode == ShardCount::automatic && configured == ClientOptions{}.total_shards);
+}
 
 }  // namespace
 
@@ -20,7 +22,7 @@ ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
     : mode_(mode),
       limit_(mode == ShardCount::unknown ? ShardSearch::max_shards : configured),
       total_(configured),
-      in_doubt_(mode == ShardCount::unknown || (mode == ShardCount::automatic && configured == default_total_shards)),
+      in_doubt_(begins_in_doubt(configured, mode)),
       proven_{1, limit_} {}
 
 // --- evidence ---
@@ -91,7 +93,7 @@ std::vector<std::uint32_t> ShardNumber::may_open(std::size_t node, std::uint64_t
 /// be right needs none.
 bool ShardNumber::needs_search() const {
   const bool has_bound = std::ranges::any_of(nodes_, [](const NodeEvidence& each) { return each.most().has_value(); });
-  const bool is_configured = mode_ == ShardCount::automatic && total_ == limit_;
+  const bool is_configured = mode_ != ShardCount::unknown && total_ == limit_;
   return in_doubt_ && has_bound && may_change() && (!is_configured || is_disproved());
 }
 
