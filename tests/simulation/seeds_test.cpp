@@ -121,4 +121,10 @@ TEST_CASE("Seed 98452: the refusal of an abandoned request does not renew the to
 // `set_nodes` replaced the only node between a repetition and its read-back, and the check expected a success.
 TEST_CASE("Seed 25500: a repetition that another node does not show may still be applied") { check_seed(25500); }
 
+// Under a trusted, wrong number several reads opened one shard. The client rightly repeated the others when the first
+// had ended, and the check counted their values, which the server had not sent.
+TEST_CASE("Seeds 45336 and 91611: a read that is given up during an opening has not moved its value") {
+  for (const std::uint64_t seed : {45336U, 91611U}) check_flow_seed(seed);
+}
+
 }  // namespace norikv::simulation_seeds_test

@@ -114,6 +114,7 @@ void Servers::serve(std::size_t node, const Shared& server_call) {
   const auto opening = openings_.try_begin(static_cast<testing::NodeIndex>(node), request->write.key, agenda_.now());
   if (!opening) return serve_key(node, server_call, std::move(*request));
   trace_("node {} begins to open shard {}", node, opening->shard);
+  if (server_call->record) server_call->record->is_opening = true;
   poll_opening(*opening, nodes_[node].process, server_call, *request);
 }
 
@@ -127,7 +128,10 @@ void Servers::poll_opening(const testing::Opening& opening, std::uint64_t proces
   if (node.frozen || agenda_.now() < opening.ends)
     return agenda_.after(20ms, [=, this] { poll_opening(opening, process, server_call, request); });
   openings_.finish(opening, agenda_.now());
-  if (server_call->record) server_call->record->served = agenda_.now();
+  if (server_call->record) {
+    server_call->record->served = agenda_.now();
+    server_call->record->is_opening = false;
+  }
   serve_key(opening.node, server_call, request);
 }
 

@@ -17,6 +17,12 @@ constexpr std::uint64_t most_entries_ahead = 5000;
 
 Told told_by(const Error& error) { return error.maybe_applied ? Told::maybe_applied : Told::not_applied; }
 
+bool trusts_wrong_number(const FlowScenario& scenario) {
+  const ClientOptions& options = scenario.options;
+  return options.shard_count == ShardCount::automatic && options.total_shards != 1024 &&
+         options.total_shards != scenario.cluster.total_shards;
+}
+
 }  // namespace
 
 Authors authors_of(std::string_view value) {
@@ -194,10 +200,11 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
   ++requests_;
   const std::optional<std::uint64_t> number = traced_in(call.metadata);
   const bool writes = call.method != wire::Method::get;
-  if (number) in_flight_[call.id] = {*number, writes};
+  auto record = std::make_shared<ServerRecord>();
+  if (number) in_flight_[call.id] = {*number, writes, record};
   const bool carries_value = number && (writes || asked_.at(*number).kind == OperationKind::get);
   if (carries_value && given_up_.erase(*number) > 0) ++sent_again_[*asked_[*number].bulk];
-  if (!writes) return nullptr;
+  if (!writes) return record;
   const testing::Write write = decode_request(call.method, *call.payload + call.suffix).value().write;
   Authors value = authors_of(write.value);
   const auto is_of_key = [&](std::uint64_t each) { return each < asked_.size() && asked_[each].key == write.key; };
@@ -206,7 +213,6 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
     fail("request", "no user has asked for this write of " + write.key);
     return nullptr;
   }
-  auto record = std::make_shared<ServerRecord>();
   record->clock = [this] { return agenda_.stamp(); };
   writes_[write.key].push_back({*number, std::move(value), record});
   return record;
@@ -217,9 +223,12 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
 void FlowGuarantees::on_reply(const core::Reply& reply) {
   const auto call = in_flight_.extract(reply.id);
   if (!call) return;
-  const auto [number, writes] = call.mapped();
+  const auto& [number, writes, record] = call.mapped();
   const Asked& asked = asked_.at(number);
   if (!writes && reply.status == core::grpc_status::permission_denied) unreadable_.emplace(asked.key, number);
+  // A client that trusts a wrong number of shards can't know which reads open a shard. No value has crossed the link if
+  // it gives one of them up during the opening.
+  if (!writes && record->is_opening && trusts_wrong_number(scenario_)) return;
   const bool carries_value = writes || asked.kind == OperationKind::get;
   if (asked.bulk && carries_value &&
       (reply.status == core::grpc_status::deadline_exceeded || reply.status == core::grpc_status::cancelled))

@@ -100,6 +100,11 @@ class FlowGuarantees {
     std::shared_ptr<ServerRecord> record;
   };
   using Writes = std::vector<Write>;
+  struct InFlight {
+    std::uint64_t number = 0;  // of its operation
+    bool writes = false;
+    std::shared_ptr<ServerRecord> record;
+  };
 
   void fail(std::string check, std::uint64_t number, const std::string& detail);
   void check_lists(const Bulk& bulk, const BulkResult& result);
@@ -117,8 +122,8 @@ class FlowGuarantees {
   std::deque<Bulk> bulks_;
   std::map<std::uint64_t, TimePoint> single_deadlines_;  // of the pending ones
   std::map<std::size_t, TimePoint> bulk_deadlines_;
-  std::map<std::string, Writes> writes_;                              // by key
-  std::map<core::CallId, std::pair<std::uint64_t, bool>> in_flight_;  // its operation, and whether the call writes
+  std::map<std::string, Writes> writes_;  // by key
+  std::map<core::CallId, InFlight> in_flight_;
   std::set<std::uint64_t> given_up_;                      // the entries whose call with a value the client has given up
   std::map<std::size_t, std::size_t> sent_again_;         // by bulk call: how often such a value was then sent again
   std::multimap<std::string, std::uint64_t> unreadable_;  // by key: the operations whose read a server has denied

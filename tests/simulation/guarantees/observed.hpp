@@ -28,6 +28,7 @@ struct ServerRecord : testing::WriteFate {
   std::optional<TimePoint> served{};  ///< When it read the key, or compared it.
   /// Overwritten in the same commit, so never visible.
   bool unseen = false;
+  bool is_opening = false;  ///< It has begun to open its shard, and has not finished.
 
   /// Whether it is a write that others may have seen.
   [[nodiscard]] bool took_effect() const { return applied > 0 && !unseen; }
