@@ -137,8 +137,11 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
     return static_cast<std::size_t>(std::clamp<Duration::rep>(time / std::max(each, Duration{1}), 2, INT32_MAX));
   };
   // A queue must drain in a third of the timeout, which leaves the rest for repetitions.
-  const Duration one_write = capacity_.write_duration(slowest_).value_or(server::commit_interval);
-  const std::size_t of_key = within(timeout / 3, std::max(one_write, options_.spacing));
+  // A single write waits only for the rest of a commit interval, but each write of a queue waits for a whole one.
+  const bool waits_for_commits = capacity_.write_duration(slowest_).value_or(Duration::max()) >= server::fastest_commit;
+  const std::size_t of_key =
+      within(timeout / 3,
+             waits_for_commits ? sequential_write(slowest_) : std::max(write_duration(slowest_), options_.spacing));
   const std::size_t spaced = within(timeout / 3, options_.spacing);
   std::size_t of_shard = spaced;
   if (!unlimited()) {

@@ -148,6 +148,15 @@ TEST_CASE("No write starts while started ones have long waited for their interva
   CHECK(writes.pipeline.next_ready(1) == start + 25ms);
 }
 
+TEST_CASE("Writes that came shortly before a commit do not deepen a queue, but a server without commits does") {
+  Writes writes;
+  static_cast<void>(writes.enter(1, start));
+  writes.measure(50ms);
+  CHECK(writes.pipeline.depth(4500ms).of_shard == 10);
+  writes.measure(30ms);
+  CHECK(writes.pipeline.depth(4500ms).of_shard == 50);
+}
+
 TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
   Writes writes;
   CHECK(writes.pipeline.depth(4500ms).of_shard == 10);
