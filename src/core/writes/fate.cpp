@@ -28,11 +28,25 @@ Fate fate_of_unanswered(const WriteFacts& write, const std::optional<Entry>& fou
   return own || (write.removes && !found) ? Fate::kept : Fate::unknown;
 }
 
+/// The time in which the server has answered the write, without the network's.
+Duration time_taken(const WriteFacts& write) {
+  return write.at - write.sent - std::min(write.round_trip, server::read_back_window);
+}
+
+bool is_read_promptly(const WriteFacts& write, TimePoint now) {
+  return now - write.at <= std::min(server::read_back_window, write.typical_latency) && !write.may_be_built_on;
+}
+
 /// Whether the read came so soon that nobody can have overwritten the write.
 bool is_conclusive(const WriteFacts& write, TimePoint now) {
-  const Duration took = write.at - write.sent - std::min(write.round_trip, server::read_back_window);
-  return now - write.at <= std::min(server::read_back_window, write.typical_latency) &&
-         took <= server::slowest_prompt_answer && !write.may_be_built_on;
+  return is_read_promptly(write, now) && time_taken(write) <= server::slowest_prompt_answer;
+}
+
+/// Whether a key that is still missing was read too soon to have been written and removed. The write and the read have
+/// together as much time as in `is_conclusive`, because a busy server often answers one poll later than an idle one.
+bool excludes_removal(const WriteFacts& write, TimePoint now) {
+  return is_read_promptly(write, now) &&
+         time_taken(write) + (now - write.at) <= server::slowest_prompt_answer + server::read_back_window;
 }
 
 /// Whether the entry may derive from the write however soon it was read, because a fast server has no commit interval.
@@ -66,7 +80,7 @@ Fate fate_of(const WriteFacts& write, const std::optional<Entry>& found, bool ow
   if (own && write.has_user_key && (!write.ttl || was_recognised(write, *found, now))) return Fate::kept;
   if (write.leader_changed) return Fate::unknown;
   // A key that is still missing may have been written and removed; one with the same version has not been written.
-  if (unchanged && (found || conclusive)) return lost;
+  if (unchanged && (found || excludes_removal(write, now))) return lost;
   if (write.conditional) return conclusive && !may_follow_at_once(write, found, now) ? Fate::conflict : Fate::unknown;
   if (!found) return conclusive ? lost : Fate::unknown;
   if (!write.before) return Fate::unknown;

@@ -79,6 +79,13 @@ TEST_CASE("A key that is missing has lost a put") {
   CHECK(fate(conditional_put(missing), missing) == Fate::lost);
 }
 
+TEST_CASE("A slow put of a new key counts as lost if its read-back makes up for the time") {
+  WriteFacts write = put(missing);
+  write.at = sent + 210ms;
+  CHECK(fate(write, missing, write.at + 65ms) == Fate::lost);
+  CHECK(fate(write, missing, write.at + 66ms) == Fate::unknown);
+}
+
 TEST_CASE("A write that others may have built on is not called lost, and no conflict") {
   CHECK(fate(put(), entry("other", 4), late) == Fate::replaced);
   CHECK(fate(put(), missing, late) == Fate::unknown);
