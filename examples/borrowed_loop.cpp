@@ -34,7 +34,7 @@ struct Thermometer {
 };
 
 int main() {
-  auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
+  auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
   uv_loop_t loop;
   uv_loop_init(&loop);

@@ -11,7 +11,7 @@
 #include <norikv/testing/cluster.hpp>
 
 int main() {
-  auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
+  auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
   auto client = norikv::Client::from_url(cluster->url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;

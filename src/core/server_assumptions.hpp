@@ -76,6 +76,9 @@ inline constexpr std::uint32_t rounds_of_an_election = 16;
 /// Two nodes that claim a shard for this long are not in an election: three views, and three times the longest above.
 inline constexpr Duration lasting_rivalry = std::chrono::seconds{3};
 
+/// How long a busy client usually needs to prove the number of shards: three views, one a second, and a margin.
+inline constexpr Duration longest_doubt = std::chrono::seconds{4};
+
 // --- gossip ---
 
 /// The time that a change of a member usually needs to reach the other nodes: two of their probes, one a second.

@@ -48,6 +48,16 @@ std::optional<Before> inferred_before(const IndexOffset& known, Version acknowle
   return offset < known.value ? before_of(found) : before_of(std::nullopt);
 }
 
+/// None unless the last attempt has itself been given this index in the log of the current leader. The answer to a
+/// known idempotency key has the index of an earlier write.
+std::optional<StoredWrites::Write> log_position(const Request& request, const WriteHistory& history) {
+  const std::optional<Acknowledgement>& answer = history.acknowledged;
+  if (!answer || !answer->stream || answer->leader_changed || !server::may_lose_writes(answer->version) ||
+      request.user_idempotency_key || history.unknown_outcome)
+    return std::nullopt;
+  return StoredWrites::Write{request.key, answer->version.index, *answer->stream, history.sent};
+}
+
 }  // namespace
 
 bool Confirmer::trusts(std::optional<std::size_t> leader) const {
@@ -155,10 +165,21 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   if (finding.fate == Fate::kept && own && write.answered) {
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
-    if (is_evidence && acknowledged.stream && server::may_lose_writes(write.version))
-      offsets_.learn(request.shard, {offset_between(write.version, found->version), *acknowledged.stream}, write.at);
+    if (const std::optional<StoredWrites::Write> position = log_position(request, history); position && is_new) {
+      const IndexOffset offset{offset_between(write.version, found->version), position->stream};
+      // Another offset than the usual one means that the entry is another client's, with equal bytes.
+      if (offsets_.known(request.shard, now).value_or(offset) == offset) stored_.add(*position);
+      offsets_.learn(request.shard, offset, write.at);
+    }
   }
   return finding;
+}
+
+std::optional<StoredWrites::Collision> Confirmer::collision_of(const Request& request, const WriteHistory& history,
+                                                               ShardRange possible) const {
+  const std::optional<StoredWrites::Write> position = log_position(request, history);
+  if (!position) return std::nullopt;
+  return stored_.collision_of(*position, possible);
 }
 
 std::string never_stored(std::uint32_t losses) {

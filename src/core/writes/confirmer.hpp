@@ -13,6 +13,7 @@
 #include "core/writes/entry_owners.hpp"
 #include "core/writes/fate.hpp"
 #include "core/writes/index_offsets.hpp"
+#include "core/writes/stored_writes.hpp"
 
 namespace norikv::core {
 
@@ -100,6 +101,9 @@ class Confirmer {
   /// `stream`: the topology stream to the node that has answered the read-back.
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
                               TimePoint now, std::optional<WatchId> stream = {});
+  /// Whether a stored write of this client has taken the index of an acknowledged one. None if its index says nothing.
+  [[nodiscard]] std::optional<StoredWrites::Collision> collision_of(const Request& request, const WriteHistory& history,
+                                                                    ShardRange possible) const;
   /// Counts an acknowledged write that its read-back does not show. Returns how many writes of the shard were lost in a
   /// row, and warns if they are many. Writes that overlap count once, because they may have collided.
   [[nodiscard]] std::uint32_t count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now);
@@ -132,6 +136,7 @@ class Confirmer {
   std::vector<Node> nodes_;
   EntryOwners owners_;
   IndexOffsets offsets_;
+  StoredWrites stored_;
   CollisionDetector collisions_;
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed

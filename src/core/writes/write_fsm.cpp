@@ -190,6 +190,26 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
     case Fate::unknown:
       break;
   }
+  return on_unknown_fate(context, found);
+}
+
+/// The read-back proves nothing, but the index of the write may. A write that can do without that proof does not wait.
+WriteStep WriteFsm::on_unknown_fate(const WriteContext& context, const std::optional<Entry>& found) {
+  using Collision = StoredWrites::Collision;
+  const ShardNumber& number = context.cluster.shard_number();
+  const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_, number.possible());
+  const bool has_wrong_shards = !number.in_doubt() && context.cluster.has_wrong_shard_count();
+  if (!collision || has_wrong_shards || request_.may_apply_twice || replaced_) return on_unconfirmed(context, found);
+  if (collision == Collision::certain) return on_lost(context, found);
+
+  // The proof may still come: with the read-back of another write, which in doubt can be in any lane, or with the
+  // number of shards.
+  Duration longest_wait{0};
+  if (context.pipeline.taken(request_.shard) > 1 || number.in_doubt()) longest_wait = 2 * server::slowest_prompt_answer;
+  if (collision == Collision::likely) longest_wait = server::longest_doubt;
+  const TimePoint reads_again = context.now + server::read_back_window;
+  const TimePoint last_start = std::min(request_.deadline, context.closes) - 2 * server::slowest_prompt_answer;
+  if (reads_again < std::min(history_.acknowledged->at + longest_wait, last_start)) return step::Send{reads_again};
   return on_unconfirmed(context, found);
 }
 

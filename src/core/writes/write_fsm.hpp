@@ -107,6 +107,7 @@ class WriteFsm {
  private:
   void discard_acknowledgement(const WriteContext& context);
   [[nodiscard]] WriteStep on_lost(const WriteContext& context, const std::optional<Entry>& found);
+  [[nodiscard]] WriteStep on_unknown_fate(const WriteContext& context, const std::optional<Entry>& found);
   [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
   step::Send repeat(const WriteContext& context);
   void renew_idempotency_key(const WriteContext& context);

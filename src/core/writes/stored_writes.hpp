@@ -1,0 +1,66 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include <norikv/routing.hpp>
+#include <norikv/types.hpp>
+
+#include "core/ids.hpp"
+#include "core/server_assumptions.hpp"
+#include "core/shards/node_evidence.hpp"
+
+namespace norikv::core {
+
+/// The latest writes of this client that were found stored. A shard applies one write for each index of its log, so
+/// another write that it has acknowledged with the index of one of these was never applied. That proves a loss however
+/// late the read-back is. Pure.
+class StoredWrites {
+ public:
+  struct Write {
+    std::uint64_t key = 0;    ///< Its hash.
+    std::uint64_t index = 0;  ///< From the acknowledgement.
+    WatchId stream{};         ///< The topology stream to the node.
+    TimePoint sent{};
+  };
+
+  void add(const Write& stored) {
+    if (writes_.size() < most) return writes_.push_back(stored);
+    writes_[oldest_] = stored;
+    oldest_ = (oldest_ + 1) % most;
+  }
+
+  enum class Collision : std::uint8_t {
+    none,
+    likely,  ///< Under the smallest possible number of shards, but the two keys may be in different shards.
+    certain,
+  };
+  /// Whether a stored write has taken the index of `write`.
+  [[nodiscard]] Collision collision_of(const Write& write, ShardRange possible) const {
+    const std::uint32_t shard = jump_hash(write.key, possible.least);
+    Collision found = Collision::none;
+    for (const Write& stored : writes_) {
+      if (!shares_index(write, stored) || jump_hash(stored.key, possible.least) != shard) continue;
+      if (jump_hash(write.key, possible.most) == shard && jump_hash(stored.key, possible.most) == shard)
+        return Collision::certain;
+      found = Collision::likely;
+    }
+    return found;
+  }
+
+ private:
+  /// They must be close in time, because a restarted node counts from 1 again and a stream can end unnoticed.
+  [[nodiscard]] static bool shares_index(const Write& one, const Write& other) {
+    return one.index == other.index && one.stream == other.stream &&
+           std::chrono::abs(one.sent - other.sent) < server::shortest_restart;
+  }
+
+  // These are the writes of more than a second, at the rates that NoriKV 0.1.0 reaches.
+  static constexpr std::size_t most = 4096;
+  std::vector<Write> writes_;
+  std::size_t oldest_ = 0;
+};
+
+}  // namespace norikv::core
