@@ -4,6 +4,7 @@
 usage: many_keys.py NORIKV [unittest's arguments]
 """
 
+import contextlib
 import json
 import os
 import pty
@@ -109,6 +110,27 @@ class Import(WithServer):
         self.assertRegex(stderr, rb"interrupted; .* lacks what follows the entry in line 2 of stdin")
         self.assertNotIn(b"hal", Path(self.left).read_bytes())
         self.assertEqual(run(*self.url, "get", "b")[0], 1)
+
+    def test_duplicate_signal(self) -> None:
+        """a signal that arrives twice, as under npx, counts once, and a later one terminates; in real time"""
+        self.server.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.server.process.send_signal, signal.SIGCONT)
+        for pause, code in ((0.01, 4), (0.7, -signal.SIGINT)):
+            reader, writer = os.pipe()
+            with open(reader, "rb") as errors:
+                # The command can't end before its stderr is read, because the pipe is full.
+                os.set_blocking(writer, False)
+                with contextlib.suppress(BlockingIOError):
+                    while True:
+                        os.write(writer, bytes(4096))
+                process = self.start("import", "-", stderr=writer)
+                os.close(writer)
+                process.stdin.write(table(10_000))  # more than a pipe holds, so the command has begun to read
+                process.send_signal(signal.SIGINT)
+                time.sleep(pause)
+                process.send_signal(signal.SIGINT)
+                errors.read()
+            self.assertEqual(process.wait(LIMIT), code)
 
     def test_hangup(self) -> None:
         """SIGHUP gives a summary and the file of --failed, unless it was ignored at the start"""

@@ -4,10 +4,13 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
+#include <cstdint>
+#include <ctime>
 #include <initializer_list>
 
 #include "util/system.hpp"
@@ -21,6 +24,24 @@ volatile std::sig_atomic_t stop_requested = 0;
 
 bool stops_on_hangup = false;
 
+// Programs such as npx and timeout pass on a signal that the whole process group has got, so it arrives twice.
+constexpr std::int64_t duplicate_ms = 500;
+// When SIGINT and SIGTERM first came, or 0.
+std::atomic<std::int64_t> first_interrupt_ms{0};
+std::atomic<std::int64_t> first_terminate_ms{0};
+
+/// Whether the user insists. It uses `clock_gettime`, because a signal handler may call that.
+bool is_repeated(int signal) {
+  // A closed terminal sends SIGHUP twice, from the shell and from the kernel, so the second must not terminate.
+  if (signal == SIGHUP) return false;
+  timespec time{};
+  (void)::clock_gettime(CLOCK_MONOTONIC, &time);
+  const std::int64_t now = std::int64_t{time.tv_sec} * 1000 + time.tv_nsec / 1'000'000;
+  std::int64_t first = 0;
+  return !(signal == SIGINT ? first_interrupt_ms : first_terminate_ms).compare_exchange_strong(first, now) &&
+         now - first > duplicate_ms;
+}
+
 void poke() {
   const int saved = errno;
   const char byte = 0;
@@ -28,7 +49,11 @@ void poke() {
   errno = saved;
 }
 
-extern "C" void on_stop_signal(int /*signal*/) {
+extern "C" void on_stop_signal(int signal) {
+  if (is_repeated(signal)) {
+    (void)std::signal(signal, SIG_DFL);
+    (void)std::raise(signal);
+  }
   stop_requested = 1;
   poke();
 }
@@ -54,15 +79,13 @@ Stop::Stop(Hangup hangup) {
     for (const int end : wake_pipe) util::prepare_descriptor(end);
   }
   struct sigaction action {};
-  action.sa_handler = on_stop_signal;
-  action.sa_flags = static_cast<int>(SA_RESETHAND);  // no SA_RESTART: the signal must interrupt a blocked write
+  action.sa_handler = on_stop_signal;  // no SA_RESTART: the signal must interrupt a blocked write
   for (const int signal : stop_signals) (void)sigaction(signal, &action, nullptr);
-  // A closed terminal sends SIGHUP twice, from the shell and from the kernel, so the second must not terminate.
-  action.sa_flags = 0;
   if (stops_on_hangup) (void)sigaction(SIGHUP, &action, nullptr);
 }
 
 Stop::~Stop() {
+  if (requested()) return;  // the process is ending, and a duplicate of the signal must not change its exit code
   for (const int signal : stop_signals) (void)std::signal(signal, SIG_DFL);
   if (stops_on_hangup) (void)std::signal(SIGHUP, SIG_DFL);
   for (int& end : wake_pipe) {

@@ -8,7 +8,7 @@ namespace norikv::cli {
 ///
 /// One per process. The main thread must create it before other threads start, so that they inherit a mask that blocks
 /// both signals. After `listen` the main thread receives them, and they also interrupt a blocked write. A second signal
-/// of the same kind terminates the process.
+/// of the same kind terminates the process, unless it comes within half a second.
 class Stop {
  public:
   enum class Hangup : bool { terminates, stops };
