@@ -77,6 +77,18 @@ def anchors(path):
     return found
 
 
+def broken_links(pages, root):
+    """The links that lead to no file under `root`, or to no heading in it."""
+    broken = []
+    for document in pages:
+        text = "\n".join(line for _, line in prose(read(document)))
+        for target, anchor in re.findall(r"\]\(([^)#:]*)(?:#([^):]*))?\)", text):
+            file = Path(os.path.normpath(document.parent / target)) if target else document
+            if not file.is_relative_to(root) or not file.exists() or (anchor and anchor not in anchors(file)):
+                broken.append(f"{document.name}: {target}#{anchor}")
+    return broken
+
+
 def marked_program(text):
     """The program between the README's markers."""
     found = re.search(r"<!-- examples/quickstart\.cpp -->\n```cpp\n(.*?)```\n<!-- end -->", text, re.DOTALL)
@@ -296,14 +308,7 @@ class Form(unittest.TestCase):
 
     def test_links(self):
         """every link between documents leads to a file that is there, and to a heading in it"""
-        broken = []
-        for document in [*documents(), ROOT / "node" / "README.md"]:
-            text = "\n".join(line for _, line in prose(read(document)))
-            for target, anchor in re.findall(r"\]\(([^)#:]*)(?:#([^):]*))?\)", text):
-                file = document.parent / target if target else document
-                if not file.exists() or (anchor and anchor not in anchors(file)):
-                    broken.append(f"{document.name}: {target}#{anchor}")
-        self.assertEqual(broken, [])
+        self.assertEqual(broken_links([*documents(), ROOT / "node" / "README.md"], ROOT), [])
 
     def test_lines(self):
         """lines of prose have at most 100 columns"""
