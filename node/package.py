@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Builds the npm package `norikv` from the compiled TypeScript, the add-on and the documents.
 
-usage: package.py FOLDER ADD-ON... [LICENSES]: one add-on (*.node) for each platform; LICENSES is a file with the licences
-of the statically linked libraries.
+usage: package.py FOLDER ADD-ON... [FILE...]: one add-on (*.node) for each platform. The other files are copied into dist/:
+the static command (command/link.py), and the licences of the statically linked libraries.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ import subprocess
 import sys
 from dataclasses import dataclass
 from pathlib import Path
+
+import packed_documents
 
 SOURCE = Path(__file__).resolve().parent
 # By the field e_machine of ELF: the architecture's name in Node and in GNU's tools.
@@ -57,10 +59,11 @@ def store(addons: list[Addon], dist: Path) -> None:
     (dist / "addons.js").write_text(f"exports.addons = {{\n{entries}}};\n")
 
 
-def manifest(addons: list[Addon]) -> str:
+def manifest(addons: list[Addon], documents: list[str]) -> str:
     """The package.json of the package, with which npm refuses other platforms."""
     fields = json.loads((SOURCE / "package.json").read_text())
     del fields["scripts"]  # they compile the add-on
+    fields["files"] += documents
     for part, name in enumerate(["os", "cpu"]):
         fields[name] = sorted({addon.platform.split("-")[part] for addon in addons})
     if all(addon.glibc for addon in addons):
@@ -70,9 +73,9 @@ def manifest(addons: list[Addon]) -> str:
 
 
 def readme(addons: list[Addon]) -> str:
-    """In the package the linked documents have another path, and the platforms are known."""
+    """In the package the platforms are known."""
     platforms = [addon.platform + (f" (glibc {addon.glibc} or later)" if addon.glibc else "") for addon in addons]
-    text = (SOURCE / "README.md").read_text().replace("](../docs/", "](docs/")
+    text = packed_documents.packed_text(packed_documents.README)
     return text.replace("## Installation\n", f"## Installation\n\nThis package runs on {' and '.join(platforms)}.\n")
 
 
@@ -91,20 +94,20 @@ def assemble(folder: Path, *files: Path) -> None:
     addons = [describe(file, host) for file in files if file.suffix == ".node"]
     if not addons or len({addon.platform for addon in addons}) < len(addons):
         sys.exit(__doc__)
-    for made in ("dist", "src", "docs"):
+    for made in ("dist", "src", "command"):
         shutil.rmtree(folder / made, ignore_errors=True)
     shutil.copytree(SOURCE / "src", folder / "src")
-    shutil.copytree(SOURCE.parent / "docs", folder / "docs")
+    shutil.copytree(SOURCE / "command", folder / "command")
     for file in [*SOURCE.glob("*.json"), *SOURCE.parent.glob("LICENSE-*")]:
         shutil.copy(file, folder)
     install_tools(folder)
     subprocess.run(["node_modules/.bin/tsc"], cwd=folder, check=True, stdout=sys.stderr)  # it prints errors to stdout
     store(addons, folder / "dist")
-    (folder / "package.json").write_text(manifest(addons))
+    (folder / "package.json").write_text(manifest(addons, packed_documents.store(folder)))
     (folder / "README.md").write_text(readme(addons))
     for file in files:
         if file.suffix != ".node":
-            shutil.copy(file, folder / "dist" / "LICENSES")
+            shutil.copy(file, folder / "dist")
 
 
 def make(folder: Path, *files: Path) -> Path:

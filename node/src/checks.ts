@@ -116,7 +116,7 @@ const rulesOf = {
   serve: {
     nodes: whole(1),
     totalShards,
-    profile: oneOf('norikv', 'replicated'),
+    profile: oneOf('replicated', 'realistic', 'norikv'),
     command: ['a string', isString],
     arguments: ['an array of strings', (value) => Array.isArray(value) && value.every(isString)],
   } satisfies Rules<ServeOptions>,

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { checkOptions } from './checks';
@@ -14,9 +16,12 @@ export interface ServeOptions {
   nodes?: number | undefined;
   /** Default 16. */
   totalShards?: number | undefined;
-  /** As for `norikv serve`: `norikv` behaves as NoriKV 0.1.0, and `replicated`, the default, as a cluster should. */
-  profile?: 'norikv' | 'replicated' | undefined;
-  /** The program; default: the `norikv` in the PATH. */
+  /**
+   * `replicated`, the default, behaves as a cluster should. `realistic` behaves as NoriKV 0.1.0, which needs one node:
+   * writes take as long and get lost as often, and conditions are not atomic. `norikv` is that without the delay.
+   */
+  profile?: 'replicated' | 'realistic' | 'norikv' | undefined;
+  /** The program; default: that of this package, or else the `norikv` in the PATH. */
   command?: string | undefined;
   /** More arguments of `norikv serve`. */
   arguments?: string[] | undefined;
@@ -30,11 +35,26 @@ export interface Cluster {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
+function defaultCommand(): string {
+  // A bundle may lack the file, and even `__dirname`.
+  if (process.platform !== 'linux' || process.arch !== 'x64' || typeof __dirname !== 'string') return 'norikv';
+  const packed = join(__dirname, 'norikv-linux-x64');
+  return existsSync(packed) ? packed : 'norikv';
+}
+
+function missingCommand(command: string, cause?: unknown): Error {
+  if (command !== 'norikv') return new Error(`can't start ${command}: install norikv-cpp, or name its command`, { cause });
+  return new Error(`can't start norikv: this package has no command for ${process.platform}-${process.arch}, and the ` +
+    'PATH has none. The file that `./dev node` packs has one for linux-x64. Otherwise run `./dev cli --version` in a ' +
+    'clone of norikv-cpp, which compiles build/src/cli/norikv, and put that in the PATH or pass it as `command`.', { cause });
+}
+
 /** Starts `norikv serve` and resolves once its nodes answer. */
 export async function serve(options: ServeOptions = {}): Promise<Cluster> {
   checkOptions('serve', options);
-  const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = 'norikv' } = options;
-  const flags = ['serve', '--port', '0', '--nodes', `${count}`, '--shards', `${totalShards}`, '--profile', profile,
+  const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand() } = options;
+  const behaviour = profile === 'realistic' ? ['--profile', 'norikv', '--commit-delay'] : ['--profile', profile];
+  const flags = ['serve', '--port', '0', '--nodes', `${count}`, '--shards', `${totalShards}`, ...behaviour,
     '--until-stdin-closes'];
   const child = spawn(command, [...flags, ...(options.arguments ?? [])], { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
@@ -50,6 +70,8 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
       for await (const line of createInterface(child.stdout)) {
         if (nodes.push(line.replace('listening ', '')) === count) return;
       }
+      // Under npm the PATH has the package's script, which ends with 127 if it finds no program.
+      if ((await ended)[0] === 127 && command === 'norikv') throw missingCommand(command);
       throw new Error(`\`${command} serve\` ended before its nodes answered`);
     })();
     await Promise.race([started, failed]);
@@ -57,7 +79,7 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     process.off('exit', kill);
     kill();
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    throw missing ? new Error(`can't start ${command}: install norikv-cpp, or name its command`, { cause: error }) : error;
+    throw missing ? missingCommand(command, error) : error;
   }
   // An unclosed cluster must not keep this process alive.
   child.unref();

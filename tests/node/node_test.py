@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The package for Node: packs it, installs the file elsewhere, and runs node/test there, each test counted by itself.
 
-usage: node_test.py NORIKV FOLDER [ADD-ON... [LICENSES]]: without an add-on Node is not installed, and that is said.
+usage: node_test.py NORIKV FOLDER [ADD-ON... [FILE...]]: the files are those of package.py. Without an add-on Node is
+not installed, and that is said.
 """
 
 import json
@@ -16,8 +17,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / "support"), str(ROOT / "node")]
+sys.path[:0] = [str(ROOT / "tests" / "support"), str(ROOT / "tests" / "examples"), str(ROOT / "node")]
+import documents  # noqa: E402
 import package  # noqa: E402
+import packed_documents  # noqa: E402
 import report  # noqa: E402
 
 norikv, folder, *addon = (Path(argument).resolve() for argument in sys.argv[1:])
@@ -41,7 +44,9 @@ def install():
 
 def outcomes(file):
     """The tests of a file: name, whether it passed, the output if not, why it was skipped. A file that breaks off fails."""
-    programs = [str(norikv.parent), str(folder / "package" / "node_modules" / ".bin"), os.environ["PATH"]]
+    # As under `npm test`, the package's own command comes first.
+    own, tools = (str(folder / name / "node_modules" / ".bin") for name in ("app", "package"))
+    programs = [own, str(norikv.parent), tools, os.environ["PATH"]]
     environment = os.environ | {"PATH": os.pathsep.join(programs)}
     command = ["node", "--test-reporter=tap", file]
     done = subprocess.run(command, check=False, cwd=file.parent, capture_output=True, text=True, env=environment)
@@ -100,7 +105,7 @@ class Packaging(unittest.TestCase):
             file = self.folder / f"{machine}.node"
             file.write_bytes(b"\x7fELF".ljust(18) + machine.to_bytes(2, "little") + versions)
             addons.append(package.describe(file, "linux-x64"))
-        fields = json.loads(package.manifest(addons))
+        fields = json.loads(package.manifest(addons, []))
         self.assertEqual((fields["os"], fields["cpu"], fields["engines"]["glibc"]), (["linux"], ["arm64", "x64"], ">=2.36"))
         self.assertIn("linux-x64 (glibc 2.34 or later) and linux-arm64 (glibc 2.36 or later)", package.readme(addons))
 
@@ -110,6 +115,16 @@ class Packaging(unittest.TestCase):
         for field in ("name", "version", "license", "engines"):
             self.assertEqual(root[field], own[field])
         self.assertEqual(list(root["exports"]), list(own["exports"]))
+        self.assertEqual(root["bin"], {name: f"node/{path}" for name, path in own["bin"].items()})
+        self.assertEqual([path for path in packed_documents.linked_files()
+                          if not any(path.is_relative_to(entry) for entry in root["files"])], [])
+
+    def test_links(self):
+        """every link in the installed package leads to a file in it, and to a heading there"""
+        installed = folder / "app" / "node_modules" / "norikv"
+        pages = list(installed.rglob("*.md"))
+        self.assertIn(installed / "docs" / "server.md", pages)
+        self.assertEqual(documents.broken_links(pages, installed), [])
 
     def test_unbuilt(self):
         """an installation from git says what to run if it lacks tools, or was not built"""
