@@ -117,7 +117,7 @@ class Packaging(unittest.TestCase):
         self.assertEqual(list(root["exports"]), list(own["exports"]))
         self.assertEqual(root["bin"], {name: f"node/{path}" for name, path in own["bin"].items()})
         self.assertEqual([path for path in packed_documents.linked_files()
-                          if not any(path.is_relative_to(entry) for entry in root["files"])], [])
+                          if not any(path.is_relative_to(entry) or path.match(entry) for entry in root["files"])], [])
 
     def test_links(self):
         """every link in the installed package leads to a file in it, and to a heading there"""
