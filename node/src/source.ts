@@ -1,7 +1,7 @@
 import type { Interface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { ReadableStream } from 'node:stream/web';
-import { isAnyArrayBuffer, isArrayBufferView } from 'node:util/types';
+import { isUint8Array } from 'node:util/types';
 
 import { checkIterable, kindOf, typeError } from './checks';
 import type { Source } from './options';
@@ -41,13 +41,24 @@ function openWebStream(name: string, source: ReadableStream<unknown>): OpenSourc
     const result = await reader.read();
     if (result.done) reader.releaseLock();
     // Many web streams of bytes, such as those of `Readable.toWeb`, can be recognized only by their chunks.
-    if (isArrayBufferView(result.value) || isAnyArrayBuffer(result.value)) {
+    if (isUint8Array(result.value) && holdsLines(result.value)) {
       release().catch(() => {});
       throw bytesError(name);
     }
     return result as IteratorResult<unknown>;
   };
   return { waits: true, next, release };
+}
+
+/** Whether the bytes are text with a line break. Other bytes may be a binary key. */
+function holdsLines(bytes: Uint8Array): boolean {
+  if (!bytes.includes(0x0a) || bytes.some((byte) => byte < 0x20 && ![0x09, 0x0a, 0x0d].includes(byte))) return false;
+  try {
+    // A chunk can end inside a character.
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: true }).trim() !== '';
+  } catch {
+    return false;
+  }
 }
 
 function bytesError(name: string): TypeError {

@@ -21,9 +21,17 @@ test('a stream of bytes is no source, and a stream of objects is one', async (t)
     assert.equal((await client.removeMany(source)).succeeded, 2);
 });
 
-test('a binary chunk of a web stream stops the call, and the stream is ended', async (t) => {
+test('a web stream of whole binary keys is a source', async (t) => {
   const client = support.client(t, options);
-  for (const highWaterMark of [16, 65_536]) {
+  const keys = [[0x61], [0x0a], [0, 0, 0, 0x0a], [0x61, 0x0a, 0xff, 0x62]].map((bytes) => Uint8Array.from(bytes));
+  for (const key of keys) await client.put(key, 'value');
+  assert.equal((await client.removeMany(Readable.toWeb(Readable.from(keys)))).succeeded, keys.length);
+  for (const key of keys) assert.equal(await client.get(key), null);
+});
+
+test('a chunk of a web stream that holds lines stops the call, and the stream is ended', async (t) => {
+  const client = support.client(t, options);
+  for (const highWaterMark of [64, 65_536]) {
     const file = createReadStream(new URL(import.meta.url), { highWaterMark });
     const error = await failure(client.removeMany(Readable.toWeb(file)));
     assert.match(error.message, /stream of bytes.*readline.*Readable\.fromWeb/);

@@ -68,7 +68,7 @@ string is stored as its source text. Nothing is trimmed. Of equal keys the last 
 
 A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A row or
 object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outcome is repeated.
-The file of --failed completes the load only if the error ends with "has N entries left to import".
+The file of --failed completes the load only if the error ends with "left to import".
 Otherwise it lacks the rest of the input, or is still that of an earlier run: repeat the import.
 --json: {"stored":2,"seconds":0.2,"entries":2,"left":0}; "entries" not for a pipe, "left" with
 --failed; with --dry-run only "entries")";
