@@ -50,8 +50,8 @@ struct BulkOrder {
 ///
 /// A key has one write in the scheduler. Of further ones only the latest is kept, and the others get its outcome.
 /// An entry is queued again if the client's own queues did not let it through, or if an outage that is over has used up
-/// its time. When a shard has stalled, its entries are
-/// skipped for one more timeout; when the cluster has, the call stops.
+/// its time. When a shard has stalled, its entries are skipped for one more timeout; when the cluster has, the call
+/// stops.
 class Bulk final : private JobSource {
  public:
   /// How far the source is read ahead of the entries that have ended.

@@ -91,14 +91,14 @@ void Combiner::start_group(Key& key, TimePoint now) {
   session_.submit(std::move(request), callback_of(key, first), now);
 }
 
-void Combiner::Key::add_to(core::RepetitionBudget& budget, double turn, double next_turn) const {
+void Combiner::Key::add_to(core::RepetitionBudget& budget, double delay, double next_delay) const {
   const Request* leading = nullptr;  // the first member of a later group
   for (const Member& member : members) {
     if (!member.grouped && (leading == nullptr || !combines(*leading, member.request))) {
       leading = &member.request;
-      turn = next_turn++;
+      delay = next_delay++;
     }
-    budget.add(member.request.submitted, member.request.deadline, turn);
+    budget.add(member.request.submitted, member.request.deadline, delay);
   }
 }
 

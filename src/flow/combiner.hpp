@@ -76,7 +76,7 @@ class Combiner {
     std::optional<Round> round{};
   };
   struct Key final : core::CombinedWrites {
-    void add_to(core::RepetitionBudget& budget, double turn, double next_turn) const override;
+    void add_to(core::RepetitionBudget& budget, double delay, double next_delay) const override;
 
     std::string name;
     Members members;

@@ -19,7 +19,9 @@ namespace norikv::core {
 
 /// What an operation waits for. A slow earlier request of it may be in flight meanwhile.
 enum class Waits : std::uint8_t {
-  lane,      ///< Earlier writes of its shard or key, or the interval between two writes.
+  /// Only writes: earlier writes of its shard or key, the interval between two write requests, or the pause after a
+  /// loss or a conflict.
+  lane,
   decision,  ///< The result of the user's update function.
   token,
   leader,   ///< The result of a leader search.

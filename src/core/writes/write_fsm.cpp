@@ -80,15 +80,7 @@ WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
   const std::uint32_t lane = request_.place().lane;
-  // A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown.
-  const Duration left = request_.deadline - context.now;
-  // A bulk write is then started again with a new timeout, so it can afford a wider margin. Its first read does not
-  // count as waiting, because a slow link would take that time at each start.
-  const bool is_bulk = request_.clock_stopped.has_value();
-  const TimePoint waits_since = is_bulk ? std::max(read_at_, request_.submitted) : request_.submitted;
-  if (left < context.now - waits_since && !may_be_applied() &&
-      (is_bulk ? left < 2 * server::slowest_prompt_answer : context.pipeline.is_too_late(lane, left)))
-    return {request_.deadline};
+  if (should_not_be_sent(context)) return {request_.deadline};
 
   // The offset may have become uncertain while the write waited.
   if (history_.offset && !try_skip_first_read(context)) return enter(Stage::first_read);
@@ -115,6 +107,18 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   context.pipeline.sent(lane, context.now);
   if (const TimePoint ends = context.pipeline.next_send(lane); ends != TimePoint{}) reserved_until_ = ends;
   return enter(history_.unknown_outcome ? Stage::read_back : Stage::first_read);
+}
+
+/// A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown. It ends as
+/// "not applied" instead.
+bool WriteFsm::should_not_be_sent(const WriteContext& context) const {
+  if (may_be_applied()) return false;
+  const Duration left = request_.deadline - context.now;
+  if (!request_.clock_stopped)
+    return left < context.now - request_.submitted && context.pipeline.is_too_late(request_.place().lane, left);
+  // An entry of a bulk call is then started again with a new timeout, so it can afford a wider margin. Its first read
+  // does not count as waiting, because a slow link would take that time at each start.
+  return left < context.now - std::max(read_at_, request_.submitted) && left < 2 * server::slowest_prompt_answer;
 }
 
 void WriteFsm::on_sent(const WriteContext& context) {
@@ -230,7 +234,8 @@ WriteStep WriteFsm::on_lost(const WriteContext& context, const std::optional<Ent
   if (replaced_) return repeat_replaced(context, found);
   // With a wrong offset the write's own entry looks older than the write, so an error must not say "not applied".
   const bool puts = request_.method == wire::Method::put;
-  if (history_.offset && puts && found && found->value == wire::stored_by(*request_.payload).value) repeated_ = true;
+  if (history_.offset && puts && found && found->value == wire::stored_by(*request_.payload).value)
+    maybe_applied_before_ = true;
   renew_idempotency_key(context);
   WriteStep again = start(context);
 
@@ -274,7 +279,7 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
 
 /// A repeatable write starts over after an unknown outcome, as if its user had submitted it again.
 step::Send WriteFsm::repeat(const WriteContext& context) {
-  repeated_ = true;
+  maybe_applied_before_ = true;
   if (history_.acknowledged) renew_idempotency_key(context);
   history_ = {};
   const std::optional<TimePoint> backed_off = std::get<step::Send>(start(context)).not_before;

@@ -123,10 +123,11 @@ class WriteFsm {
   [[nodiscard]] Success give_up(const WriteContext& context) const;
 
   step::Send enter(Stage stage);
+  [[nodiscard]] bool should_not_be_sent(const WriteContext& context) const;
   [[nodiscard]] bool try_skip_first_read(const WriteContext& context);
   [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
   [[nodiscard]] bool may_be_applied() const {
-    return history_.unknown_outcome || history_.acknowledged || lost_by_ || repeated_ || repetitions_ > 0;
+    return history_.unknown_outcome || history_.acknowledged || lost_by_ || maybe_applied_before_ || repetitions_ > 0;
   }
   [[nodiscard]] WritePace::Loss cost_of_loss() const {
     return request_.may_apply_twice ? WritePace::Loss::cheap : WritePace::Loss::costly;
@@ -138,7 +139,7 @@ class WriteFsm {
   Request& request_;
   Stage stage_ = Stage::request;
   bool has_place_ = false;
-  bool repeated_ = false;               // it has started over after an unknown outcome
+  bool maybe_applied_before_ = false;   // it has started over, although an attempt may have taken effect
   bool unreadable_ = false;             // the server forbids reading the key, so an acknowledgement must be trusted
   std::uint32_t losses_ = 0;            // of its shard in a row, up to this write's last one
   std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it

@@ -160,10 +160,11 @@ Duration WritePipeline::sequential_write(std::uint32_t lane) const {
   return std::max({write_duration(lane), server::commit_interval, options_.spacing});
 }
 
+/// The repetition delays three queues: that of its key, that of its shard's place, and that of the lane.
 void WritePipeline::add_to(RepetitionBudget& budget, const Write& repeated) const {
-  const auto add = [&](const Write& write, double turn, double next_turn) {
-    if (write.combined != nullptr) return write.combined->add_to(budget, turn, next_turn);
-    budget.add(write.submitted, write.deadline, turn);
+  const auto add = [&](const Write& write, double delay, double next_delay) {
+    if (write.combined != nullptr) return write.combined->add_to(budget, delay, next_delay);
+    budget.add(write.submitted, write.deadline, delay);
   };
   const Lane& lane = lanes_.at(repeated.place.lane);
   const std::list<Write>& of_key = places_.at(key_place(repeated.place)).waiting;
@@ -174,16 +175,16 @@ void WritePipeline::add_to(RepetitionBudget& budget, const Write& repeated) cons
                                  return in_shard_order(each.place);
                                }));
   const std::size_t in_shard = holds_up_shard ? of_shard->second.waiting.size() : 0;
-  const auto next_turn = static_cast<double>(std::max(of_key.size(), in_shard) + 1);
-  add(repeated, 0, next_turn);
-  double turn = 0;
+  const auto next_delay = static_cast<double>(std::max(of_key.size(), in_shard) + 1);
+  add(repeated, 0, next_delay);
+  double delay = 0;
   for (const Write& write : of_key) {
-    ++turn;
-    if (!in_shard_order(write.place) || write.id == of_shard->second.holder) add(write, turn, next_turn);
+    ++delay;
+    if (!in_shard_order(write.place) || write.id == of_shard->second.holder) add(write, delay, next_delay);
   }
   if (holds_up_shard) {
-    turn = in_shard_order(repeated.place) ? 0 : 1;
-    for (const Write& write : of_shard->second.waiting) add(write, ++turn, next_turn);
+    delay = in_shard_order(repeated.place) ? 0 : 1;
+    for (const Write& write : of_shard->second.waiting) add(write, ++delay, next_delay);
     budget.add_queue(lane.queued - lane.queued_by_key, options_.queued_per_shard);
   }
 
@@ -192,10 +193,10 @@ void WritePipeline::add_to(RepetitionBudget& budget, const Write& repeated) cons
   const Place& first = lane.ready.front().place;
   const double interval = std::chrono::duration<double>{distance(first.lane)} / budget.one_write();
   const double step = unlimited() ? interval : std::max(interval, 1.0 / most_in_flight(first));
-  turn = 1;
+  delay = 1;
   for (const Write& write : lane.ready) {
-    add(write, turn, turn + 1);
-    turn += step;
+    add(write, delay, delay + 1);
+    delay += step;
   }
   if (unlimited()) return;
   const bool by_key = first.by_key || options_.in_flight_per_shard == 1;
@@ -261,10 +262,11 @@ bool WritePipeline::holds_places(const Write& write) const {
   return holds(key_place(write.place)) && holds(widest_place(write.place));
 }
 
+/// A write in shard order is refused if `queued_per_shard` such writes wait. A pipelined write is refused only if too
+/// many wait for the lane itself, so that one busy key does not shut out the other keys of its shard.
 bool WritePipeline::is_full(const Lane& lane, const Place& place, bool key_is_free) const {
   const std::size_t ordinary = lane.queued - lane.queued_by_key;
   if (in_shard_order(place)) return ordinary >= options_.queued_per_shard;
-  // Pipelined writes that wait for their key do not count against the lane's queue limit.
   if (unlimited() || !key_is_free) return false;
   if (place.by_key) return lane.ready.size() >= most_ready_by_key();
   return std::min(lane.ready.size(), ordinary) >= options_.queued_per_shard;
