@@ -76,7 +76,7 @@ inline constexpr std::uint32_t rounds_of_an_election = 16;
 /// Two nodes that claim a shard for this long are not in an election: three views, and three times the longest above.
 inline constexpr Duration lasting_rivalry = std::chrono::seconds{3};
 
-/// How long a busy client usually needs to prove the number of shards: three views, one a second, and a margin.
+/// How long a busy client usually needs to be certain of the number of shards: three views, one a second, and a margin.
 inline constexpr Duration longest_doubt = std::chrono::seconds{4};
 
 // --- gossip ---

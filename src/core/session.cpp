@@ -73,6 +73,7 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   postpone_deadline(op.request(), now);
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
+  if (op.write.awaits_proof()) return execute(op, op.write.look_for_proof(write_context(now)), now);
   if (op.stage_effect() == Effect::write) {
     if (std::optional<Success> result = op.write.try_give_way(write_context(now)))
       return finish(op.id(), std::move(*result), now);

@@ -167,8 +167,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
     if (const std::optional<StoredWrites::Write> position = log_position(request, history); position && is_new) {
       const IndexOffset offset{offset_between(write.version, found->version), position->stream};
-      // Another offset than the usual one means that the entry is another client's, with equal bytes.
-      if (offsets_.known(request.shard, now).value_or(offset) == offset) stored_.add(*position);
+      stored_.add(*position, offset.value);
       offsets_.learn(request.shard, offset, write.at);
     }
   }

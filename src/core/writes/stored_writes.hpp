@@ -26,31 +26,51 @@ class StoredWrites {
     TimePoint sent{};
   };
 
-  void add(const Write& stored) {
-    if (writes_.size() < most) return writes_.push_back(stored);
-    writes_[oldest_] = stored;
+  /// `offset`: see `IndexOffset`.
+  void add(const Write& write, std::int64_t offset) {
+    if (writes_.size() < most) return writes_.push_back({write, offset});
+    writes_[oldest_] = {write, offset};
     oldest_ = (oldest_ + 1) % most;
   }
 
   enum class Collision : std::uint8_t {
     none,
-    likely,  ///< Under the smallest possible number of shards, but the two keys may be in different shards.
+    likely,  ///< The two keys may be in different shards, or the stored write may be another client's.
     certain,
   };
   /// Whether a stored write has taken the index of `write`.
   [[nodiscard]] Collision collision_of(const Write& write, ShardRange possible) const {
     const std::uint32_t shard = jump_hash(write.key, possible.least);
     Collision found = Collision::none;
-    for (const Write& stored : writes_) {
-      if (!shares_index(write, stored) || jump_hash(stored.key, possible.least) != shard) continue;
-      if (jump_hash(write.key, possible.most) == shard && jump_hash(stored.key, possible.most) == shard)
-        return Collision::certain;
+    for (const Stored& stored : writes_) {
+      if (!shares_index(write, stored.write) || jump_hash(stored.write.key, possible.least) != shard) continue;
+      const bool stay =
+          jump_hash(write.key, possible.most) == shard && jump_hash(stored.write.key, possible.most) == shard;
+      if (stay && has_usual_offset(stored, possible.least)) return Collision::certain;
       found = Collision::likely;
     }
     return found;
   }
 
  private:
+  struct Stored {
+    Write write;
+    std::int64_t offset = 0;
+  };
+
+  /// Another offset than that of most writes of the shard means that the entry is another client's, with equal bytes.
+  /// A server that was never restarted has the offset 0.
+  [[nodiscard]] bool has_usual_offset(const Stored& stored, std::uint32_t shards) const {
+    if (stored.offset == 0) return true;
+    const std::uint32_t shard = jump_hash(stored.write.key, shards);
+    int lead = 0;
+    for (const Stored& other : writes_) {
+      if (other.write.stream == stored.write.stream && jump_hash(other.write.key, shards) == shard)
+        lead += other.offset == stored.offset ? 1 : -1;
+    }
+    return lead >= convincing_lead;
+  }
+
   /// They must be close in time, because a restarted node counts from 1 again and a stream can end unnoticed.
   [[nodiscard]] static bool shares_index(const Write& one, const Write& other) {
     return one.index == other.index && one.stream == other.stream &&
@@ -59,7 +79,8 @@ class StoredWrites {
 
   // These are the writes of more than a second, at the rates that NoriKV 0.1.0 reaches.
   static constexpr std::size_t most = 4096;
-  std::vector<Write> writes_;
+  static constexpr int convincing_lead = 4;
+  std::vector<Stored> writes_;
   std::size_t oldest_ = 0;
 };
 

@@ -194,26 +194,6 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
     case Fate::unknown:
       break;
   }
-  return on_unknown_fate(context, found);
-}
-
-/// The read-back proves nothing, but the index of the write may. A write that can do without that proof does not wait.
-WriteStep WriteFsm::on_unknown_fate(const WriteContext& context, const std::optional<Entry>& found) {
-  using Collision = StoredWrites::Collision;
-  const ShardNumber& number = context.cluster.shard_number();
-  const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_, number.possible());
-  const bool has_wrong_shards = !number.in_doubt() && context.cluster.has_wrong_shard_count();
-  if (!collision || has_wrong_shards || request_.may_apply_twice || replaced_) return on_unconfirmed(context, found);
-  if (collision == Collision::certain) return on_lost(context, found);
-
-  // The proof may still come: with the read-back of another write, which in doubt can be in any lane, or with the
-  // number of shards.
-  Duration longest_wait{0};
-  if (context.pipeline.taken(request_.shard) > 1 || number.in_doubt()) longest_wait = 2 * server::slowest_prompt_answer;
-  if (collision == Collision::likely) longest_wait = server::longest_doubt;
-  const TimePoint reads_again = context.now + server::read_back_window;
-  const TimePoint last_start = std::min(request_.deadline, context.closes) - 2 * server::slowest_prompt_answer;
-  if (reads_again < std::min(history_.acknowledged->at + longest_wait, last_start)) return step::Send{reads_again};
   return on_unconfirmed(context, found);
 }
 
@@ -274,7 +254,31 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
     losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
   }
   if (request_.may_apply_twice) return repeat(context);
-  return failure;
+  unproven_ = std::make_unique<step::Fail>(std::move(failure));
+  return look_for_proof(context);
+}
+
+/// The read-back has proven nothing, but the index of the write may prove a loss: now, after the read-back of another
+/// write, or once the number of shards is certain. With several nodes, a follower may have the write all the same.
+WriteStep WriteFsm::look_for_proof(const WriteContext& context) {
+  using Collision = StoredWrites::Collision;
+  const ShardNumber& number = context.cluster.shard_number();
+  const ShardFit fit = number.in_doubt() ? ShardFit::plausible : context.env.shard_fit;  // `possible` covers a doubt
+  const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_, number.possible());
+  if (!collision || fit == ShardFit::wrong || context.cluster.node_count() > 1) return *unproven_;
+  if (collision == Collision::certain && fit == ShardFit::plausible) {
+    unproven_.reset();
+    return on_lost(context, std::nullopt);
+  }
+
+  Duration longest_wait{0};
+  // In doubt, the other writes of the server's shard can be in any lane.
+  if (context.pipeline.taken(request_.shard) > 1 || number.in_doubt()) longest_wait = 2 * server::slowest_prompt_answer;
+  if (collision != Collision::none) longest_wait = server::longest_doubt;
+  const TimePoint looks_again = context.now + server::read_back_window;
+  const TimePoint last_start = std::min(request_.deadline, context.closes) - 2 * server::slowest_prompt_answer;
+  if (looks_again < std::min(history_.acknowledged->at + longest_wait, last_start)) return step::Send{looks_again};
+  return *unproven_;
 }
 
 /// A repeatable write starts over after an unknown outcome, as if its user had submitted it again.

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -82,6 +83,8 @@ class WriteFsm {
   [[nodiscard]] std::optional<step::Fail> on_leader_change(const WriteContext& context);
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
                                        const std::optional<Entry>& found, std::optional<WatchId> stream = {});
+  /// Continues a write that `awaits_proof`, instead of a request.
+  [[nodiscard]] WriteStep look_for_proof(const WriteContext& context);
   /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.
   [[nodiscard]] Decision on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
                                     Decision retry);
@@ -91,6 +94,8 @@ class WriteFsm {
   [[nodiscard]] std::optional<Success> try_give_up(const WriteContext& context);
 
   [[nodiscard]] bool has_place() const { return has_place_; }
+  /// Whether its read-back was inconclusive, and it waits for another proof of a loss.
+  [[nodiscard]] bool awaits_proof() const { return unproven_ != nullptr; }
   [[nodiscard]] Stage stage() const { return stage_; }
   /// Whether the stage is a read that serves only to confirm the write.
   [[nodiscard]] bool confirms() const {
@@ -107,7 +112,6 @@ class WriteFsm {
  private:
   void discard_acknowledgement(const WriteContext& context);
   [[nodiscard]] WriteStep on_lost(const WriteContext& context, const std::optional<Entry>& found);
-  [[nodiscard]] WriteStep on_unknown_fate(const WriteContext& context, const std::optional<Entry>& found);
   [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
   step::Send repeat(const WriteContext& context);
   void renew_idempotency_key(const WriteContext& context);
@@ -149,6 +153,7 @@ class WriteFsm {
   wire::Payload get_;                   // of the key
   std::string idempotency_key_;
   WriteHistory history_;
+  std::unique_ptr<step::Fail> unproven_;     // how it ends if no proof of its loss comes
   TimePoint read_at_{};                      // when the key was last seen as in `history_.before`
   TimePoint applies_until_{};                // see `may_still_apply`
   std::optional<TimePoint> delayed_since_;   // while it waits for a send interval

@@ -74,7 +74,6 @@ TEST_CASE("A put whose index a stored write has taken is sent again after a late
   SECTION("if the other write is confirmed later") {
     script.answer(script.first_read_back, missing());
     script.answer(script.second_read_back, found("value", 7));
-    script.answer(script.next(a_get), missing());
   }
   script.store_first();
   CHECK(script.first.succeeded());
@@ -88,12 +87,36 @@ TEST_CASE("A put whose index no stored write has taken stays unconfirmed after a
   // A shared index proves nothing if the other write is not found either.
   script.answer(script.first_read_back, missing());
   script.answer(script.second_read_back, shares_index ? missing() : found("value", 8));
-  for (int i = 0; i < 400; ++i) {
-    script.wait(1ms);
-    while (!script.quiet()) script.answer(script.expect(a_get), missing());
-  }
+  script.wait(400ms);
+  CHECK(script.quiet());
   CHECK(script.first.error().cause == ErrorCause::write_unconfirmed);
   CHECK(script.first.error().maybe_applied);
+}
+
+TEST_CASE("A time to live that ends while a put waits for a proof does not make it succeed") {
+  Overlapping script{8, {.ttl = 300ms}};
+  script.answer(script.first_read_back, missing());
+  CHECK(script.first.pending());
+  script.wait(400ms);
+  CHECK(script.first.error().maybe_applied);
+}
+
+TEST_CASE("An index proves nothing once a view has shown that the number of shards is wrong") {
+  Overlapping script{7};
+  script.claims(0, {0, 1});
+  script.answer(script.second_read_back, found("value", 7));
+  script.answer(script.first_read_back, missing());
+  CHECK(script.first.error().maybe_applied);
+}
+
+TEST_CASE("After a restart, only a stored write with the usual offset proves a collision") {
+  StoredWrites stored;
+  stored.add(write_of(1, 7), 100);
+  stored.add(write_of(1, 8), 101);
+  CHECK(stored.collision_of(write_of(2, 7), {1, 1}) == Collision::likely);
+  for (std::uint64_t index = 9; index < 13; ++index) stored.add(write_of(1, index), 100);
+  CHECK(stored.collision_of(write_of(2, 7), {1, 1}) == Collision::certain);
+  CHECK(stored.collision_of(write_of(2, 8), {1, 1}) == Collision::likely);
 }
 
 TEST_CASE("The index of a put under the user's idempotency key proves nothing") {
@@ -107,7 +130,7 @@ TEST_CASE("Writes collide only in one shard of one process, at one time") {
   const std::uint64_t key = next_key(0, 2, true), neighbour = next_key(key, 2, true);
   const core::ShardRange four{4, 4};
   StoredWrites stored;
-  stored.add(write_of(key));
+  stored.add(write_of(key), 0);
   StoredWrites::Write write = write_of(neighbour);
   CHECK(stored.collision_of(write, four) == Collision::certain);
   SECTION("another index") { write.index = 8; }
@@ -121,8 +144,8 @@ TEST_CASE("While the number of shards is in doubt, only keys with a certain shar
   const std::uint64_t stays = next_key(0, 2, false), moves = next_key(0, 2, true);
   const core::ShardRange doubt{4, 1024};
   StoredWrites stored;
-  stored.add(write_of(stays));
-  stored.add(write_of(moves, 8));
+  stored.add(write_of(stays), 0);
+  stored.add(write_of(moves, 8), 0);
   CHECK(stored.collision_of(write_of(next_key(stays, 2, false)), doubt) == Collision::certain);
   CHECK(stored.collision_of(write_of(moves), doubt) == Collision::likely);
   CHECK(stored.collision_of(write_of(stays, 8), doubt) == Collision::likely);
@@ -130,7 +153,7 @@ TEST_CASE("While the number of shards is in doubt, only keys with a certain shar
 
 TEST_CASE("Only the latest stored writes are remembered") {
   StoredWrites stored;
-  for (std::uint64_t index = 1; index <= 10'000; ++index) stored.add(write_of(1, index));
+  for (std::uint64_t index = 1; index <= 10'000; ++index) stored.add(write_of(1, index), 0);
   CHECK(stored.collision_of(write_of(2, 1), {1, 1}) == Collision::none);
   CHECK(stored.collision_of(write_of(2, 7000), {1, 1}) == Collision::certain);
   CHECK(stored.collision_of(write_of(2, 10'000), {1, 1}) == Collision::certain);

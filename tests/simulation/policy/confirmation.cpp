@@ -64,9 +64,11 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
   });
   const Duration round_trip = std::min<Duration>(write.round_trip, conclusive_for);
   // Only the server whose versions have no term is known to commit by ticks.
-  const bool conclusive =
-      agenda_.now() - write.arrived <= std::min<Duration>(conclusive_for, usual_write_.value_or(150ms)) &&
-      write.arrived - write.started - round_trip <= prompt && !unsure && write.version->term == 0;
+  const bool read_at_once =
+      agenda_.now() - write.arrived <= std::min<Duration>(conclusive_for, usual_write_.value_or(150ms)) && !unsure &&
+      write.version->term == 0;
+  const bool conclusive = read_at_once && write.arrived - write.started - round_trip <= prompt;
+  const bool not_removed = read_at_once && agenda_.now() - write.started - round_trip <= prompt + conclusive_for;
   const bool expired = operation.ttl && agenda_.now() >= write.started + *operation.ttl;
   // The server may have deduplicated it against another write with the user's idempotency key.
   const Confirmation not_applied = operation.users_key || expired ? Confirmation::unknown : Confirmation::lost;
@@ -80,7 +82,7 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
   if (there && (!unchanged || submitted_before)) return Confirmation::kept;
   if (gone && expired) return Confirmation::kept;
   if (write.leader_changed) return Confirmation::unknown;  // the read may be stale
-  if (unchanged && (!gone || conclusive)) return not_applied;
+  if (unchanged && (!gone || not_removed)) return not_applied;
   const bool commits_at_once = usual_write_.value_or(150ms) < 40ms || agenda_.now() - write.started < 40ms;
   const bool may_follow = commits_at_once && (gone || read.version->index > write.version->index);
   if (is_conditional(operation)) return conclusive && !may_follow ? Confirmation::conflict : Confirmation::unknown;
@@ -95,6 +97,20 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
   if (conclusive && !may_follow && !expired && !operation.users_key) return Confirmation::replaced;
   const bool has_old_bytes = look != nullptr && read.value == look->value;
   return conclusive || (!has_old_bytes && !interrupted) ? Confirmation::kept : Confirmation::unknown;
+}
+
+/// The client treats a write with an unknown outcome as lost. It may if another of its writes is stored under the same
+/// index. `check_losses_were_real` compares that with what the server did.
+void Policy::accept_proof_of_loss(OperationRecord& operation) const {
+  const auto write = std::ranges::find(operation.attempts, Confirmation::unknown, &AttemptRecord::confirmation);
+  if (write == operation.attempts.end() || !write->succeeded() || operation.repeatable || operation.users_key) return;
+  const auto has_its_index = [&](const AttemptRecord& other) {
+    return other.confirmation == Confirmation::kept && other.version == write->version && other.stream == write->stream;
+  };
+  for (const OperationRecord& other : operations_) {
+    if (other.shard == operation.shard && std::ranges::any_of(other.attempts, has_its_index))
+      write->confirmation = Confirmation::lost;
+  }
 }
 
 void Policy::note_leaders(const ClusterView& before, const ClusterView& after) {

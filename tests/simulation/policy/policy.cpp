@@ -41,6 +41,7 @@ void Policy::submitted(const OperationRecord& operation) {
 
 void Policy::told(const OperationRecord& operation) {
   std::erase(pending_, operation.number);
+  if (operation.error && !operation.error->maybe_applied) accept_proof_of_loss(operations_[operation.number]);
   check_end(operation);
 }
 
@@ -102,6 +103,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   const bool is_write = writes(call.method);
   entry.operation = &operation;
   entry.attempt = operation.attempts.size();
+  accept_proof_of_loss(operation);
   const Stage stage = stage_of(operation, call.method);
   if (!operation.attempts.empty() && (operation.attempts.back().stage != stage || reads_anew(operation)))
     operation.step = operation.attempts.size();

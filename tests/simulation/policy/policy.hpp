@@ -183,6 +183,7 @@ class Policy {
   void check_read(const OperationRecord& operation, Stage stage) const;
   void check_sent(const OperationRecord& operation) const;
   void check_confirmed(const OperationRecord& operation) const;
+  void accept_proof_of_loss(OperationRecord& operation) const;
   [[nodiscard]] bool judged_by_read(const OperationRecord& operation) const;
   void note_leaders(const ClusterView& before, const ClusterView& after);
   [[nodiscard]] std::ptrdiff_t unseen_writes(std::uint32_t shard) const;
