@@ -201,7 +201,7 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
   const std::optional<std::uint64_t> number = traced_in(call.metadata);
   const bool writes = call.method != wire::Method::get;
   auto record = std::make_shared<ServerRecord>();
-  if (number) in_flight_[call.id] = {*number, writes, record};
+  if (number) in_flight_[call.id] = {*number, writes, record, trusts_wrong_number(scenario_) && !is_warned_of_shards_};
   const bool carries_value = number && (writes || asked_.at(*number).kind == OperationKind::get);
   if (carries_value && given_up_.erase(*number) > 0) ++sent_again_[*asked_[*number].bulk];
   if (!writes) return record;
@@ -223,12 +223,12 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
 void FlowGuarantees::on_reply(const core::Reply& reply) {
   const auto call = in_flight_.extract(reply.id);
   if (!call) return;
-  const auto& [number, writes, record] = call.mapped();
+  const auto& [number, writes, record, with_wrong_number] = call.mapped();
   const Asked& asked = asked_.at(number);
   if (!writes && reply.status == core::grpc_status::permission_denied) unreadable_.emplace(asked.key, number);
   // A client that trusts a wrong number of shards can't know which reads open a shard. No value has crossed the link if
   // it gives one of them up during the opening.
-  if (!writes && record->is_opening && trusts_wrong_number(scenario_)) return;
+  if (!writes && record->is_opening && with_wrong_number) return;
   const bool carries_value = writes || asked.kind == OperationKind::get;
   if (asked.bulk && carries_value &&
       (reply.status == core::grpc_status::deadline_exceeded || reply.status == core::grpc_status::cancelled))

@@ -104,6 +104,7 @@ class FlowGuarantees {
     std::uint64_t number = 0;  // of its operation
     bool writes = false;
     std::shared_ptr<ServerRecord> record;
+    bool with_wrong_number = false;  // it was sent before the client had corrected a number that it trusted
   };
 
   void fail(std::string check, std::uint64_t number, const std::string& detail);
