@@ -87,6 +87,8 @@ bool is_tracestate(std::string_view text) noexcept {
 std::shared_ptr<const TraceContext> well_formed(TraceContext context) {
   if (!is_traceparent(context.traceparent)) return nullptr;
   if (!is_tracestate(context.tracestate)) context.tracestate.clear();
+  // A field value must not start or end with a space (RFC 9113, section 8.2.1).
+  context.tracestate = std::string{trimmed(context.tracestate)};
   return std::make_shared<const TraceContext>(std::move(context));
 }
 

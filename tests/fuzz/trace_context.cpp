@@ -37,7 +37,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto context = norikv::util::well_formed({std::string{parent}, std::string{state}});
   if (context == nullptr) return 0;
   require(context->traceparent == parent && parent.size() >= 55 && parent.size() <= 256 && is_printable(parent));
-  require(context->tracestate == (is_tracestate(state) ? state : std::string_view{}));
+  std::string_view sent = is_tracestate(state) ? state : std::string_view{};
+  while (sent.starts_with(' ')) sent.remove_prefix(1);
+  while (sent.ends_with(' ')) sent.remove_suffix(1);
+  require(context->tracestate == sent);
   // A traceparent of a later version is valid as version 0 after truncation.
   require(norikv::util::is_traceparent("00" + std::string{parent.substr(2, 53)}));
   return 0;

@@ -83,6 +83,7 @@ TEST_CASE("A trace context is sent only with a parent, even if its state is inva
   CHECK(well_formed({"nonsense", "rojo=1"}) == nullptr);
   CHECK(well_formed({good, "rojo=1"})->tracestate == "rojo=1");
   CHECK(well_formed({good, "no list"})->traceparent == good);
+  CHECK(well_formed({good, "  rojo=1 , congo=2 "})->tracestate == "rojo=1 , congo=2");
   CHECK(well_formed({good, "no list"})->tracestate.empty());
 }
 
