@@ -17,7 +17,7 @@ enum class Source : std::uint8_t {
   unsent,  ///< The transport, before anything left this process.
   goaway,  ///< A GOAWAY that names the request as not taken.
   proxy,   ///< An answer without `grpc-status`; `Row::status` is its HTTP status.
-  reset,   ///< A reset of the stream whose error code has no status of its own. A proxy can send it without the node.
+  reset,   ///< A reset of the stream with a status that would mean more from the node. A proxy can send it.
   limit,   ///< A message above a size limit.
   /// A status of the node, or of the transport after sending. Includes REFUSED_STREAM, which HAProxy also sends for
   /// requests that it has forwarded.
@@ -60,6 +60,8 @@ constexpr Row outcomes[] = {
   {Source::proxy, 403, "",                       Applied::maybe, Failure::permanent,   ErrorCode::permission_denied},
   {Source::proxy, any_status, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
 
+  // gRPC's status for INADEQUATE_SECURITY. Unlike the node's own, it says nothing about the request.
+  {Source::reset, permission_denied, "",         Applied::maybe, Failure::permanent,   ErrorCode::permission_denied},
   {Source::reset, any_status, "",                Applied::maybe, Failure::ambiguous,   ErrorCode::unavailable},
   {Source::limit, any_status, "",                Applied::maybe, Failure::permanent,   ErrorCode::out_of_range},
 
@@ -109,7 +111,8 @@ Source source_of(const Reply& reply) {
   if (reply.sent == Sent::not_sent) return Source::unsent;
   if (reply.sent == Sent::refused_unprocessed) return Source::goaway;
   if (reply.http_status != 0) return Source::proxy;
-  if (reply.incident == Incident::stream_reset && reply.status == internal) return Source::reset;
+  if (reply.incident == Incident::stream_reset && (reply.status == internal || reply.status == permission_denied))
+    return Source::reset;
   return reply.incident == Incident::too_large ? Source::limit : Source::grpc;
 }
 

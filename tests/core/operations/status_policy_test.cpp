@@ -204,6 +204,12 @@ TEST_CASE("A reset is no answer of the node, unless its error code has a status 
   CHECK(classify(reset, Effect::write).code == ErrorCode::throttled);
 }
 
+TEST_CASE("No error code of a reset proves that a write was not applied") {
+  Reply reset = reply(GENERATE(1, 7, 8, 13, 14), "");  // every status that an error code becomes
+  reset.incident = Incident::stream_reset;
+  CHECK(classify(reset, Effect::write).applied_unknown);
+}
+
 TEST_CASE("A reply above the size limit is out of range, and the write may have been applied") {
   Reply large = reply(8, "");
   large.incident = Incident::too_large;
