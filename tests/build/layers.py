@@ -25,7 +25,7 @@ LAYERS = {
     "src/transport/tcp": (["src/util"], ["linux/tcp.h"]),
     "src/transport/grpc": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"], ["grpc/", "grpcpp/"]),
     "src/transport/h2": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"],
-                         ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
+                         ["nghttp2/", "openssl/", "uv.h", "zlib.h", "dlfcn.h"]),
     "src/client": (["src/util", "src/wire", "src/core", "src/flow", "src/watch",
                     "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
     "src/connect": (["src/util", "src/core", "src/client"], ["uv.h"]),

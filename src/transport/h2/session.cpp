@@ -1,5 +1,6 @@
 #include "transport/h2/session.hpp"
 
+#include <dlfcn.h>
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
@@ -29,8 +30,26 @@ constexpr std::uint32_t largest_headers = 256 * 1024;
 constexpr std::size_t bytes_beside_header = 32;
 constexpr std::size_t longest_goaway_reason = 100;
 
+// The loaded nghttp2 need not be that of the headers: all versions have the same SONAME, and Node exports its own.
+int loaded_version() noexcept { return nghttp2_version(0)->version_num; }
+
 // From 1.65 on nghttp2 sends a client's bodies one after the other, so that small requests would wait for a large one.
-constexpr bool bodies_must_yield = NGHTTP2_VERSION_NUM >= 0x014100;
+bool bodies_must_yield() noexcept { return loaded_version() >= 0x014100; }
+
+// From 1.67 on responses to abandoned requests count as glitches, and a peer that was frozen sends them all at once.
+// The version is checked first, because with an older one the function could belong to another copy of nghttp2.
+void allow_glitches(nghttp2_option* option) {
+  using Setter = void (*)(nghttp2_option*, std::uint64_t, std::uint64_t);
+  const bool limits_glitches = loaded_version() >= 0x014300;
+#ifdef NORIKV_NGHTTP2_GLITCH_LIMIT  // the headers have it, possibly as a backport
+  const Setter set =
+      limits_glitches || loaded_version() == NGHTTP2_VERSION_NUM ? nghttp2_option_set_glitch_rate_limit : nullptr;
+#else
+  const auto set =
+      reinterpret_cast<Setter>(limits_glitches ? dlsym(RTLD_DEFAULT, "nghttp2_option_set_glitch_rate_limit") : nullptr);
+#endif
+  if (set != nullptr) set(option, 1'000'000, 100'000);
+}
 
 constexpr std::string_view user_agent = "norikv-cpp/" NORIKV_VERSION_STRING;
 
@@ -178,7 +197,7 @@ struct Session::Callbacks {
                               std::uint32_t* flags, nghttp2_data_source*, void* self) {
     const Exchange* const exchange = exchange_of(session, stream);
     if (exchange == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;  // it was reset
-    if (bodies_must_yield && std::exchange(of(self).last_sender_, 0) == stream) {
+    if (bodies_must_yield() && std::exchange(of(self).last_sender_, 0) == stream) {
       of(self).yielded_.push_back(stream);
       return NGHTTP2_ERR_DEFERRED;
     }
@@ -223,10 +242,7 @@ Session::Session(SessionListener& listener) : listener_(listener) {
   if (nghttp2_option_new(&option) != 0) throw std::bad_alloc();
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_option_set_no_auto_window_update(option, 1);
-#ifdef NORIKV_NGHTTP2_GLITCH_LIMIT
-  // Responses to abandoned requests count as glitches, and a peer that was frozen sends them all at once.
-  nghttp2_option_set_glitch_rate_limit(option, 1'000'000, 100'000);
-#endif
+  allow_glitches(option);
   nghttp2_mem memory = functions_of(memory_);  // copied by nghttp2
   const int made = nghttp2_session_client_new3(&session_, Callbacks::table(), this, option, &memory);
   nghttp2_option_del(option);
