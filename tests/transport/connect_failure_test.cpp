@@ -130,5 +130,19 @@ TEST_CASE("Only gRPC's texts about connections say that there was none") {
   CHECK_FALSE(found_no_connection("the node failed to connect to all addresses"));
 }
 
+TEST_CASE("A GOAWAY counts only at the start of the text, in the forms of all versions") {
+  const auto incident = [](const char* text) { return incident_in(core::grpc_status::unavailable, text); };
+  CHECK(incident("GOAWAY received") == core::Incident::goaway);
+  CHECK(incident("Stream removed (GOAWAY received; Error code: 0; Debug Text: )") == core::Incident::goaway);
+  CHECK(incident("Stream removed (Socket closed (GOAWAY received; Error code: 0))") == core::Incident::none);
+}
+
+TEST_CASE("A version of gRPC that hides the status of a page is not said to have seen 200") {
+  CHECK(holds(explain_proxy_answer(200, "Stream removed", 59), "gRPC 1.59 does not report"));
+  CHECK(explain_proxy_answer(200, "Stream removed", 59).size() <= 200);  // what an error quotes
+  CHECK(holds(explain_proxy_answer(200, "Stream removed", 51), "HTTP status 200"));
+  CHECK(holds(explain_proxy_answer(200, "No status received", 59), "HTTP status 200"));
+}
+
 }  // namespace
 }  // namespace norikv::transport::connect_failure_test

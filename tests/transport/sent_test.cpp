@@ -1,3 +1,5 @@
+#include <grpcpp/version_info.h>
+
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -26,6 +28,9 @@ constexpr int rst_stream = 3;
 constexpr int goaway = 7;
 const std::string goaway_of_all{"\0\0\0\0\0\0\0\0", 8};  // last stream 0, NO_ERROR
 const std::string refused_stream{"\0\0\0\x07", 4};
+
+// What gRPC reports about a write that a GOAWAY excludes.
+constexpr Sent excluded_write = GRPC_CPP_VERSION_MINOR >= 81 ? Sent::refused_unprocessed : Sent::unknown;
 
 bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
@@ -110,14 +115,14 @@ TEST_CASE("sent: a connection that is closed amid a large request is unknown") {
       unavailable, Sent::unknown, Sent::unknown, {.body = std::string(1024 * 1024, 'x')});
 }
 
-TEST_CASE("sent: GOAWAY after the request says that nothing was processed, which gRPC does not pass on") {
+TEST_CASE("sent: GOAWAY after the request says that nothing was processed, which gRPC passes on from 1.81") {
   check_peer(
       [](RawConnection& connection) {
         take_request(connection);
         connection.write_frame(goaway, 0, 0, goaway_of_all);
         connection.read_to_end();
       },
-      unavailable, Sent::unknown, Sent::refused_unprocessed);
+      unavailable, excluded_write, Sent::refused_unprocessed);
 }
 
 TEST_CASE("sent: GOAWAY and the end of the connection after the request say the same") {
@@ -126,7 +131,7 @@ TEST_CASE("sent: GOAWAY and the end of the connection after the request say the 
         take_request(connection);
         connection.write_frame(goaway, 0, 0, goaway_of_all);
       },
-      unavailable, Sent::unknown, Sent::refused_unprocessed);
+      unavailable, excluded_write, Sent::refused_unprocessed);
 }
 
 /// Fails the first request with `fail`, and answers all later ones on any connection.
@@ -162,7 +167,7 @@ TEST_CASE("sent: REFUSED_STREAM is unknown, and the call is not repeated") {
 }
 
 TEST_CASE("sent: a call that a GOAWAY names as taken is unknown, and is not repeated") {
-  // gRPC reports the stray CONTINUATION frame exactly like a call that was not taken.
+  // Up to 1.80 gRPC reports the stray CONTINUATION frame exactly like a call that was not taken.
   static constexpr int none = -1, continuation = 9;
   const int frame = GENERATE(as<int>{}, none, rst_stream, continuation);
   check_not_repeated([frame](RawConnection& connection) {
@@ -224,10 +229,10 @@ TEST_CASE("sent: UNAVAILABLE that the server itself answers is unknown") {
 }
 
 TEST_CASE("sent: a text that a server copied from gRPC's own does not count") {
+  const std::string text = GENERATE("failed to connect to all addresses", "Stream removed (GOAWAY received)");
   check_server(
-      [](TestClient&, ScriptedServer& server, core::CallId) {
-        server.call(0).answer(
-            {.status = unavailable, .message = "failed to connect to all addresses", .body = std::nullopt});
+      [&](TestClient&, ScriptedServer& server, core::CallId) {
+        server.call(0).answer({.status = unavailable, .message = text, .body = std::nullopt});
       },
       unavailable, Sent::unknown);
 }

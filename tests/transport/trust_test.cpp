@@ -62,6 +62,23 @@ TEST_CASE("trust: both transports accept the same names") {
   check_trust(server, {.ca = {server.certificate}, .server_name = "node1.norikv.test"}, trusted);
 }
 
+TEST_CASE("trust: both transports treat underscores and IPv6 addresses alike") {
+  const Identity server =
+      self_signed("-addext 'subjectAltName=DNS:*.norikv.test,DNS:*.my_net.test,DNS:*.example,DNS:n*.part.test,IP:::1'");
+  const auto [name, trusted] = GENERATE(table<std::string, bool>({{"node_1.norikv.test", true},
+                                                                  {"node1.my_net.test", true},
+                                                                  {"node_1.more.norikv.test", false},
+                                                                  {"node_1.other.test", false},
+                                                                  {"node_1.part.test", false},
+                                                                  {"node_1.example", false},
+                                                                  {"my_net.test", false},
+                                                                  {"::1", true},
+                                                                  {"0:0::1", true},
+                                                                  {"::2", false}}));
+  CAPTURE(name);
+  check_trust(server, {.ca = {server.certificate}, .server_name = name}, trusted);
+}
+
 TEST_CASE("trust: both transports follow the environment, unless ca is set") {
   const auto [name, path] = GENERATE(table<const char*, std::string>(
       {{"SSL_CERT_FILE", "ca.pem"}, {"SSL_CERT_DIR", ""}, {"GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", "ca.pem"}}));

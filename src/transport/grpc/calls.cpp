@@ -5,6 +5,7 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/support/slice.h>
+#include <grpcpp/version_info.h>
 
 #include <algorithm>
 #include <array>
@@ -15,6 +16,7 @@
 
 #include "transport/grpc/channels.hpp"
 #include "transport/grpc/connect_failure.hpp"
+#include "transport/grpc/texts.hpp"
 #include "transport/grpc/tsan.hpp"
 #include "wire/timeout.hpp"
 
@@ -114,13 +116,31 @@ UnaryCall::UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoo
 }
 
 void UnaryCall::start() {
+  if (path_ != wire::path(wire::Method::get)) socket_ = link_->socket_of_next_call();
   into_grpc(this);
   grpc::GenericStub(link_->channel())
       .UnaryCall(&context_, path_, {}, &request_, &response_, [this](grpc::Status status) noexcept {
         out_of_grpc(this);
         status_ = std::move(status);
-        (void)loop_.post([this] { owner_.on_done(*this); });
+        (void)loop_.post([this] { finish(); });
       });
+}
+
+// A server can pass on gRPC's text of a GOAWAY. A real one also makes the channel leave the connection, but another of
+// gRPC's threads does that, possibly after the call has ended. Without this second sign a write remains `unknown`.
+void UnaryCall::finish() {
+  constexpr int most_checks = 100;  // 2 ms apart
+  const bool said =
+      status_.error_code() == grpc::StatusCode::UNAVAILABLE && says(status_.error_message(), Says::goaway_excludes);
+  if (!said || path_ == wire::path(wire::Method::get)) return owner_.on_done(*this);
+  excluded_ = link_->has_left(socket_);
+  if (excluded_ || ++checks_ == most_checks) return owner_.on_done(*this);
+  next_check_ = std::make_unique<grpc::Alarm>();
+  into_grpc(this);
+  next_check_->Set(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(2, GPR_TIMESPAN)), [this](bool) {
+    out_of_grpc(this);
+    (void)loop_.post([this] { finish(); });
+  });
 }
 
 void UnaryCall::time_out() {
@@ -158,7 +178,7 @@ core::Reply UnaryCall::take_reply() {
     reply.http_status = http_status_in(reply.status, reply.message);
     if (reply.http_status != 0) {
       reply.status = core::status_of_proxy_answer(reply.http_status);
-      reply.message = proxy_answer(reply.http_status);
+      reply.message = explain_proxy_answer(reply.http_status, reply.message, GRPC_CPP_VERSION_MINOR);
     }
     if (reply.sent == core::Sent::not_sent) reply.incident = explain_no_connection(reply.message, *link_);
     collect(context_.GetServerInitialMetadata(), reply.metadata);
@@ -173,8 +193,8 @@ core::Reply UnaryCall::take_reply() {
 // gRPC changes its texts, more calls become `unknown`, but a sent call never becomes `not_sent`.
 // tests/transport/sent_test.cpp records the combinations.
 core::Sent UnaryCall::sent() const {
-  // Nearly always the GOAWAY has named the call as not taken. But gRPC has the same status for a call that was taken,
-  // if the connection then breaks with a protocol error. That is certain enough only for reads.
+  if (excluded_) return core::Sent::refused_unprocessed;
+  // Up to gRPC 1.80 a call that was taken can have the same text. That is certain enough only for reads.
   if (incident_on_connection(status_) == core::Incident::goaway && path_ == wire::path(wire::Method::get))
     return core::Sent::refused_unprocessed;
   const bool no_connection = status_.error_code() == grpc::StatusCode::UNAVAILABLE &&
@@ -194,12 +214,7 @@ ViewStream::ViewStream(core::WatchId id, const core::Metadata& metadata, std::sh
 }
 
 void ViewStream::start() {
-  const std::uint64_t opened = link_->sockets().opened();
-  if (link_->connected()) {
-    socket_ = opened;
-  } else if (!link_->named()) {  // a name may need a socket for each of its addresses
-    socket_ = opened + 1;
-  }
+  socket_ = link_->socket_of_next_call();
   grpc::GenericStub(link_->channel())
       .PrepareBidiStreamingCall(&context_, wire::path(wire::Method::watch_cluster), {}, this);
   into_grpc(this);
@@ -227,7 +242,7 @@ std::optional<wire::LeaderView> ViewStream::take_view() {
   return std::nullopt;
 }
 
-bool ViewStream::is_draining() const { return !link_->connected() || link_->sockets().opened() > socket_; }
+bool ViewStream::is_draining() const { return link_->has_left(socket_); }
 
 void ViewStream::read_next() {
   message_.Clear();
@@ -239,7 +254,8 @@ core::StreamEnd ViewStream::take_end() {
   if (!failure_.ok()) return {id_, failure_.error_code(), failure_.error_message()};
   std::string text = status_.error_message();
   if (const int http_status = http_status_in(status_.error_code(), text); http_status != 0)
-    return {id_, core::status_of_proxy_answer(http_status), proxy_answer(http_status)};
+    return {id_, core::status_of_proxy_answer(http_status),
+            explain_proxy_answer(http_status, text, GRPC_CPP_VERSION_MINOR)};
   const bool no_connection = status_.error_code() == grpc::StatusCode::UNAVAILABLE && found_no_connection(text);
   const core::Incident incident = no_connection ? explain_no_connection(text, *link_) : incident_on_connection(status_);
   return {id_, status_.error_code(), cut(text), incident};

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <grpcpp/alarm.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/client_callback.h>
@@ -69,6 +70,7 @@ class UnaryCall {
   [[nodiscard]] bool answered() const { return status_.error_code() != grpc::StatusCode::CANCELLED; }
 
  private:
+  void finish();
   [[nodiscard]] core::Sent sent() const;
 
   static constexpr std::size_t largest_abandoned = 64 * 1024;
@@ -82,7 +84,11 @@ class UnaryCall {
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
   grpc::Status status_;
-  const char* timed_out_ = nullptr;  // the error message; null unless the call has timed out
+  const char* timed_out_ = nullptr;    // the error message; null unless the call has timed out
+  std::uint64_t socket_ = UINT64_MAX;  // of a write: see `Link::socket_of_next_call`
+  bool excluded_ = false;              // a write that a GOAWAY has named as not taken
+  int checks_ = 0;
+  std::unique_ptr<grpc::Alarm> next_check_;
 };
 
 /// One topology stream. Owned by the transport from before its start until `on_done`.
@@ -105,8 +111,7 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   /// After `on_message`: the view. Nullopt if the stream was cancelled or the message is invalid, which ends the
   /// stream.
   [[nodiscard]] std::optional<wire::LeaderView> take_view();
-  /// After `take_view`: whether the channel has left the stream's connection. gRPC reports no GOAWAY, but after one the
-  /// channel is not connected, or has opened another socket.
+  /// After `take_view`: whether the channel has left the stream's connection.
   [[nodiscard]] bool is_draining() const;
   /// After `on_message`: starts the next read.
   void read_next();
@@ -125,7 +130,7 @@ class ViewStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   loop::EventLoop& loop_;
   CallOwner& owner_;
   bool cancelled_ = false;
-  std::uint64_t socket_ = UINT64_MAX;  // upper bound for the number of its socket among those of the link
+  std::uint64_t socket_ = UINT64_MAX;  // see `Link::socket_of_next_call`
   grpc::Status failure_;               // from `fail`
   grpc::ClientContext context_;
   grpc::ByteBuffer request_;

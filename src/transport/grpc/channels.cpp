@@ -9,6 +9,7 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <climits>
 #include <utility>
@@ -55,6 +56,24 @@ std::string percent_encoded(std::string_view text) {
 bool is_ipv4(std::string_view host) {
   in_addr parsed{};
   return inet_pton(AF_INET, std::string(host).c_str(), &parsed) == 1;
+}
+
+// gRPC compares an IPv6 address with those of a certificate as text, and sends the name as the authority, which needs
+// brackets. Other names are returned unchanged.
+std::string canonical_host(const std::string& host) {
+  in6_addr parsed{};
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (inet_pton(AF_INET6, host.c_str(), &parsed) != 1) return host;
+  return std::string("[") + inet_ntop(AF_INET6, &parsed, text.data(), text.size()) + "]";
+}
+
+// The name for the certificate and the authority, if it is not the one in the address. Otherwise empty.
+std::string name_override(std::string_view address, const Security& security) {
+  if (!security.server_name().empty()) return canonical_host(security.server_name());
+  const auto node = util::parse_address(address);
+  if (!security.tls() || !node || node->kind != util::Address::Kind::ipv6) return {};
+  const std::string host = canonical_host(node->host);
+  return address.starts_with(host) ? "" : host + ":" + std::to_string(node->port);
 }
 
 int milliseconds(Duration duration) noexcept {
@@ -116,10 +135,11 @@ grpc::ChannelArguments channel_arguments(std::string_view address, const Connect
     // Without these two, gRPC stops after two pings on a stream that only receives.
     arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  } else if (!ChannelSockets::available()) {
+    ChannelSockets::limit_unacknowledged(arguments);
   }
-  // Overrides the name that the certificate is verified against, and the authority of requests.
-  if (!security.server_name().empty()) {
-    arguments.SetSslTargetNameOverride(security.server_name());
+  if (const std::string name = name_override(address, security); !name.empty()) {
+    arguments.SetSslTargetNameOverride(name);
   } else if (address.starts_with(unix_scheme)) {
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, "localhost");  // newer versions would take the path
   }
@@ -132,6 +152,10 @@ std::shared_ptr<grpc::ChannelCredentials> credentials_of(const core::TlsMaterial
   options.pem_cert_chain = material.certificate;
   options.pem_private_key = material.key;
   return grpc::SslCredentials(options);
+}
+
+grpc_connectivity_state state_of(const std::shared_ptr<grpc::Channel>& channel) {
+  return channel ? channel->GetState(false) : GRPC_CHANNEL_IDLE;
 }
 
 }  // namespace
@@ -148,19 +172,22 @@ std::string grpc_target(std::string_view address) {
   return (is_ipv4(host) ? "ipv4:///" : "dns:///") + percent_encoded(address);
 }
 
-Security::Security() : credentials_(grpc::InsecureChannelCredentials()) {}
-
-Security::Security(const core::TlsMaterial& material)
-    : credentials_(credentials_of(material)), certificate_ends_(material.certificate_ends) {
+Security::Security(const core::TlsMaterial& material) : material_(material) {
   facts_.tls = true;
   facts_.own_ca = !material.ca.empty();
   facts_.server_name = material.server_name;
   if (!material.certificate.empty()) facts_.certificate = SecurityFacts::Certificate::valid;
 }
 
+const std::shared_ptr<grpc::ChannelCredentials>& Security::credentials() const {
+  std::call_once(created_,
+                 [this] { credentials_ = tls() ? credentials_of(material_) : grpc::InsecureChannelCredentials(); });
+  return credentials_;
+}
+
 SecurityFacts Security::facts() const {
   SecurityFacts facts = facts_;
-  if (certificate_ends_ && *certificate_ends_ < std::chrono::system_clock::now())
+  if (material_.certificate_ends && *material_.certificate_ends < std::chrono::system_clock::now())
     facts.certificate = SecurityFacts::Certificate::ended;
   return facts;
 }
@@ -174,22 +201,31 @@ Link::Link(std::string_view address, const ConnectionOptions& options, std::shar
       longest_attempt_(std::max(options.connect_timeout, options.reconnect.cap + options.reconnect.cap / 5)) {
   has_proxy_ = options.use_http_proxy && proxy_for(address).value_or(std::nullopt).has_value();
   if (security_->tls()) sockets_->use_tls();
-  grpc::ChannelArguments arguments = channel_arguments(address, options, *security_, lookup_time);
-  ChannelSockets::watch(sockets_, arguments);
-  channel_ = grpc::CreateCustomChannel(grpc_target(address), security_->credentials(), arguments);
+  arguments_ = std::make_unique<grpc::ChannelArguments>(channel_arguments(address, options, *security_, lookup_time));
+  ChannelSockets::watch(sockets_, *arguments_);
+  if (!security_->tls()) channel_ = create_channel();
 }
 
 Link::~Link() { retire(std::move(channel_), longest_attempt_); }
 
+std::shared_ptr<grpc::Channel> Link::create_channel() const {
+  return grpc::CreateCustomChannel(grpc_target(address_), security_->credentials(), *arguments_);
+}
+
 bool Link::try_connect_elsewhere(loop::EventLoop& loop) {
-  if (!security_->tls() || channel_->GetState(false) != GRPC_CHANNEL_IDLE) return false;
+  if (!security_->tls() || state_of(channel_) != GRPC_CHANNEL_IDLE) return false;
   connect_ = std::make_unique<grpc::Alarm>();
   into_grpc(this);
   // The postponed calls keep this link and the loop alive.
   connect_->Set(gpr_inf_past(GPR_CLOCK_MONOTONIC), [this, &loop](bool) {
     out_of_grpc(this);
-    if (const OpensslUse openssl; openssl) channel_->GetState(true);
-    (void)loop.post([this] {
+    std::shared_ptr<grpc::Channel> channel = channel_;
+    if (const OpensslUse openssl; openssl) {
+      if (!channel) channel = create_channel();
+      channel->GetState(true);
+    }
+    (void)loop.post([this, channel = std::move(channel)]() mutable {
+      channel_ = std::move(channel);
       if (const OpensslUse openssl; !openssl) {
         // A channel without credentials fails every call.
         retire(std::exchange(channel_, grpc::CreateChannel("", nullptr)), longest_attempt_);
@@ -200,7 +236,13 @@ bool Link::try_connect_elsewhere(loop::EventLoop& loop) {
   return true;
 }
 
-bool Link::connected() const { return channel_->GetState(false) == GRPC_CHANNEL_READY; }
+bool Link::connected() const { return state_of(channel_) == GRPC_CHANNEL_READY; }
+
+std::uint64_t Link::socket_of_next_call() const {
+  const std::uint64_t opened = sockets_->opened();
+  if (connected()) return opened;
+  return named() ? UINT64_MAX : opened + 1;  // a name may need a socket for each of its addresses
+}
 
 std::optional<tcp::Traffic> Link::traffic(TimePoint now) const {
   if (const std::optional<tcp::Traffic> exact = sockets_->traffic()) return exact;
@@ -209,7 +251,7 @@ std::optional<tcp::Traffic> Link::traffic(TimePoint now) const {
 }
 
 bool Link::connecting() const {
-  const grpc_connectivity_state state = channel_->GetState(false);
+  const grpc_connectivity_state state = state_of(channel_);
   return state != GRPC_CHANNEL_READY && state != GRPC_CHANNEL_IDLE;
 }
 

@@ -2,7 +2,9 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +22,7 @@
 namespace grpc {
 class Alarm;
 class Channel;
+class ChannelArguments;
 class ChannelCredentials;
 }  // namespace grpc
 
@@ -36,10 +39,11 @@ namespace norikv::transport {
 class Security {
  public:
   /// Plain text.
-  Security();
+  Security() = default;
   explicit Security(const core::TlsMaterial& material);
 
-  [[nodiscard]] const std::shared_ptr<grpc::ChannelCredentials>& credentials() const noexcept { return credentials_; }
+  /// Creates them on first use, which with TLS can parse all certificates. [any thread]
+  [[nodiscard]] const std::shared_ptr<grpc::ChannelCredentials>& credentials() const;
   [[nodiscard]] bool tls() const noexcept { return facts_.tls; }
   /// Empty = the dialled host.
   [[nodiscard]] const std::string& server_name() const noexcept { return facts_.server_name; }
@@ -47,9 +51,10 @@ class Security {
   [[nodiscard]] SecurityFacts facts() const;
 
  private:
-  std::shared_ptr<grpc::ChannelCredentials> credentials_;
+  core::TlsMaterial material_;
   SecurityFacts facts_;
-  std::optional<std::chrono::system_clock::time_point> certificate_ends_;
+  mutable std::once_flag created_;
+  mutable std::shared_ptr<grpc::ChannelCredentials> credentials_;
 };
 
 /// A channel, which has one connection, and the state of that connection. Its calls share ownership, so they can finish
@@ -65,6 +70,7 @@ class Link {
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
 
+  /// With TLS it is null until the first call starts.
   [[nodiscard]] const std::shared_ptr<grpc::Channel>& channel() const noexcept { return channel_; }
   [[nodiscard]] const std::shared_ptr<const Security>& security() const noexcept { return security_; }
   [[nodiscard]] const std::string& address() const noexcept { return address_; }
@@ -72,6 +78,11 @@ class Link {
   [[nodiscard]] bool has_proxy() const noexcept { return has_proxy_; }
   [[nodiscard]] ChannelSockets& sockets() const noexcept { return *sockets_; }
   [[nodiscard]] bool connected() const;
+  /// An upper bound for the number of the socket that a call which starts now will use, among those of this link.
+  [[nodiscard]] std::uint64_t socket_of_next_call() const;
+  /// Whether new calls no longer use the connection on that socket. gRPC reports no GOAWAY, but after one the channel
+  /// is not connected, or has opened another socket.
+  [[nodiscard]] bool has_left(std::uint64_t socket) const { return !connected() || sockets_->opened() > socket; }
   /// The statistics of its TCP connection, if it has one.
   [[nodiscard]] std::optional<tcp::Traffic> traffic(TimePoint now) const;
   /// Whether it wants a connection and has none: it is looking up the name, dialling, or pausing after a failure.
@@ -82,8 +93,9 @@ class Link {
   /// Whether its address is a name that has to be looked up.
   [[nodiscard]] bool named() const { return grpc_target(address_).starts_with("dns:"); }
 
-  /// Starts a call that shares ownership of this link. A channel parses its certificates on the thread that ends its
-  /// idle state, in 50 ms for a bundle. So with TLS one of gRPC's threads does that first, and the calls wait in order.
+  /// Starts a call that shares ownership of this link. Parsing a bundle of certificates takes 50 ms. gRPC 1.51 does it
+  /// when a channel leaves its idle state, 1.83 when the credentials are created. So with TLS one of gRPC's threads
+  /// does both first, and the calls wait in order.
   template <class Call>
   void start(Call& call, loop::EventLoop& loop) {
     if (postponed_.empty() && !try_connect_elsewhere(loop)) return call.start();
@@ -101,6 +113,7 @@ class Link {
 
  private:
   [[nodiscard]] bool try_connect_elsewhere(loop::EventLoop& loop);
+  [[nodiscard]] std::shared_ptr<grpc::Channel> create_channel() const;
 
   const std::string address_;
   const std::shared_ptr<const Security> security_;
@@ -109,6 +122,7 @@ class Link {
   std::optional<TimePoint> stalled_since_;
   std::uint64_t stalled_sockets_ = 0;  // how many had been opened then
   bool has_proxy_ = false;
+  std::unique_ptr<grpc::ChannelArguments> arguments_;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<grpc::Alarm> connect_;
   std::vector<loop::Task> postponed_;

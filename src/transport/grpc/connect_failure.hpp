@@ -6,7 +6,7 @@
 #include "core/transport.hpp"
 #include "transport/tls/causes.hpp"
 
-// gRPC reports most causes of a failure only in its texts. This is the one place that reads them.
+// What follows from gRPC's status texts (texts.hpp) for the core and for error messages.
 namespace norikv::transport {
 
 /// Whether gRPC's text says that a call found no connection. Not enough to know that nothing was sent: a server may
@@ -20,6 +20,9 @@ namespace norikv::transport {
 
 /// The HTTP status of an answer without `grpc-status`, from the status and text that gRPC makes of it; otherwise 0.
 [[nodiscard]] int http_status_in(int status, std::string_view text) noexcept;
+
+/// The message for such an answer, from the result of `http_status_in` and the text of gRPC 1.`minor_version`.
+[[nodiscard]] std::string explain_proxy_answer(int http_status, std::string_view text, int minor_version);
 
 /// Returns gRPC's text for a connection failure, preceded by an explanation if TLS is the likely cause. Where gRPC has
 /// one text for several causes, lists those that are possible with the configuration.

@@ -78,6 +78,7 @@ class Retirement {
 }  // namespace
 
 void retire(std::shared_ptr<grpc::Channel> channel, Duration longest_attempt) {
+  if (!channel) return;
   const auto now = std::chrono::steady_clock::now();
   const OpensslUse openssl;  // a channel owns objects of OpenSSL
   // The timer that ends an attempt fires slightly late.

@@ -1,6 +1,7 @@
 #include "transport/grpc/sockets.hpp"
 
 #include <fcntl.h>
+#include <grpc/grpc.h>
 #include <grpc/support/sync.h>
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/version_info.h>
@@ -8,14 +9,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <climits>
 
 #include "transport/grpc/tls_exit.hpp"
 #include "transport/grpc/tsan.hpp"
 #include "util/system.hpp"
 
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
-// from gRPC 1.36 on. Any release may change them, so raise the limit only after tests/transport has passed with it.
-#define NORIKV_KNOWS_MUTATOR (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR <= 83)
+// from gRPC 1.36 on. Any release may change them. Before the limit is raised, here and in meson.build, compare them
+// with that release's src/core/lib/iomgr/socket_mutator.h, and check that it still calls the mutator.
+#define NORIKV_KNOWS_MUTATOR (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR <= 86)
 
 #if NORIKV_KNOWS_MUTATOR
 struct grpc_socket_mutator_vtable {
@@ -73,6 +76,13 @@ void ChannelSockets::watch(const std::shared_ptr<ChannelSockets>& sockets, grpc:
 #else
 void ChannelSockets::watch(const std::shared_ptr<ChannelSockets>&, grpc::ChannelArguments&) {}
 #endif
+
+// gRPC sets TCP_USER_TIMEOUT to the keepalive timeout if keepalive is on. INT_MAX would turn it off; with one less, the
+// first PING is due after 24 days.
+void ChannelSockets::limit_unacknowledged(grpc::ChannelArguments& arguments) {
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, INT_MAX - 1);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, static_cast<int>(longest_unacknowledged.count()));
+}
 
 void ChannelSockets::limit(Duration time) {
   const std::lock_guard lock(mutex_);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -24,6 +25,12 @@ class ChannelSockets {
   /// Makes the channel with these arguments add each new socket to `sockets`. It holds a weak reference: once `sockets`
   /// is destroyed, the channel can open no more sockets.
   static void watch(const std::shared_ptr<ChannelSockets>& sockets, grpc::ChannelArguments& arguments);
+
+  /// Shorter than the 3.5 s after which a silent connection with unknown sockets is replaced.
+  static constexpr std::chrono::milliseconds longest_unacknowledged{3000};
+  /// For a channel whose sockets can't be reset: makes Linux end a connection, and discard its send buffer, when data
+  /// has not been acknowledged for `longest_unacknowledged`. Uses only public arguments.
+  static void limit_unacknowledged(grpc::ChannelArguments& arguments);
 
   /// The statistics of the open connection, or nullopt if there is none.
   [[nodiscard]] std::optional<tcp::Traffic> traffic() const;

@@ -47,6 +47,15 @@ int verify(X509_STORE_CTX* store, void*) {
   return X509_verify_cert(store) == 1 ? 1 : 0;
 }
 
+// OpenSSL applies no wildcard to a name with an underscore, but gRPC does. The wildcard that covers the name is
+// therefore a second acceptable name. As in both libraries, it needs two more labels.
+void accept_wildcard(X509_VERIFY_PARAM* checks, const std::string& host) {
+  const std::size_t dot = host.find('.');
+  if (host.find('_') == std::string::npos || dot == host.rfind('.')) return;
+  const std::string wildcard = std::string("*").append(host, dot);
+  X509_VERIFY_PARAM_add1_host(checks, wildcard.data(), wildcard.size());
+}
+
 bool set_up(SSL_CTX* context, const core::TlsMaterial& material) {
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
@@ -144,6 +153,7 @@ TlsStream::TlsStream(const Security& security, const util::Address& address) : s
   X509_VERIFY_PARAM* const checks = SSL_get0_param(ssl_);
   if (X509_VERIFY_PARAM_set1_ip_asc(checks, host.c_str()) == 1) return;  // no SNI for an IP address
   X509_VERIFY_PARAM_set1_host(checks, host.data(), host.size());
+  accept_wildcard(checks, host);
   SSL_set_tlsext_host_name(ssl_, host.c_str());
 }
 
