@@ -76,11 +76,14 @@ class OneShard {
     session_.advance_to(now_ += time);
     settle();
   }
-  void correct_number() {
+  void show_proof() {
     for (int i = 0; i < 2; ++i) {
       wait(130ms);
       show_view();
     }
+  }
+  void correct_number() {
+    show_proof();
     REQUIRE(session_.cluster()->total_shards == 1);
   }
 
@@ -172,6 +175,24 @@ TEST_CASE("A write that the server may still apply holds its key across a change
   CHECK(client.in_flight().empty());
   client.wait(500ms);
   CHECK(client.in_flight() == "second");
+}
+
+TEST_CASE("A request that is in flight when a doubt begins counts as the opening of its possible shards") {
+  OneShard client;
+  // An answer for this key proves only that the server has at most 5 shards.
+  std::string vague = "vague";
+  while (shard_of(vague, 16) != 5 || shard_of(vague, 5) != 0) vague += '+';
+  client.put(vague, "first");
+  client.acknowledge("first");
+  client.put(OneShard::key_of(5), "opens");
+  client.show_proof();
+  REQUIRE(client.session().cluster()->total_shards_in_doubt);
+  client.put(OneShard::key_of(6), "waits");
+  client.wait(20ms);
+  CHECK(client.in_flight() == "opens");
+  client.acknowledge("opens");
+  client.wait(20ms);
+  CHECK(client.in_flight() == "waits");
 }
 
 TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is not listed") {

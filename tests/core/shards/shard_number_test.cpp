@@ -160,6 +160,15 @@ TEST_CASE("A restart raises no doubt, but the new process can prove another numb
   }
 }
 
+TEST_CASE("A trusted 1,024 begins without doubt, and is corrected after a restart") {
+  World world{1024, 1024, ShardCount::trusted};
+  CHECK_FALSE(world.number.in_doubt());
+  world.restart(4);
+  world.use(10);
+  world.show(20);
+  CHECK(world.number.total() == 4);
+}
+
 TEST_CASE("An answer of an earlier process proves nothing") {
   World world{64, 1024, ShardCount::automatic};
   const TimePoint asked = world.now - 1ms;
