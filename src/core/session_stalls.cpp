@@ -9,20 +9,21 @@ namespace norikv::core {
 
 void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
   const ClusterState& cluster = topology_.cluster();
-  bool any_transfer = false;
+  std::set<std::size_t> working;  // the nodes that are moving bytes, or opening a shard while they send views
   for (std::size_t node = 0; node < calls_.nodes(); ++node) {
     if (!calls_.has_in_flight(node)) continue;
     stalls_.link(node).sample(traffic_of(cluster.address(node)), now);
-    any_transfer = any_transfer || stalls_.is_transferring(node, now);
+    if (stalls_.is_transferring(node, now)) working.insert(node);
   }
+  for (const CallId id : openings_.calls()) {
+    if (const std::size_t node = calls_.at(id).node; streams_.is(node, ConnectionState::connected))
+      working.insert(node);
+  }
+  // An opening delays the node's other shards too, because it blocks one of the server's few threads.
   std::set<std::uint32_t> excused;
-  std::set<std::size_t> working;  // the nodes that are opening a shard or moving bytes
-  if (any_transfer || !openings_.empty()) {
+  if (!working.empty()) {
     calls_.for_each([&](const CallRecord& call) {
-      const bool is_opening = call.opens && streams_.is(call.node, ConnectionState::connected);
-      if (!is_opening && !stalls_.is_transferring(call.node, now)) return;
-      excused.insert(call.shard);
-      working.insert(call.node);
+      if (working.contains(call.node)) excused.insert(call.shard);
     });
   }
   if (!working.empty() || cluster.shard_number().in_doubt()) {

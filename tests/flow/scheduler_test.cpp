@@ -287,6 +287,16 @@ TEST_CASE("A bulk call waits for a slot while the openings of other shards hold 
   CHECK(world.run(world.order(Effect::write, 4)).succeeded == 4);
 }
 
+TEST_CASE("A bulk call waits for an open shard while the opening of another one blocks the node") {
+  ClientOptions options = one_node(2);
+  options.connection.watch_topology = true;
+  World world{options};
+  world.send_views();
+  world.serve = [&](const Seen&) { return world.elapsed() < 20s ? Service{20s - world.elapsed()} : Service{}; };
+  world.submit(Effect::read, {"1", ""}, 1s, [](const Error*) {});
+  CHECK(world.run(world.order(GENERATE(Effect::read, Effect::write), 20)).succeeded == 20);
+}
+
 TEST_CASE("An outage that is shorter than the timeout fails no entry") {
   World world;
   auto healthy = at_rate(world, 100);

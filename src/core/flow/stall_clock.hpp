@@ -19,7 +19,7 @@ namespace norikv::core {
 ///
 /// - for everything, while the client itself is not running: its process is suspended, or its loop is blocked;
 /// - for a link and the shards that have requests on it, while a slow transfer moves bytes (`TransferDetector`);
-/// - for a shard, while a request is opening it on a node that sends views, or its writes wait in `WriteSpacing`.
+/// - for a shard, while it waits for a node that opens any shard and sends views, or its writes wait in `WriteSpacing`.
 ///
 /// The last two stop a shard's clock for at most `server::longest_opening` between two answers. The clock is
 /// represented by how long it has been stopped so far. It must be checked every `interval` while anything waits.
@@ -51,8 +51,7 @@ class StallClock {
     if (!next_check_) next_check_ = now + interval;
   }
   [[nodiscard]] std::optional<TimePoint> next_check() const { return next_check_; }
-  /// Performs the check that is due, after the links were sampled. `excused`: the shards that are being opened, or have
-  /// a request on a link that is transferring.
+  /// Performs the check that is due, after the links were sampled. `excused`: the shards whose clock stops.
   void check(const std::set<std::uint32_t>& excused, TimePoint now);
 
  private:
