@@ -36,7 +36,8 @@ EOF
 
 # The output of `npm pack` must stay free of other text.
 exec >&2
-PKG_CONFIG_PATH=$dir/libuv${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH} meson setup "$dir" -Ddebug=false -Ddefault_library=static \
+sh node/git/own_copies.sh "$dir/copies"
+PKG_CONFIG_PATH=$dir/libuv:$dir/copies${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH} meson setup "$dir" -Ddebug=false -Ddefault_library=static \
   -Dnode=enabled -Dgrpc=disabled -Dcli=disabled -Dexamples=disabled -Dprometheus=disabled -Dtests=disabled
 ninja -C "$dir" node/norikv_node.node
 trap - EXIT
