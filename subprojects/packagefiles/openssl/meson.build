@@ -1,4 +1,4 @@
-project('openssl', 'c', version: '3.0.22', license: 'Apache-2.0', meson_version: '>=1.0.0')
+project('openssl', 'c', version: '3.5.7', license: 'Apache-2.0', meson_version: '>=1.0.0')
 
 # OpenSSL's own build makes the libraries, because it generates headers and assembly code for each target.
 perl = find_program('perl', native: true)
