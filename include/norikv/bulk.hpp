@@ -78,7 +78,7 @@ struct BulkProgress {
 /// Options of one `put_many` or `remove_many`. Fields are only ever appended.
 struct BulkOptions {
   /// For each entry. It does not run while the entry waits for a shard that answers, while the process is suspended,
-  /// or, for up to a minute, while a slow link moves bytes or the shard is being opened. An entry that times out just
+  /// or, for up to a minute, while a slow link moves bytes or the node opens shards. An entry that times out just
   /// after an outage of its shard gets one more timeout, if it is safe to send again. Overrides ClientOptions::timeout.
   std::optional<Duration> timeout{};
   std::optional<Duration> ttl{};  ///< As `PutOptions::ttl`, for all entries; `remove_many` ignores it.

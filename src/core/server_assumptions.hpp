@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 
 #include <norikv/types.hpp>
@@ -68,6 +69,10 @@ inline constexpr Duration shortest_restart = std::chrono::milliseconds{500};
 /// How long that request is left running. Measured: 3 s after 50,000 small writes, and after SIGKILL about 0.7 s of CPU
 /// time for any shard.
 inline constexpr Duration longest_opening = std::chrono::seconds{60};
+
+/// How many shards a node can open at once. Measured on 2 processors: 15 openings after SIGKILL leave it responsive,
+/// but with 99 it sends nothing for so long that its connections count as dead, which cancels all of them.
+inline constexpr std::size_t most_openings = 16;
 
 /// Rounds of a leader search that cover an election; they take 1.7 s. Measured: a new shard elects in 0.36 s, and three
 /// nodes replace a killed leader in 0.35 to 0.8 s.

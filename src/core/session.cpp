@@ -51,6 +51,8 @@ void Session::run(TimePoint now) {
       update_search(*shard, now);
     } else if (Operation* const op = operations_.next()) {
       advance(*op, now);
+    } else if (const std::optional<OpId> admitted = openings_.take_admitted()) {
+      resume_opening_waiters({*admitted});
     } else {
       break;
     }

@@ -16,8 +16,11 @@ void Session::await_opening(Operation& op, TimePoint now) {
   op.write.on_no_node();
   // In doubt the opening request can have any shard, and another node's opening can end first.
   const ClusterState& cluster = topology_.cluster();
-  for (std::size_t each = 0; cluster.shard_number().in_doubt() && each < cluster.index_count(); ++each)
-    openings_.wait(op.id(), each, cluster.may_open(each, op.shard(), op.request().key));
+  for (std::size_t each = 0; each < cluster.index_count(); ++each) {
+    if (cluster.shard_number().in_doubt())
+      openings_.wait(op.id(), each, cluster.may_open(each, op.shard(), op.request().key));
+    if (openings_.is_full(each)) openings_.wait_for_room(op.id(), each);
+  }
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
 

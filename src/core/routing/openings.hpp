@@ -4,17 +4,21 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "core/environment.hpp"
 #include "core/ids.hpp"
+#include "core/server_assumptions.hpp"
 
 namespace norikv::core {
 
 /// The requests in flight that may be opening a shard on their node: at most one per node and shard, because two
 /// openings that overlap lose data. While the number of shards is in doubt, a request can stand for several shards.
+/// A node also has a limit on all of its openings.
+///
 /// Each request has a timer, at which the session checks it.
 class Openings {
  public:
@@ -24,7 +28,9 @@ class Openings {
 
   /// Registers the opening request, or replaces its shards.
   void set_shards(CallId call, std::size_t node, Shards shards) {
-    Opening& opening = openings_[call];
+    const auto [entry, is_new] = openings_.try_emplace(call);
+    if (is_new) ++nodes_[node].openings;
+    Opening& opening = entry->second;
     for (const std::uint32_t shard : opening.shards) places_.erase(places_.find({shard, opening.node}));
     opening.node = node;
     opening.shards = std::move(shards);
@@ -48,14 +54,30 @@ class Openings {
     }
     env_.timers.cancel(opening.timer);
     set_shards(call, opening.node, {});
+    --nodes_[opening.node].openings;
     openings_.erase(call);
     return waiters;
+  }
+  /// Notes an operation that waits until the node is no longer full.
+  void wait_for_room(OpId operation, std::size_t node) { nodes_[node].waiters.insert(operation); }
+  /// The oldest of those operations whose node has room; it may have ended.
+  [[nodiscard]] std::optional<OpId> take_admitted() {
+    for (auto& [index, node] : nodes_) {
+      if (!node.waiters.empty() && !is_full(index)) return node.waiters.extract(node.waiters.begin()).value();
+    }
+    return std::nullopt;
   }
   void forget_waiters() { waiters_.clear(); }
 
   [[nodiscard]] bool empty() const { return openings_.empty(); }
   [[nodiscard]] bool has_any(std::size_t node, const Shards& shards) const {
     return first_being_opened(node, shards) != shards.end();
+  }
+  /// Never without topology streams, because the first request for each shard then counts as an opening.
+  [[nodiscard]] bool is_full(std::size_t node) const {
+    const auto found = nodes_.find(node);
+    return found != nodes_.end() && found->second.openings >= server::most_openings &&
+           env_.options.connection.watch_topology;
   }
   [[nodiscard]] std::vector<CallId> calls() const {
     std::vector<CallId> calls;
@@ -71,12 +93,18 @@ class Openings {
     TimerId timer;
   };
 
+  struct Node {
+    std::size_t openings = 0;
+    std::set<OpId> waiters;
+  };
+
   [[nodiscard]] Shards::const_iterator first_being_opened(std::size_t node, const Shards& shards) const {
     return std::ranges::find_if(shards, [&](std::uint32_t shard) { return places_.contains({shard, node}); });
   }
 
   Environment& env_;
   std::map<CallId, Opening> openings_;
+  std::map<std::size_t, Node> nodes_;                            // by index
   std::multiset<std::pair<std::uint32_t, std::size_t>> places_;  // the shards of all openings, with their nodes
   std::map<std::uint32_t, std::set<OpId>> waiters_;              // by shard
 };

@@ -32,11 +32,14 @@ class Router {
 
   /// Whether a request of the operation is in flight to the node.
   [[nodiscard]] bool has_request_at(const Operation& op, std::size_t node) const;
-  /// Whether a request in flight may be opening the operation's shard on the node.
+  /// Whether the operation's request may open its shard on the node, and another opening precedes it: one of the same
+  /// shard, or as many others as the node may have.
   [[nodiscard]] bool is_opening(const Operation& op, std::size_t node) const {
-    return !openings_.empty() && openings_.has_any(node, cluster_.may_open(node, op.shard(), op.request().key));
+    if (openings_.empty()) return false;
+    const Openings::Shards shards = cluster_.may_open(node, op.shard(), op.request().key);
+    return openings_.has_any(node, shards) || (!shards.empty() && openings_.is_full(node));
   }
-  /// Whether the operation's request could open its shard on the node a second time.
+  /// The same for the operations that can open a shard at all.
   [[nodiscard]] bool must_wait(const Operation& op, std::size_t node) const {
     return is_of_key(op.method()) && is_opening(op, node);
   }

@@ -34,6 +34,27 @@ TEST_CASE("The request that opens a shard outlives the operations behind it, and
   CHECK(patient.succeeded());
 }
 
+TEST_CASE("A node opens at most 16 shards at once, and each answer lets the oldest waiting operation go on") {
+  ClientOptions options = watched_nodes(1);
+  options.total_shards = 64;
+  Led script{options};
+  std::vector<Submitted> reads;
+  reads.reserve(20);
+  for (std::uint32_t shard = 10; shard < 30; ++shard) reads.push_back(script.get(shard));
+  const std::vector<OnWire> openings = script.unanswered();
+  REQUIRE(openings.size() == 16);
+  for (std::size_t i = 0; i < openings.size(); ++i) script.expect(a_get);
+
+  const auto of_open_shard = script.get(0);
+  script.answer(script.expect(a_get), missing());
+  CHECK(of_open_shard.succeeded());
+
+  script.cancel(reads[16]);
+  script.answer(openings[3], missing());
+  CHECK(script.expect(a_get).is_about(reads[17]));
+  CHECK(script.quiet());
+}
+
 TEST_CASE("A reset stream does not show that the shard is open") {
   Led script;
   for (int i = 0; i < 3; ++i) script.get(5);
