@@ -185,7 +185,7 @@ class World {
 
   void send(const core::Call& call) {
     v1::PutRequest message;  // a get has its key in the same field
-    message.ParseFromString(*call.payload);
+    (void)message.ParseFromString(*call.payload);
     const Seen seen{call.method, message.key(), message.value(), shard_of(message.key())};
     const bool writes = call.method == wire::Method::put;
     const std::size_t bytes = writes ? seen.value.size() : value_size(seen.key);
