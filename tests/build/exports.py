@@ -25,7 +25,7 @@ def declared(text):
     names, scopes, statement = [], [], ""
     for token in re.findall(r"[{};]|[^{};]+", text):
         if token == "{":
-            opened = re.search(r"\b(?:namespace|class|struct)\s+(?:\[\[\w+\]\]\s*)?(NORIKV_EXPORT\s+)?([\w:]+)\s*(?:final\s*)?(?:\s:\s.*)?$",
+            opened = re.search(r"\b(?:namespace|class|struct)\s+(?:\[\[[^]]+\]\]\s*)?(NORIKV_EXPORT\s+)?([\w:]+)\s*(?:final\s*)?(?:\s:\s.*)?$",
                                statement.strip())
             scopes.append(opened.group(2) if opened else "")
             if opened and opened.group(1):
