@@ -25,9 +25,11 @@ WriteStep WriteFsm::start(const WriteContext& context) {
 
   // A put with an expected version needs no first read: the server compares it.
   const bool needs_before = is_of_key(request_.method) && !request_.expected && !unreadable_ && !trusts_leader(context);
-  // A write that starts over reads first, so that a wrong offset can't make it lose again, and is corrected.
+  // A lost write skips the read again, unless its own bytes were found. Then the offset may be wrong, and would make
+  // every repetition look lost.
+  const bool may_skip = !starts_over || (history_.offset && !maybe_applied_before_);
   history_.offset.reset();
-  const bool skips = needs_before && !starts_over && try_skip_first_read(context);
+  const bool skips = needs_before && may_skip && try_skip_first_read(context);
   enter(request_.conditional || (needs_before && !skips) ? Stage::first_read : Stage::request);
 
   // If other clients compete with the write, it picks one of the next commits at random.

@@ -129,13 +129,16 @@ TEST_CASE("Without a first read an older entry shows that the write was lost, ho
   Known script;
   const auto put = script.repeatable();
   script.acknowledge();
-  script.wait(GENERATE(0ms, 900ms));
+  const auto delay = GENERATE(0ms, 900ms);
+  script.wait(delay);
   const std::string bytes = GENERATE("old", "value");
   script.read(script.entry(bytes, -1));
   CHECK(put.pending());
   CHECK(script.counters().writes.lost_writes_repeated.value() == 1);
   script.wait(60ms);
-  script.read(script.entry(bytes, -1));  // the repetition does not rely on the offset
+  // Its own bytes suggest a wrong offset, so the repetition does not rely on it. After 900 ms it is outdated anyway.
+  REQUIRE(script.reads_next() == (bytes == "value" || delay > 0ms));
+  if (script.reads_next()) script.read(script.entry(bytes, -1));
   script.acknowledge();
   script.read(script.entry("value"));
   CHECK(put.succeeded());

@@ -519,4 +519,16 @@ TEST_CASE("Random inputs agree with a plain model of one lane") {
   }
 }
 
+TEST_CASE("Repeatable writes keep a high rate while one in 6 is lost, and slow down with more losses") {
+  const auto rate_with = [](int one_in) {
+    WritePace pace;
+    for (int write = 1; write <= 100'000; ++write)
+      write % one_in == 0 ? pace.on_lost(WritePace::Loss::cheap) : pace.on_kept();
+    return 1s / pace.distance();
+  };
+  CHECK(rate_with(6) > 990);
+  CHECK(rate_with(4) < 400);
+  CHECK(rate_with(2) < 125);
+}
+
 }  // namespace norikv::core_write_pipeline_test

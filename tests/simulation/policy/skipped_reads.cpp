@@ -32,11 +32,13 @@ void Policy::learn_offset(const OperationRecord& operation, const AttemptRecord&
 
 /// The offset on which the operation's next write request may rely instead of a first read.
 std::optional<Offset> Policy::offset_for(const OperationRecord& operation) const {
-  const bool only_refused = std::ranges::all_of(operation.attempts, [](const AttemptRecord& each) {
-    return each.is_write() && !each.unanswered() && !each.succeeded();
-  });
+  const auto has_no_effect = [](const AttemptRecord& each) {
+    if (!each.is_write()) return each.stage == Stage::confirm;
+    return each.confirmation == Confirmation::lost || (!each.unanswered() && !each.succeeded());
+  };
+  const bool only_refused_or_lost = std::ranges::all_of(operation.attempts, has_no_effect);
   const auto found = offsets_.find(operation.shard);
-  if (!operation.repeatable || operation.ttl || !only_refused || found == offsets_.end()) return std::nullopt;
+  if (!operation.repeatable || operation.ttl || !only_refused_or_lost || found == offsets_.end()) return std::nullopt;
   const Offsets& offsets = found->second;
   if (offsets.agreeing < 4 || agenda_.now() - offsets.seen > std::chrono::milliseconds{500}) return std::nullopt;
   return offsets.latest;
