@@ -78,7 +78,7 @@ def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
     for file in files:
         if file.is_relative_to(ROOT / "node") and not any(source.parent == file.parent for source in flags):
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because Node's headers are not installed")
-        elif file.parent == ROOT / "examples" and file.suffix == ".cpp" and file not in flags:
+        elif file == ROOT / "examples" / "tracing.cpp" and file not in flags:
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because a library that it needs is not installed")
         else:
             units[flags_of(file), file if file.suffix == ".cpp" and file not in flags else None].append(file)

@@ -103,7 +103,9 @@ Confirmation Policy::outcome_of_acknowledged(const OperationRecord& operation, c
 /// index. `check_losses_were_real` compares that with what the server did.
 void Policy::accept_proof_of_loss(OperationRecord& operation) const {
   const auto write = std::ranges::find(operation.attempts, Confirmation::unknown, &AttemptRecord::confirmation);
-  if (write == operation.attempts.end() || !write->succeeded() || operation.repeatable || operation.users_key) return;
+  if (write == operation.attempts.end() || !write->succeeded() || operation.repeatable || operation.users_key ||
+      members_.size() > 1)
+    return;
   const auto has_its_index = [&](const AttemptRecord& other) {
     return other.confirmation == Confirmation::kept && other.version == write->version && other.stream == write->stream;
   };

@@ -32,8 +32,11 @@ void Policy::learn_offset(const OperationRecord& operation, const AttemptRecord&
 
 /// The offset on which the operation's next write request may rely instead of a first read.
 std::optional<Offset> Policy::offset_for(const OperationRecord& operation) const {
-  const auto has_no_effect = [](const AttemptRecord& each) {
-    if (!each.is_write()) return each.stage == Stage::confirm;
+  const auto has_no_effect = [&](const AttemptRecord& each) {
+    // A read-back that finds the bytes of a lost put makes the offset suspect.
+    if (!each.is_write())
+      return each.stage == Stage::confirm &&
+             (!each.version || each.given_up || each.value != operation.attempts.front().value);
     return each.confirmation == Confirmation::lost || (!each.unanswered() && !each.succeeded());
   };
   const bool only_refused_or_lost = std::ranges::all_of(operation.attempts, has_no_effect);
