@@ -30,6 +30,7 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   after_view(now);
   if (had_refused) update_readiness();
   streams_.on_view(*node, now);
+  openings_.on_view(*node);
   search_shard_number(now);
   run(now);
 }
@@ -45,6 +46,7 @@ void Session::on_stream_timer(std::size_t node, TimePoint now) {
   if (streams_.is(node, ConnectionState::silent)) topology_.on_possible_restart(node, now);
   if (const auto report = streams_.on_timer(node, topology_.cluster().health(node), now))
     topology_.on_silence(node, report->health, report->cause, now);
+  if (streams_.is(node, ConnectionState::silent)) openings_.on_no_stream(node);
 }
 
 void Session::on_stream_end(StreamEnd end, TimePoint now) {
@@ -59,8 +61,10 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   }
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))
     topology_.on_health(*node, report->health, report->cause, now);
-  if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up)
+  if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
+    openings_.on_no_stream(*node);
+  }
   streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
 }

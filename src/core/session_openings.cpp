@@ -19,7 +19,7 @@ void Session::await_opening(Operation& op, TimePoint now) {
   for (std::size_t each = 0; each < cluster.index_count(); ++each) {
     if (cluster.shard_number().in_doubt())
       openings_.wait(op.id(), each, cluster.may_open(each, op.shard(), op.request().key));
-    if (openings_.is_full(each)) openings_.wait_for_room(op.id(), each);
+    if (openings_.is_full(each)) openings_.wait_for_room(op.id(), op.request().submitted, each);
   }
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }

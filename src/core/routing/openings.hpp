@@ -59,25 +59,31 @@ class Openings {
     return waiters;
   }
   /// Notes an operation that waits until the node is no longer full.
-  void wait_for_room(OpId operation, std::size_t node) { nodes_[node].waiters.insert(operation); }
+  void wait_for_room(OpId operation, TimePoint submitted, std::size_t node) {
+    nodes_[node].waiters.emplace(submitted, operation);
+  }
   /// The oldest of those operations whose node has room; it may have ended.
   [[nodiscard]] std::optional<OpId> take_admitted() {
     for (auto& [index, node] : nodes_) {
-      if (!node.waiters.empty() && !is_full(index)) return node.waiters.extract(node.waiters.begin()).value();
+      if (!node.waiters.empty() && !is_full(index)) return node.waiters.extract(node.waiters.begin()).value().second;
     }
     return std::nullopt;
   }
+  void on_view(std::size_t node) { nodes_[node].has_sent_view = true; }
+  /// The node answers requests, but its topology stream was refused or has stayed silent.
+  void on_no_stream(std::size_t node) { nodes_[node].has_failed_stream = true; }
   void forget_waiters() { waiters_.clear(); }
 
   [[nodiscard]] bool empty() const { return openings_.empty(); }
   [[nodiscard]] bool has_any(std::size_t node, const Shards& shards) const {
     return first_being_opened(node, shards) != shards.end();
   }
-  /// Never without topology streams, because the first request for each shard then counts as an opening.
-  [[nodiscard]] bool is_full(std::size_t node) const {
-    const auto found = nodes_.find(node);
-    return found != nodes_.end() && found->second.openings >= server::most_openings &&
-           env_.options.connection.watch_topology;
+  /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
+  [[nodiscard]] bool is_full(std::size_t index) const {
+    const auto found = nodes_.find(index);
+    if (found == nodes_.end() || !env_.options.connection.watch_topology) return false;
+    const Node& node = found->second;
+    return node.openings >= server::most_openings && (node.has_sent_view || !node.has_failed_stream);
   }
   [[nodiscard]] std::vector<CallId> calls() const {
     std::vector<CallId> calls;
@@ -95,7 +101,9 @@ class Openings {
 
   struct Node {
     std::size_t openings = 0;
-    std::set<OpId> waiters;
+    std::set<std::pair<TimePoint, OpId>> waiters;
+    bool has_sent_view = false;
+    bool has_failed_stream = false;
   };
 
   [[nodiscard]] Shards::const_iterator first_being_opened(std::size_t node, const Shards& shards) const {
