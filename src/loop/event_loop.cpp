@@ -184,25 +184,27 @@ void EventLoop::State::hold_for_tasks() {
 
 void EventLoop::State::start_timer() {
   uv_timer_t& timer = handles.load()->timer;
+  const auto on_fired = [](uv_timer_t* fired) { static_cast<State*>(fired->data)->on_timer(); };
   const auto now = std::chrono::steady_clock::now();
   if (*timer_at <= now) {
     // Avoid a zero timeout: restarting it from its own callback would keep older libuv in its timer phase forever.
     timer_at.reset();
     started_for.reset();
-    uv_timer_stop(&timer);
+    // A forked child does not inherit the wake-up, and needs a timer to release its copy of the loop.
+    uv_timer_start(&timer, on_fired, 1000, 0);
     mailbox.wake();
     return;
   }
   const auto wait = std::min(std::chrono::ceil<milliseconds>(*timer_at - now), longest_wait);
   started_for = timer_at;
   uv_update_time(loop);  // timeouts count from the loop's cached time, which is stale after slow callbacks
-  uv_timer_start(        // fails if the application closed the timer; `timer_at` is kept
-      &timer, [](uv_timer_t* fired) { static_cast<State*>(fired->data)->on_timer(); },
-      static_cast<std::uint64_t>(wait.count()), 0);
+  // This fails if the application closed the timer; `timer_at` is kept.
+  uv_timer_start(&timer, on_fired, static_cast<std::uint64_t>(wait.count()), 0);
 }
 
 void EventLoop::State::on_timer() {
   if (process.forked()) return release_in_child();
+  if (!timer_at) return;
   record_thread();
   const TimePoint now = std::chrono::steady_clock::now();
   if (now < *timer_at) return start_timer();  // the deadline was postponed, or libuv's clock is coarse

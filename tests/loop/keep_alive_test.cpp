@@ -1,3 +1,6 @@
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include "event_loop_fixture.hpp"
 
 namespace norikv::keep_alive_test {
@@ -106,6 +109,20 @@ TEST_CASE("Closing holds the loop until it is done", "[keep-alive]") {
   CHECK_FALSE(host.idle());
   CHECK(host.run_until_idle());
   CHECK(events.closed());
+}
+
+TEST_CASE("A forked child's loop ends although the parent's timer was due", "[keep-alive]") {
+  LoopFixture host;
+  EventLoopFixture events(host);
+  events.settle();
+  events->hold(true);
+  events->set_timer(std::chrono::steady_clock::now() - 1ms);
+  const pid_t child = fork();
+  if (child == 0) _exit(uv_loop_fork(host.loop()) == 0 && host.run_until_idle(5s) ? 0 : 1);
+  int status = -1;
+  waitpid(child, &status, 0);
+  CHECK(status == 0);
+  events->hold(false);
 }
 
 }  // namespace norikv::keep_alive_test
