@@ -9,6 +9,7 @@
 #include "client/client_core.hpp"
 #include "client/validation.hpp"
 #include "loop/event_loop.hpp"
+#include "util/make_error.hpp"
 
 // The public API: forwards to ClientCore. A moved-from client has no core.
 namespace norikv {
@@ -17,7 +18,7 @@ namespace {
 template <class Outcome>
 void fail_closed(UniqueFunction<void(Outcome)>& callback, std::size_t keys = 1) {
   if (!callback) return;
-  callback(detail::Failed<Outcome>::with(client::make_error(ErrorCode::closed, "the client was moved from"), keys));
+  callback(detail::Failed<Outcome>::with(util::make_error(ErrorCode::closed, "the client was moved from"), keys));
 }
 
 }  // namespace
@@ -41,8 +42,8 @@ struct Client::Impl {
 Result<Client> Client::create(uv_loop_s* loop, ClientOptions options) {
   if (loop == nullptr)
     return tl::make_unexpected(
-        client::make_error(ErrorCode::invalid_argument,
-                           "the loop is null; uv_default_loop() returns null in a process with too many open files"));
+        util::make_error(ErrorCode::invalid_argument,
+                         "the loop is null; uv_default_loop() returns null in a process with too many open files"));
   auto core = detail::ClientCore::create(loop, detail::ClientCore::LoopKind::borrowed, std::move(options));
   if (!core) return tl::make_unexpected(std::move(core.error()));
   return Client{std::unique_ptr<Impl>(new Impl{std::move(*core), nullptr})};
@@ -55,14 +56,14 @@ Result<Client> Client::create(ClientOptions options) {
   std::unique_ptr<loop::LoopThread> thread = loop::LoopThread::create(error);
   if (thread == nullptr) {
     return tl::make_unexpected(
-        client::make_error(ErrorCode::unavailable, "can't create an event loop: " + loop::error_text(error)));
+        util::make_error(ErrorCode::unavailable, "can't create an event loop: " + loop::error_text(error)));
   }
   auto core = detail::ClientCore::create(thread->loop(), detail::ClientCore::LoopKind::owned, std::move(options));
   if (!core) return tl::make_unexpected(std::move(core.error()));
   error = thread->start(*core);
   if (error != 0) {
     (*core)->close(Duration{0}, {});  // completed by ~LoopThread
-    return tl::make_unexpected(client::make_error(
+    return tl::make_unexpected(util::make_error(
         ErrorCode::unavailable,
         "can't start a thread: " + loop::error_text(error) + " (check ulimit -u and the container's process limit)"));
   }
@@ -139,7 +140,7 @@ Operation Client::update(std::string_view key, UpdateFunction function, UpdateCa
 }
 
 Result<void> Client::set_nodes(std::vector<std::string> nodes) {
-  if (impl_ == nullptr) return tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was moved from"));
+  if (impl_ == nullptr) return tl::make_unexpected(util::make_error(ErrorCode::closed, "the client was moved from"));
   return impl_->core->set_nodes(std::move(nodes));
 }
 
@@ -194,7 +195,7 @@ bool Client::on_loop_thread() const noexcept { return impl_ != nullptr && impl_-
 bool Client::owns(const uv_handle_s* handle) const noexcept { return impl_ != nullptr && impl_->core->owns(handle); }
 
 Result<void> Client::set_tls(TlsOptions options) {
-  if (impl_ == nullptr) return tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was moved from"));
+  if (impl_ == nullptr) return tl::make_unexpected(util::make_error(ErrorCode::closed, "the client was moved from"));
   return impl_->core->set_tls(options);
 }
 

@@ -9,6 +9,7 @@
 #include "client/transports.hpp"
 #include "client/validation.hpp"
 #include "util/earlier.hpp"
+#include "util/make_error.hpp"
 #include "util/random.hpp"
 
 namespace norikv::detail {
@@ -60,7 +61,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::create(uv_loop_s* loop, LoopKind
   core->loop_ = loop::EventLoop::create(loop, *core, error);
   if (core->loop_ == nullptr) {
     return tl::make_unexpected(
-        client::make_error(ErrorCode::unavailable, "can't add a handle to the loop: " + loop::error_text(error)));
+        util::make_error(ErrorCode::unavailable, "can't add a handle to the loop: " + loop::error_text(error)));
   }
   if (core->options_.observer != nullptr) core->loop_->measure();
   if (kind == LoopKind::owned) core->loop_->hold(true);

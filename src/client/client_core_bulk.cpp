@@ -5,6 +5,7 @@
 
 #include "client/client_core.hpp"
 #include "client/refusals.hpp"
+#include "util/make_error.hpp"
 
 // Turns the arguments of `put_many`, `remove_many` and `get_many` into a `flow::BulkOrder`, on the user's thread.
 namespace norikv::detail {
@@ -27,7 +28,7 @@ void add_errors(Found& found, const BulkResult& result) {
   const auto valid = std::ranges::find_if(
       result.failed, [](const auto& failed) { return failed.error.code != ErrorCode::invalid_argument; });
   const Error& cause = result.stopped || valid == result.failed.end() ? result.error() : valid->error;
-  Error not_tried = client::make_error(cause.code, "not tried: " + cause.message);
+  Error not_tried = util::make_error(cause.code, "not tried: " + cause.message);
   not_tried.cause = cause.cause;
   const auto skipped = tl::make_unexpected(std::move(not_tried));
   for (const BulkResult::NotTried& key : result.not_tried) found[key.index] = skipped;
@@ -52,7 +53,7 @@ class Answer {
   Answer& operator=(Answer&&) = delete;
   ~Answer() {
     if (client_.expired()) return;
-    (*this)(tl::make_unexpected(client::make_error(ErrorCode::cancelled, "the source did not answer")));
+    (*this)(tl::make_unexpected(util::make_error(ErrorCode::cancelled, "the source did not answer")));
   }
 
   void operator()(Result<std::vector<KeyValue>> entries) {
@@ -176,8 +177,8 @@ std::uint64_t ClientCore::start_bulk(flow::BulkOrder order, ScopeMember* member)
   for (const KeyValue& entry : order.entries) order.admitted_bytes += entry.first.size() + entry.second.size();
   if (!admission_.try_admit_bulk(order.effect, order.admitted_bytes)) {
     refuse_with(order,
-                client::make_error(ErrorCode::overloaded,
-                                   "too many bulk calls are pending (LimitOptions); wait for one, or use a source"));
+                util::make_error(ErrorCode::overloaded,
+                                 "too many bulk calls are pending (LimitOptions); wait for one, or use a source"));
     order.entries = std::vector<KeyValue>{};
   }
   const std::uint64_t id = order.refusal ? 0 : order.id;

@@ -7,6 +7,7 @@
 
 #include "client/client_core.hpp"
 #include "client/validation.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::detail {
 
@@ -28,7 +29,7 @@ void KeyWatches::add(const KeySlot& slot, const std::string& key, const WatchOpt
   const auto id = poller_.try_subscribe(key, draft.request.key, options.interval, now);
   if (!id) {
     const std::string why = "a client watches at most " + std::to_string(max_watched_keys) + " keys";
-    return reject(slot, key, client::make_error(ErrorCode::overloaded, why));
+    return reject(slot, key, util::make_error(ErrorCode::overloaded, why));
   }
   slots_.emplace(*id, slot);
   ids_.emplace(slot.get(), *id);

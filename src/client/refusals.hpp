@@ -3,16 +3,17 @@
 #include <utility>
 
 #include "client/validation.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::detail {
 
-inline Error closed() { return client::make_error(ErrorCode::closed, "the client is closed"); }
+inline Error closed() { return util::make_error(ErrorCode::closed, "the client is closed"); }
 
-inline Error scope_ended() { return client::make_error(ErrorCode::cancelled, "the operation's scope has ended"); }
+inline Error scope_ended() { return util::make_error(ErrorCode::cancelled, "the operation's scope has ended"); }
 
 inline Error closed_by_fork() {
-  return client::make_error(ErrorCode::closed,
-                            "the process was forked after the client was created; create one in the child");
+  return util::make_error(ErrorCode::closed,
+                          "the process was forked after the client was created; create one in the child");
 }
 
 template <class Callback>

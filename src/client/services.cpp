@@ -5,6 +5,7 @@
 
 #include "client/client_core.hpp"
 #include "client/validation.hpp"
+#include "util/make_error.hpp"
 
 // The public API of the Vector and Admin services: forwards to ClientCore while it exists.
 namespace norikv {
@@ -14,7 +15,7 @@ namespace {
 template <class Callback, class Make>
 std::uint64_t submit_to(const std::shared_ptr<detail::ClientCore>& core, Callback& callback, Make make) {
   if (core != nullptr) return core->submit(make(core->drafts()), std::move(callback));
-  if (callback) callback(tl::make_unexpected(client::make_error(ErrorCode::closed, "the client was destroyed")));
+  if (callback) callback(tl::make_unexpected(util::make_error(ErrorCode::closed, "the client was destroyed")));
   return 0;
 }
 

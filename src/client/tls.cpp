@@ -9,13 +9,14 @@
 #include "transport/tls/lifetime.hpp"
 #include "transport/tls/roots.hpp"
 #include "util/address.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::client {
 namespace {
 
 tl::unexpected<Error> refused(std::string_view field, std::string_view why) {
   return tl::unexpected(
-      make_error(ErrorCode::invalid_argument, "TlsOptions::" + std::string(field) + " " + std::string(why)));
+      util::make_error(ErrorCode::invalid_argument, "TlsOptions::" + std::string(field) + " " + std::string(why)));
 }
 
 /// The text of one field; empty = it is not set.
@@ -41,7 +42,7 @@ Result<core::TlsMaterial> load(const TlsOptions& options) {
 
 Result<core::TlsMaterial> load_given(const TlsOptions& options) {
   const transport::OpensslUse openssl;
-  if (!openssl) return tl::unexpected(make_error(ErrorCode::unavailable, transport::openssl_has_ended));
+  if (!openssl) return tl::unexpected(util::make_error(ErrorCode::unavailable, transport::openssl_has_ended));
   core::TlsMaterial material;
   if (!options.server_name.empty() && !util::is_host(options.server_name))
     return refused("server_name", "is not the name or address of a host, without a port");

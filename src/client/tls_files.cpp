@@ -11,6 +11,7 @@
 #include "client/validation.hpp"
 #include "loop/thread.hpp"
 #include "transport/tls/lifetime.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::client {
 namespace {
@@ -93,8 +94,8 @@ Result<std::unique_ptr<TlsWatcher>> TlsWatcher::start(TlsFiles files) {
   auto thread = loop::start_thread(
       [shared = watcher->shared_, files = std::move(files)]() mutable { run(shared, std::move(files)); });
   if (!thread) {
-    return tl::unexpected(make_error(ErrorCode::unavailable,
-                                     "can't start a thread for the files of TlsOptions: " + thread.error().message()));
+    return tl::unexpected(util::make_error(
+        ErrorCode::unavailable, "can't start a thread for the files of TlsOptions: " + thread.error().message()));
   }
   watcher->thread_ = std::move(*thread);
   return watcher;

@@ -8,6 +8,7 @@
 #endif
 #ifdef NORIKV_WITH_H2
 #include "transport/h2/h2_transport.hpp"
+#include "util/make_error.hpp"
 #endif
 
 namespace norikv {
@@ -33,13 +34,13 @@ std::optional<Error> prepare_transport([[maybe_unused]] TransportKind kind) {
   if (kind != TransportKind::grpc) return std::nullopt;
   if (!util::may_use_grpc()) {
     const bool has_h2 = transport_maker(TransportKind::h2) != nullptr;
-    return make_error(ErrorCode::invalid_argument,
-                      std::string{"gRPC does not work in the child of a process that has used it: "} +
-                          (has_h2 ? "set ConnectionOptions::transport to TransportKind::h2, or " : "") +
-                          "fork before the first client");
+    return util::make_error(ErrorCode::invalid_argument,
+                            std::string{"gRPC does not work in the child of a process that has used it: "} +
+                                (has_h2 ? "set ConnectionOptions::transport to TransportKind::h2, or " : "") +
+                                "fork before the first client");
   }
   if (const std::string missing = transport::start_grpc(); !missing.empty())
-    return make_error(ErrorCode::unavailable, missing);
+    return util::make_error(ErrorCode::unavailable, missing);
 #endif
   return std::nullopt;
 }

@@ -10,6 +10,7 @@
 #include "util/address.hpp"
 #include "util/encoding.hpp"
 #include "util/given_text.hpp"
+#include "util/make_error.hpp"
 #include "util/text.hpp"
 
 namespace norikv::client {
@@ -196,7 +197,7 @@ std::optional<Error> check_remove_precondition(const Precondition& precondition,
   if (!precondition.version || precondition.is_absent)
     return invalid("RemoveOptions::precondition has no version; use norikv::at(version)");
   if (unenforced) return std::nullopt;
-  return make_error(
+  return util::make_error(
       ErrorCode::not_supported,
       "the server ignores conditions on removes; RemoveOptions::unenforced = true makes the client compare "
       "the version first, which is not atomic");
@@ -230,13 +231,6 @@ Result<TimePoint> deadline_of(const std::optional<Duration>& timeout, const std:
   if (std::optional<Error> error = checker.take()) return tl::make_unexpected(std::move(*error));
   const TimePoint end = now + time;
   return deadline ? std::min(end, *deadline) : end;
-}
-
-Error make_error(ErrorCode code, std::string_view message) {
-  Error error;
-  error.code = code;
-  error.message = message;
-  return error;
 }
 
 }  // namespace norikv::client

@@ -11,6 +11,8 @@
 #include <norikv/options.hpp>
 #include <norikv/update.hpp>
 
+#include "util/make_error.hpp"
+
 // Pure validation of user input. An error is `invalid_argument` and names the field.
 namespace norikv::client {
 
@@ -47,9 +49,8 @@ void trim(std::vector<std::string>& nodes);
                                             const std::optional<TimePoint>& deadline, Duration default_timeout,
                                             TimePoint now);
 
-[[nodiscard]] Error make_error(ErrorCode code, std::string_view message);
 [[nodiscard]] inline Error invalid(std::string_view message) {
-  return make_error(ErrorCode::invalid_argument, message);
+  return util::make_error(ErrorCode::invalid_argument, message);
 }
 
 }  // namespace norikv::client

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "flow/errors.hpp"
+#include "util/make_error.hpp"
 
 // The life of an entry of a bulk call, from top to bottom.
 namespace norikv::flow {
@@ -205,7 +206,7 @@ Error Bulk::explain_stall(std::uint32_t shard) const {
   const auto running = std::ranges::find_if(entries_, [](const Item& item) { return item.operation.has_value(); });
   if (!witness && running != entries_.end()) witness = session.oldest_operation(running->demand.shard);
   if (!witness)
-    return tally_.listed() > 0 ? tally_.last_error() : error_of(ErrorCode::deadline_exceeded, "out of time");
+    return tally_.listed() > 0 ? tally_.last_error() : util::make_error(ErrorCode::deadline_exceeded, "out of time");
   return *session.error_so_far(*witness, ErrorCode::deadline_exceeded, "out of time");
 }
 

@@ -4,6 +4,7 @@
 
 #include "flow/errors.hpp"
 #include "util/earlier.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::flow {
 
@@ -99,7 +100,7 @@ void BulkTable::deliver(BulkOrder& order, BulkResult result) {
 bool BulkTable::try_cancel(std::uint64_t id, TimePoint now) {
   const auto found = pending_.find(id);
   if (found == pending_.end()) return false;
-  found->second.bulk->stop(error_of(ErrorCode::cancelled, "cancelled"), now);
+  found->second.bulk->stop(util::make_error(ErrorCode::cancelled, "cancelled"), now);
   return true;
 }
 
@@ -115,7 +116,7 @@ void BulkTable::advance_to(TimePoint now) {
   }
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     const std::uint64_t id = deadlines_.extract(deadlines_.begin()).value().second;
-    pending_.at(id).bulk->stop(error_of(ErrorCode::deadline_exceeded, "out of time"), now);
+    pending_.at(id).bulk->stop(util::make_error(ErrorCode::deadline_exceeded, "out of time"), now);
   }
 }
 

@@ -1,36 +1,30 @@
 #pragma once
 
-#include <string_view>
-
 #include <norikv/error.hpp>
 
 #include "flow/admission.hpp"
+#include "util/make_error.hpp"
 
 // The errors of work that has not reached the session.
 namespace norikv::flow {
 
-[[nodiscard]] inline Error error_of(ErrorCode code, std::string_view message) {
-  Error error;
-  error.code = code;
-  error.message = message;
-  return error;
-}
-
 [[nodiscard]] inline Error error_of(Admission::Full what) {
   switch (what) {
     case Admission::Full::node:
-      return error_of(ErrorCode::overloaded,
-                      "too many operations wait for the node that leads this shard (LimitOptions::queued_per_node)");
+      return util::make_error(
+          ErrorCode::overloaded,
+          "too many operations wait for the node that leads this shard (LimitOptions::queued_per_node)");
     case Admission::Full::node_bytes:
-      return error_of(ErrorCode::overloaded,
-                      "the operations for the node that leads this shard hold half of LimitOptions::bytes, which is "
-                      "the limit per node");
+      return util::make_error(
+          ErrorCode::overloaded,
+          "the operations for the node that leads this shard hold half of LimitOptions::bytes, which is "
+          "the limit per node");
     case Admission::Full::client:
       break;
   }
-  return error_of(ErrorCode::overloaded, "the client is full (LimitOptions); see has_room and when_room");
+  return util::make_error(ErrorCode::overloaded, "the client is full (LimitOptions); see has_room and when_room");
 }
 
-[[nodiscard]] inline Error was_closed() { return error_of(ErrorCode::closed, "the client was closed"); }
+[[nodiscard]] inline Error was_closed() { return util::make_error(ErrorCode::closed, "the client was closed"); }
 
 }  // namespace norikv::flow

@@ -104,7 +104,10 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
   return admission_.fits(demand.bytes, demand.effect) ? Choice::start : Choice::wait_for_client;
 }
 
-/// Whether the first waiter of `when_room` is next, and gets its room soon if no further job starts.
+/// Whether jobs pause for the first waiter of `when_room`. Each job that ends frees capacity, and the next job would
+/// take it at once, so a waiter that needs more than that would never be woken. Jobs pause only if no waiter has been
+/// woken since they last had all the capacity that they wanted, and if the end of the running jobs makes enough room
+/// soon.
 bool Scheduler::yields_to_waiter() const {
   const bool is_next = waiters_woken_ == waiters_.woken();
   return is_next && !has_slow_shard_ &&

@@ -14,6 +14,7 @@
 #include "testing/server/engine.hpp"
 #include "testing/server/node_server.hpp"
 #include "testing/server/timer_thread.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -21,11 +22,8 @@ namespace {
 constexpr std::uint32_t most_nodes = 64;
 constexpr std::uint32_t most_shards = 1u << 20;
 
-tl::unexpected<Error> invalid(std::string message) {
-  Error error;
-  error.code = ErrorCode::invalid_argument;
-  error.message = std::move(message);
-  return tl::unexpected(std::move(error));
+tl::unexpected<Error> invalid(std::string_view message) {
+  return tl::unexpected(util::make_error(ErrorCode::invalid_argument, message));
 }
 
 tl::unexpected<Error> taken(std::uint32_t port) {

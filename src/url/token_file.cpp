@@ -19,6 +19,7 @@
 #include "client/validation.hpp"
 #include "loop/thread.hpp"
 #include "url/token_lines.hpp"
+#include "util/make_error.hpp"
 #include "util/text.hpp"
 
 namespace norikv {
@@ -78,7 +79,7 @@ class TokenFile {
       const int ready = ::poll(&watched, 1, milliseconds_until(end));
       if (ready == 0) {
         return tl::make_unexpected(
-            client::make_error(ErrorCode::deadline_exceeded, "no token was written within " + util::to_text(wait)));
+            util::make_error(ErrorCode::deadline_exceeded, "no token was written within " + util::to_text(wait)));
       }
       const ssize_t count = ready < 0 ? -1 : ::read(descriptor_, chunk.data(), chunk.size());
       if (count == 0) break;
@@ -128,7 +129,7 @@ Result<TokenSource> token_from_file(const std::string& path, const TokenFileOpti
   const TokenFile file{path};
   Result<url::TokenLines> lines = file.read(options.wait);
   if (!lines)
-    return tl::make_unexpected(client::make_error(lines.error().code, options.name + ": " + lines.error().message));
+    return tl::make_unexpected(util::make_error(lines.error().code, options.name + ": " + lines.error().message));
   if (!file.is_regular())
     return [token = std::move(lines->token)](TokenReason, const TokenReply& reply) { reply.succeed({token}); };
 

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "util/earlier.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::watch {
 namespace {
@@ -14,10 +15,8 @@ constexpr std::size_t most_polls = 128;
 constexpr Duration batch_interval = std::chrono::milliseconds{10};
 
 Error shard_not_open() {
-  Error error;
-  error.code = ErrorCode::unavailable;
-  error.message = "the server is unreachable, or has not opened the key's shard since an outage";
-  return error;
+  return util::make_error(ErrorCode::unavailable,
+                          "the server is unreachable, or has not opened the key's shard since an outage");
 }
 
 }  // namespace

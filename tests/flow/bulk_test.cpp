@@ -1,6 +1,7 @@
 #include "flow/bulk.hpp"
 
 #include "flow/world.hpp"
+#include "util/make_error.hpp"
 #include "util/random.hpp"
 
 // What the result of a bulk call says.
@@ -20,7 +21,7 @@ TEST_CASE("A failed entry is not listed once a later entry of its key is stored"
 TEST_CASE("A result whose failures were all superseded still has an error for its skipped entries") {
   flow::BulkTally tally;
   const std::uint64_t indices[] = {tally.take(), tally.take(), tally.take()};
-  Error unknown = flow::error_of(ErrorCode::unavailable, {});
+  Error unknown = util::make_error(ErrorCode::unavailable, {});
   unknown.maybe_applied = true;
   tally.on_failed("a", {&indices[0], 1}, unknown);
   tally.on_skipped("b", {&indices[1], 1});
@@ -36,7 +37,7 @@ TEST_CASE("The error of a source stops a bulk call after the earlier entries are
   flow::BulkOrder order = world.order(core::Effect::write, 3);
   order.next = [next = std::move(order.next)]() mutable -> Result<std::optional<KeyValue>> {
     if (auto entry = next(); *entry) return entry;
-    return tl::make_unexpected(flow::error_of(ErrorCode::data_loss, {}));
+    return tl::make_unexpected(util::make_error(ErrorCode::data_loss, {}));
   };
   const BulkResult result = world.run(std::move(order));
   CHECK(result.succeeded == 3);

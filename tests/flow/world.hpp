@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "flow/errors.hpp"
 #include "flow/flow.hpp"
 #include "norikv.pb.h"
 #include "support/session_script.hpp"
 #include "util/earlier.hpp"
+#include "util/make_error.hpp"
 
 // Flow control and a session in virtual time, with one node behind one link. A key is a number, and belongs to the
 // shard `number % total_shards`.
@@ -74,7 +74,7 @@ class World {
       return KeyValue{key, std::string(effect == core::Effect::write ? value_size(key) : 0, 'v')};
     };
     order.check = [this](const KeyValue& entry) -> Result<std::uint32_t> {
-      if (entry.second == "invalid") return tl::make_unexpected(flow::error_of(ErrorCode::invalid_argument, {}));
+      if (entry.second == "invalid") return tl::make_unexpected(util::make_error(ErrorCode::invalid_argument, {}));
       return shard_of(entry.first);
     };
     order.encode = [this, effect](const KeyValue& entry, std::uint64_t) { return request(effect, entry, true); };

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "util/sorted_keys.hpp"
+
 namespace norikv::core {
 
 Operations::Operations(std::uint32_t shards, Output& out, std::pmr::memory_resource* memory)
@@ -42,13 +44,7 @@ void Operations::unlink(const Operation& op) {
   if (op.links_.older != nullptr) op.links_.older->links_.newer = op.links_.newer;
 }
 
-std::vector<OpId> Operations::ids() const {
-  std::vector<OpId> ids;
-  ids.reserve(operations_.size());
-  for (const auto& [id, op] : operations_) ids.push_back(id);
-  std::ranges::sort(ids);
-  return ids;
-}
+std::vector<OpId> Operations::ids() const { return util::sorted_keys(operations_); }
 
 void Operations::resume(Operation& operation) {
   if (!std::exchange(operation.links_.runnable, true)) runnable_.push_back(operation.id());

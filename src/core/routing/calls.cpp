@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "util/sorted_keys.hpp"
+
 namespace norikv::core {
 namespace {
 
@@ -92,13 +94,7 @@ CallId Calls::add(CallRecord call, bool may_be_resent) {
   return id;
 }
 
-std::vector<CallId> Calls::ids() const {
-  std::vector<CallId> ids;
-  ids.reserve(calls_.size());
-  for (const auto& [id, call] : calls_) ids.push_back(id);
-  std::ranges::sort(ids);
-  return ids;
-}
+std::vector<CallId> Calls::ids() const { return util::sorted_keys(calls_); }
 
 std::optional<CallRecord> Calls::take(CallId id) {
   const auto found = calls_.find(id);

@@ -70,7 +70,7 @@ class Openings {
     return std::nullopt;
   }
   void on_view(std::size_t node) { nodes_[node].has_sent_view = true; }
-  /// The node answers requests, but its topology stream was refused or has stayed silent.
+  /// The node's topology stream was refused, or has stayed silent.
   void on_no_stream(std::size_t node) { nodes_[node].has_failed_stream = true; }
   void forget_waiters() { waiters_.clear(); }
 

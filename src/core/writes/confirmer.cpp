@@ -48,12 +48,16 @@ std::optional<Before> inferred_before(const IndexOffset& known, Version acknowle
   return offset < known.value ? before_of(found) : before_of(std::nullopt);
 }
 
-/// None unless the last attempt has itself been given this index in the log of the current leader. The answer to a
-/// known idempotency key has the index of an earlier write.
+/// Whether the acknowledged version is that of the last attempt, in the log of the current leader. The answer to a
+/// known idempotency key has the version of an earlier write.
+bool has_own_version(const Request& request, const WriteHistory& history) {
+  const bool leader_changed = history.acknowledged && history.acknowledged->leader_changed;
+  return !request.user_idempotency_key && !history.unknown_outcome && !leader_changed;
+}
+
 std::optional<StoredWrites::Write> log_position(const Request& request, const WriteHistory& history) {
   const std::optional<Acknowledgement>& answer = history.acknowledged;
-  if (!answer || !answer->stream || answer->leader_changed || !server::may_lose_writes(answer->version) ||
-      request.user_idempotency_key || history.unknown_outcome)
+  if (!answer || !answer->stream || !server::may_lose_writes(answer->version) || !has_own_version(request, history))
     return std::nullopt;
   return StoredWrites::Write{request.key, answer->version.index, *answer->stream, history.sent};
 }
@@ -147,8 +151,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   // Only a conditional write needs to know who stored equal bytes. Nothing must be learned from an entry that may
   // predate this attempt: the first read's, or any after an unknown outcome or under a user's idempotency key.
   const bool is_new = own && write.before && write.before->version != found->version;
-  const bool is_evidence = is_new && !write.has_user_key && !history.unknown_outcome && !write.leader_changed;
-  if (is_evidence && write.conditional) {
+  if (is_new && write.conditional && has_own_version(request, history)) {
     const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;

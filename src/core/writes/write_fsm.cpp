@@ -45,8 +45,8 @@ WriteStep WriteFsm::start(const WriteContext& context) {
 /// With a wrong number of shards, the keys of one shard of the client have the offsets of several of the server.
 bool WriteFsm::try_skip_first_read(const WriteContext& context) {
   history_.offset = context.confirmer.offset_for(request_, context.now);
-  const bool may_not_exist = request_.shard >= context.cluster.shard_number().possible().least;
-  if (history_.offset && (may_not_exist || context.cluster.has_wrong_shard_count())) history_.offset.reset();
+  const bool is_shard_in_doubt = request_.shard >= context.cluster.shard_number().possible().least;
+  if (history_.offset && (is_shard_in_doubt || context.cluster.has_wrong_shard_count())) history_.offset.reset();
   return history_.offset.has_value();
 }
 

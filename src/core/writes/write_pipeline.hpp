@@ -30,6 +30,17 @@ namespace norikv::core {
 /// Writes of a shard start at least `spacing` apart. With several in flight, `WritePace` may lengthen the interval.
 ///
 /// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard.
+///
+/// The length of a queue matters at four moments. All but the second use `Capacity::write_duration`.
+///
+/// | when              | function          | question                                        | result              |
+/// |-------------------|-------------------|-------------------------------------------------|---------------------|
+/// | before submission | `depth`           | does it drain in a third of the timeout?        | `has_room` is false |
+/// | at `enter`        | `is_full`         | has it reached the configured limit?            | `overloaded`        |
+/// | at `enter`        | `misses_deadline` | would the write's deadline pass while it waits? | `overloaded`        |
+/// | at its front      | `is_too_late`     | would the deadline pass before the answer?      | `overloaded`        |
+///
+/// `depth` is the strictest, so that the writes of a producer which follows `has_room` pass the other three.
 class WritePipeline {
  public:
   WritePipeline(const WriteOptions& options, TimerQueue& timers, Capacity& capacity,

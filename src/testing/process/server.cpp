@@ -13,17 +13,15 @@
 #include "testing/port.hpp"
 #include "testing/process/workspace.hpp"
 #include "testing/sockets.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::testing {
 namespace {
 
 constexpr int server_poll_milliseconds = 10;  // small against the server's start, which takes 0.6 s
 
-tl::unexpected<Error> server_failure(ErrorCode code, std::string message) {
-  Error error;
-  error.code = code;
-  error.message = std::move(message);
-  return tl::unexpected(std::move(error));
+tl::unexpected<Error> server_failure(ErrorCode code, std::string_view message) {
+  return tl::unexpected(util::make_error(code, message));
 }
 
 template <class Condition>

@@ -8,15 +8,13 @@
 #include "testing/proxy/proxy_loop.hpp"
 #include "testing/proxy/relay.hpp"
 #include "util/address.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::testing {
 namespace {
 
-tl::unexpected<Error> fail(ErrorCode code, std::string message) {
-  Error error;
-  error.code = code;
-  error.message = std::move(message);
-  return tl::unexpected(std::move(error));
+tl::unexpected<Error> fail(ErrorCode code, std::string_view message) {
+  return tl::unexpected(util::make_error(code, message));
 }
 
 Result<std::uint16_t> port_of(std::string_view server) {

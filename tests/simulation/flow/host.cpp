@@ -8,6 +8,7 @@
 
 #include "flow/errors.hpp"
 #include "simulation/codec.hpp"
+#include "util/make_error.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -80,7 +81,7 @@ flow::BulkOrder FlowHost::order_of(std::uint64_t first) {
   order.repeatable = guarantees_.asked()[first].repeatable;
   order.timeout = scenario_.options.timeout;
   order.check = [this](const KeyValue& entry) -> Result<std::uint32_t> {
-    if (entry.second == "invalid") return tl::make_unexpected(flow::error_of(ErrorCode::invalid_argument, "invalid"));
+    if (entry.second == "invalid") return tl::make_unexpected(util::make_error(ErrorCode::invalid_argument, "invalid"));
     return shard_of(entry.first, session_.total_shards());
   };
   order.encode = [this, first](const KeyValue& entry, std::uint64_t index) {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "flow/errors.hpp"
+#include "util/make_error.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -101,7 +101,7 @@ Result<std::optional<KeyValue>> FlowUsers::next_entry(Feed& feed) {
   const FlowGuarantees::Bulk& bulk = guarantees_.bulks()[feed.bulk];
   if (feed.position == feed.fails_at) {
     guarantees_.expect_stop(feed.bulk, source_failure, std::nullopt);
-    return tl::make_unexpected(flow::error_of(source_failure, "the source has failed"));
+    return tl::make_unexpected(util::make_error(source_failure, "the source has failed"));
   }
   if (feed.position == bulk.count) return std::nullopt;
   const std::uint64_t number = bulk.first + feed.position++;
