@@ -41,7 +41,7 @@ using ShardInfoCallback = UniqueFunction<void(Result<ShardInfo>)>;
 /// calls then fail with `closed`. The rules of `Client` apply.
 ///
 /// Neither call is retried after an unknown outcome; the error then has `maybe_applied` set. A shard id that is not
-/// below `ClientOptions::total_shards` fails with `invalid_argument`, and nothing is sent.
+/// below `ClusterView::shards.size()` fails with `invalid_argument`, and nothing is sent.
 class Admin {
  public:
   /// Asks the shard's leader to take a snapshot and compact its log. Result: the shard, with the leader's replica.

@@ -59,7 +59,7 @@ std::optional<Error> check_k(std::uint32_t k) {
 std::optional<Error> check_shard(std::uint32_t shard, std::uint32_t total_shards) {
   if (shard < total_shards) return std::nullopt;
   return invalid("the shard is " + std::to_string(shard) + "; there are " + std::to_string(total_shards) +
-                 " (ClientOptions::total_shards), and the first is 0");
+                 ", and the first is 0");
 }
 
 std::optional<Error> check_node_id(std::string_view node_id) {

@@ -103,7 +103,8 @@ what to do about each problem. Exit code 1: there is a problem. It creates no sh
 --json: {"well":false,"nodes":[{"address":"a:1","health":"up","round_trip_us":312,"leads":[0,3]}],
 "without_leader":[2],"unused":1020,"problems":["..."],"copies":[{"nodes":1,"shards":[0,2,3]}],
 "members":[{"id","address","state","reported_by":["a:1"]}],"shards_unconfirmed":true};
-null = not known)";
+null = not known. "well": there is no problem. "health": up, suspect, down or unknown. "unused": how
+many shards are not open. "copies": the shards that so many nodes have.)";
 
 inline constexpr const char* watch_more =
     R"(Prints one line per event until SIGINT or SIGTERM, then exits with 0. The first line is the current
