@@ -30,7 +30,9 @@ command -p rm -rf "$1" || { command -p sleep 1; command -p rm -rf "$1"; }`;
 
 /** One node of the real server in a child process. It ends and its data is removed with this process, at the latest. */
 export class Server {
-  /** The options for a client of this server. */
+  /** `norikv://127.0.0.1:PORT?shards=N`, for `new Client(url)`. Append further parameters with `&`. */
+  readonly url: string;
+  /** Its address and shards as options. Unlike a client from `url`, one from these does not combine writes. */
   readonly options: ClientOptions & { nodes: string[] };
   /** `host:port` of its /health and /metrics. */
   readonly httpAddress: string;
@@ -42,6 +44,7 @@ export class Server {
   /** @internal */
   constructor(private readonly command: string, private readonly timeout: number, private readonly ports: number[],
               totalShards: number) {
+    this.url = `norikv://${host}:${ports[0]}?shards=${totalShards}`;
     this.options = { nodes: [`${host}:${ports[0]}`], totalShards };
     this.httpAddress = `${host}:${ports[1]}`;
     this.#cleaner = spawn('/bin/sh', ['-c', cleanerScript, 'sh', this.folder],

@@ -29,7 +29,9 @@ export interface ServeOptions {
 
 /** An in-memory cluster in a child process. It stops when this process exits, at the latest. */
 export interface Cluster {
-  /** The options for a client of this cluster. */
+  /** `norikv://127.0.0.1:PORT,...?shards=N`, for `new Client(url)`. Append further parameters with `&`. */
+  url: string;
+  /** Its nodes and shards as options. Unlike a client from `url`, one from these does not combine writes. */
   options: ClientOptions & { nodes: string[] };
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -91,5 +93,6 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     kill();
     await ended;
   };
-  return { options: { nodes, totalShards }, close, [asyncDispose]: close } as Cluster;
+  const url = `norikv://${nodes.join(',')}?shards=${totalShards}`;
+  return { url, options: { nodes, totalShards }, close, [asyncDispose]: close } as Cluster;
 }
