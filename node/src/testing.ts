@@ -18,7 +18,8 @@ export interface ServeOptions {
   totalShards?: number | undefined;
   /**
    * `replicated`, the default, behaves as a cluster should. `realistic` behaves as NoriKV 0.1.0, which needs one node:
-   * writes take as long and get lost as often, and conditions are not atomic. `norikv` is that without the delay.
+   * writes take as long and get lost as often, and conditions are not atomic. With `norikv` they commit at once and
+   * are never lost.
    */
   profile?: 'replicated' | 'realistic' | 'norikv' | undefined;
   /** The program; default: that of this package, or else the `norikv` in the PATH. */
@@ -47,8 +48,9 @@ function defaultCommand(): string {
 function missingCommand(command: string, cause?: unknown): Error {
   if (command !== 'norikv') return new Error(`can't start ${command}: install norikv-cpp, or name its command`, { cause });
   return new Error(`can't start norikv: this package has no command for ${process.platform}-${process.arch}, and the ` +
-    'PATH has none. The file that `./dev node` packs has one for linux-x64. Otherwise run `./dev cli --version` in a ' +
-    'clone of norikv-cpp, which compiles build/src/cli/norikv, and put that in the PATH or pass it as `command`.', { cause });
+    'PATH has none. The file that `./dev node` packs on Debian has one for linux-x64. Otherwise run ' +
+    '`./dev cli --version` in a clone of norikv-cpp, which compiles build/src/cli/norikv, and put that in the PATH or ' +
+    'pass it as `command`.', { cause });
 }
 
 /** Starts `norikv serve` and resolves once its nodes answer. */

@@ -126,8 +126,8 @@ Prints `listening 127.0.0.1:PORT` per node once all of them listen.
 --json: {"listening":"127.0.0.1:7447"}
 
 Profiles:
-  norikv      like NoriKV 0.1.0: a shard elects its leader at its first request, some
-              overlapping writes of one shard get lost, nodes do not replicate
+  norikv      like NoriKV 0.1.0: a shard elects its leader at its first request, nodes do not
+              replicate; with --commit-delay some overlapping writes of one shard get lost
   replicated  one leader per shard, every node has all data, compare-and-swap is atomic)";
 
 inline constexpr const char* shard_more = R"(Prints `KEY HASH SHARD` per key; contacts no server.
