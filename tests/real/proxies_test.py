@@ -95,6 +95,12 @@ class BehindNginx(AnyProxy, Behind):
         page = "error_page 502 /gone.html; location = /gone.html { root /etc/norikv; }"
         self.expect(self.lose_answer({"location / {": page + " location / {"}), "unknown", "404")
 
+    def test_error_page_of_protected_site(self):
+        """on a site with a password, an error page without that check keeps a lost answer an unknown outcome"""
+        site = "auth_basic site; auth_basic_user_file /etc/norikv/users; error_page 502 /gone.html;"
+        page = "location = /gone.html { auth_basic off; root /etc/norikv; }"
+        self.expect(self.lose_answer({"location / {": f"{site} {page} location / {{ auth_basic off;"}), "unknown", "404")
+
     def test_reads_retried(self):
         """a read is retried after the proxy's 404 or 500"""
         for status in (404, 500):
