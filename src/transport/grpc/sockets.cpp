@@ -18,7 +18,10 @@
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
 // from gRPC 1.36 on. Any release may change them. Before the limit is raised, here and in meson.build, compare them
 // with that release's src/core/lib/iomgr/socket_mutator.h, and check that it still calls the mutator.
+// Defined as 0, the macro shows with any version how the client works with later ones.
+#ifndef NORIKV_KNOWS_MUTATOR
 #define NORIKV_KNOWS_MUTATOR (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR <= 86)
+#endif
 
 #if NORIKV_KNOWS_MUTATOR
 struct grpc_socket_mutator_vtable {
