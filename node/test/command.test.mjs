@@ -13,7 +13,7 @@ import * as support from './support.mjs';
 const norikv = resolve('node_modules/.bin/norikv');
 const program = resolve('node_modules/norikv/dist/norikv-linux-x64');
 const packed = { skip: !existsSync(program) && 'only ./dev node packs the program' };
-const { options, url } = await support.cluster();
+const { url } = await support.cluster();
 const run = (command, words, more) => spawnSync(command, words, { encoding: 'utf8', timeout: 60_000, ...more });
 
 /** Starts `serve` in a process group of its own, which is killed after the test. */

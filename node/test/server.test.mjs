@@ -26,8 +26,7 @@ test('a server can be restarted at its address, and close removes its folder', a
   await server.restart();
   assert.notEqual(server.pid, pid);
   assert.equal(await support.client(t, server.options).get('key'), null);
-  const client = new Client(server.url);
-  t.after(() => client.close());
+  const client = support.client(t, server.url);
   assert.equal(await client.get('key'), null);
   assert.equal(client.totalShards, 4);
   await server.close();
