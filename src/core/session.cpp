@@ -5,6 +5,7 @@
 
 #include "core/grpc_status.hpp"
 #include "core/server_assumptions.hpp"
+#include "util/prefetch.hpp"
 
 // The life cycle of an operation, from top to bottom. The other files of `Session` have the details of each step.
 namespace norikv::core {
@@ -183,6 +184,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
+    util::prefetch(op, sizeof *op);  // with many operations in flight it has left the processor's cache
     op->in_flight.remove(reply.id);
     postpone_deadline(op->request(), now);
     handle_reply(*op, *call, reply, now);

@@ -1,6 +1,7 @@
 #include "flow/bulk.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "flow/errors.hpp"
@@ -143,7 +144,9 @@ core::Callback Bulk::callback_of(Item& item) {
   return GetCallback{[this, &item](Result<std::optional<Entry>> found) {
     if (!found) return on_error(item, std::move(found.error()), context_.clock());
     const std::size_t size = *found ? (*found)->value.size() : 0;
-    order_.found[item.index] = std::move(found);
+    // The element is still empty, so it needs no destructor. An assignment would read it first, which misses the
+    // processor's cache because shards answer out of order.
+    std::construct_at(&order_.found[item.index], std::move(found));
     on_success(item, size, context_.clock());
   }};
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <memory_resource>
 #include <optional>
 #include <string_view>
 #include <unordered_map>
@@ -42,7 +43,7 @@ struct BulkOrder {
 
   std::function<bool()> is_abandoned;  ///< If set and true, the user's functions must not be called any more.
   std::function<void(const BulkProgress&)> progress;
-  Result<std::optional<Entry>>* found = nullptr;  ///< Receives the reads by index. `callback` owns the array.
+  Result<std::optional<Entry>>* found = nullptr;  ///< Empty at first; receives the reads by index. `callback` owns it.
   BulkCallback callback;
 };
 
@@ -62,9 +63,11 @@ class Bulk final : private JobSource {
     Scheduler& scheduler;
     Submitter& submitter;
     const Clock& clock;
+    std::pmr::memory_resource* memory;  ///< For the entries.
     std::function<void(std::uint64_t id)> request_step;
   };
-  Bulk(BulkOrder order, const Context& context) : order_(std::move(order)), context_(context) {}
+  Bulk(BulkOrder order, const Context& context)
+      : order_(std::move(order)), context_(context), entries_(context.memory) {}
   Bulk(const Bulk&) = delete;
   Bulk& operator=(const Bulk&) = delete;
   ~Bulk() = default;
@@ -87,7 +90,7 @@ class Bulk final : private JobSource {
 
  private:
   struct Item;
-  using Items = std::list<Item>;
+  using Items = std::pmr::list<Item>;
   struct Item : Job {
     KeyValue entry;
     std::uint64_t index = 0;

@@ -10,9 +10,8 @@ namespace norikv::flow {
 
 BulkTable::BulkTable(core::Session& session, Admission& admission, Scheduler& scheduler, Submitter& submitter,
                      const Clock& clock)
-    : admission_(admission), context_{session, scheduler, submitter, clock, [this](std::uint64_t id) {
-                                        request_step(id);
-                                      }} {}
+    : admission_(admission), context_{session, scheduler, submitter,
+                                      clock,   &memory_,  [this](std::uint64_t id) { request_step(id); }} {}
 
 void BulkTable::add(BulkOrder order, TimePoint now) {
   if (order.refusal) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "flow/bulk.hpp"
+#include "util/recycler.hpp"
 
 namespace norikv::flow {
 
@@ -54,6 +55,7 @@ class BulkTable {
   void deliver(BulkOrder& order, BulkResult result);
 
   Admission& admission_;
+  util::Recycler memory_;
   const Bulk::Context context_;
   std::unordered_map<std::uint64_t, Pending> pending_;
   std::deque<std::uint64_t> due_;  // the calls that need a step

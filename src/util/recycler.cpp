@@ -4,6 +4,8 @@
 #include <new>
 #include <utility>
 
+#include "util/prefetch.hpp"
+
 namespace norikv::util {
 
 Recycler::~Recycler() {
@@ -23,6 +25,7 @@ void* Recycler::do_allocate(std::size_t size, std::size_t alignment) {
   if (same == nullptr) return std::pmr::new_delete_resource()->allocate(size, alignment);
   if (same->first == nullptr) return ::operator new((same - kept_.data() + 1) * step);
   --same->count;
+  if (same->first->next != nullptr) prefetch(same->first->next, size);  // for the next allocation
   return std::exchange(same->first, same->first->next);
 }
 

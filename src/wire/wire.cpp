@@ -123,7 +123,8 @@ std::uint64_t ttl_in_milliseconds(const std::optional<Duration>& ttl) {
 }
 
 std::string encode_get(std::string_view key) {
-  return FieldWriter(key.size() + max_overhead).text(pb::GetRequest::kKeyFieldNumber, key).take();
+  constexpr std::size_t tag_and_length = 4;  // no more, so that a short key needs no allocation
+  return FieldWriter(key.size() + tag_and_length).text(pb::GetRequest::kKeyFieldNumber, key).take();
 }
 
 std::string encode_get_of(std::string_view request) {
