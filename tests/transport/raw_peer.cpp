@@ -104,7 +104,14 @@ std::string dial_text(Form form, const std::string& listening, int port) {
   return (form == Form::ipv6 ? "[::1]:" : form == Form::name ? "localhost:" : "127.0.0.1:") + std::to_string(port);
 }
 
+void RawConnection::write_together(const std::function<void()>& writes) {
+  collected_.emplace();
+  writes();
+  write(*std::exchange(collected_, std::nullopt));
+}
+
 void RawConnection::write(std::string_view bytes) {
+  if (collected_) return void(collected_->append(bytes));
   while (!bytes.empty()) {
     const ssize_t written = send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (written <= 0) return;

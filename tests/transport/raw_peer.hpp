@@ -33,6 +33,8 @@ class RawConnection {
   void write(std::string_view bytes);
   /// One HTTP/2 frame, payload included.
   void write_frame(int type, int flags, unsigned stream, std::string_view payload = {});
+  /// Sends all that `writes` writes with one system call, so that no pause of this thread can come in between.
+  void write_together(const std::function<void()>& writes);
   /// Reads exactly one HTTP/1 header block. At EOF, returns the bytes read so far.
   std::string read_head();
   /// Reads a client's preface and frames until one of this type came whole (0 DATA, 1 HEADERS, 4 SETTINGS). False at
@@ -58,6 +60,7 @@ class RawConnection {
   bool read(std::size_t count, std::string& into);
 
   int fd_;
+  std::optional<std::string> collected_;  // during `write_together`
   bool preface_read_ = false;
   bool was_reset_ = false;
   std::string payload_;

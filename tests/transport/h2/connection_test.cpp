@@ -662,8 +662,10 @@ TEST_CASE("h2: a large view is taken in bit by bit, and a reply behind it does n
     std::size_t sent = 0;
     for (; sent + frame < message.size(); sent += frame)
       connection.write_frame(data, 0, watch, std::string_view(message).substr(sent, frame));
-    connection.write_frame(data, 0, watch, std::string_view(message).substr(sent));
-    answer_ok(connection, connection.stream());
+    connection.write_together([&] {
+      connection.write_frame(data, 0, watch, std::string_view(message).substr(sent));
+      answer_ok(connection, connection.stream());
+    });
     connection.read_to_end();
   });
   TestClient client(h2, {peer.address()});
