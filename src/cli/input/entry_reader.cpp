@@ -135,8 +135,7 @@ std::optional<Record> EntryReader::next_row() {
   if (!table_) return std::nullopt;
   for (text_.skip_line_ends(); text_.peek() != Text::end; text_.skip_line_ends()) {
     const Row row = take_row(text_, table_->dialect);
-    const bool is_empty = std::ranges::all_of(row.cells, &std::string::empty);
-    if (is_empty || (row.cells.size() == 1 && !row.has_quotes && row.filled() == 0)) continue;
+    if (row.is_empty()) continue;
     refuse_inner_mark(row.cells.front(), row.line, options_);
     check_row(row, *table_);
     const auto bytes = [&](Part part, Field field) {

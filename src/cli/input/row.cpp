@@ -66,6 +66,10 @@ std::size_t Row::filled() const {
       std::ranges::count_if(cells, [](const std::string& cell) { return !util::trimmed(cell).empty(); }));
 }
 
+bool Row::is_empty() const {
+  return std::ranges::all_of(cells, &std::string::empty) || (cells.size() == 1 && !has_quotes && filled() == 0);
+}
+
 Row take_row(Text& text, Dialect dialect) { return RowScanner{text, dialect}.take(); }
 
 }  // namespace norikv::cli

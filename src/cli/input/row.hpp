@@ -21,6 +21,8 @@ struct Row {
 
   /// How many cells hold more than white space.
   [[nodiscard]] std::size_t filled() const;
+  /// Whether it is no entry: all cells are empty, or the line has only white space.
+  [[nodiscard]] bool is_empty() const;
 };
 
 /// Takes a row, up to its line end. A quote that does not begin a cell is an ordinary character.

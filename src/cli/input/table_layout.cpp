@@ -177,7 +177,8 @@ std::optional<TableLayout> find_first_row(Text& text, const std::string& delimit
     std::optional<InputError> error;
     const Readings readings = read_ahead(text, delimiters, options, error);
     if (readings.empty()) throw std::move(*error);
-    if (!is_blank(readings)) return layout_of_first_row(readings, options);
+    const auto is_empty = [](const auto& reading) { return reading.second.is_empty(); };
+    if (std::ranges::none_of(readings, is_empty)) return layout_of_first_row(readings, options);
     skip_line(text);
   }
   return std::nullopt;

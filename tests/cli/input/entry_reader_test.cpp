@@ -118,6 +118,13 @@ TEST_CASE("a first row that may or may not be a header is not guessed at") {
   check_refusal("a,1,5\n", 1, "column 3 is not empty", {.has_header = false});
 }
 
+TEST_CASE("without a header, the first row is an entry whenever a later one would be") {
+  const InputOptions options{.has_header = false};
+  CHECK(entries_of("\" \",\"\"\na,1\n", options) == Entries{{" ", ""}, {"a", "1"}});
+  CHECK(entries_of(" , \na,1\n", options) == Entries{{" ", " "}, {"a", "1"}});
+  CHECK(entries_of(" \n,\n\"\",\"\"\na,1\n", options) == Entries{{"a", "1"}});
+}
+
 TEST_CASE("a skipped title is reported") {
   CHECK(EntryReader{bytes_of("Prices\n\nkey,value\n"), {}}.note() ==
         "the header is in line 3; skipped the title \"Prices\"");
