@@ -46,7 +46,8 @@ grpc_cpp_plugin = '{PREFIX}/bin/grpc_cpp_plugin'
 pkg_config_libdir = ['{PREFIX}/lib/pkgconfig', '{PREFIX}/share/pkgconfig']
 [built-in options]
 cpp_args = ['-isystem', '{PREFIX}/include']
-cpp_link_args = ['-L{PREFIX}/lib', '-Wl,-rpath,{PREFIX}/lib']
+# This linker looks for an -rpath only under its own sysroot.
+cpp_link_args = ['-L{PREFIX}/lib', '-Wl,-rpath,{PREFIX}/lib', '-Wl,-rpath-link,{PREFIX}/lib']
 """)
     return HERE / "native.ini"
 
@@ -54,14 +55,15 @@ cpp_link_args = ['-L{PREFIX}/lib', '-Wl,-rpath,{PREFIX}/lib']
 def configure() -> None:
     versions = install()
     print(f"newest: {versions}", flush=True)
-    # Meson does not notice that a compiler or a library has changed.
-    out, marker = HERE / "build", HERE / "versions"
-    if not (marker.exists() and marker.read_text() == versions and (out / "build.ninja").exists()):
+    # Meson does not notice that a compiler, a library or a built-in option has changed.
+    out, marker, native = HERE / "build", HERE / "versions", native_file()
+    state = f"{versions}\n{native.read_text()}"
+    if not (marker.exists() and marker.read_text() == state and (out / "build.ninja").exists()):
         shutil.rmtree(out, ignore_errors=True)
         # Without the add-on, because the system's Node loads the system's older C++ library.
-        run("meson", "setup", out, "--native-file", native_file(), "--wrap-mode=nofallback", "-Doptimization=0",
+        run("meson", "setup", out, "--native-file", native, "--wrap-mode=nofallback", "-Doptimization=0",
             "-Ddebug=false", "-Dh2=enabled", "-Dprometheus=enabled", "-Dnode=disabled", "-Dbenchmarks=disabled")
-        write(marker, versions)
+        write(marker, state)
 
 
 if __name__ == "__main__":
