@@ -248,13 +248,18 @@ class Warm(Case):
 class Manual(Case):
     def test_complete(self) -> None:
         """the man page and each completion script have every option of --help"""
-        commands = re.findall(r"^  ([a-z-]+)  ", run("--help")[1].decode().split("Subcommands:")[1].split("\n\n")[0], re.M)
+        listed = re.split("(?i)subcommands:", run("--help")[1].decode())[1].split("\n\n")[0]
+        commands = re.findall(r"^  ([a-z-]+)  ", listed, re.M)
         self.assertIn("import", commands)
-        options = {name for command in commands for name in re.findall(r"^  --([a-z0-9-]+)", run(command, "--help")[1].decode(), re.M)}
+        options = {name for command in commands for name in re.findall(r"^ +--([a-z0-9-]+)", run(command, "--help")[1].decode(), re.M)}
         self.assertIn("dry-run", options)
         for arguments in (["man"], ["completion", "bash"], ["completion", "zsh"], ["completion", "fish"]):
             text = run(*arguments)[1].decode().replace("\\-", "-")
             self.assertEqual([name for name in [*commands, *options] if name not in text], [], arguments)
+
+    def test_layout(self) -> None:
+        """the help keeps its line breaks and indentation"""
+        self.assertIn(b"\n  replicated  one leader per shard, every node has all data, compare-and-swap is atomic\n", run("serve", "--help")[1])
 
     def test_bash(self) -> None:
         """bash completes commands, options and their choices"""

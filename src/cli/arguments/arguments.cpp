@@ -238,6 +238,14 @@ Subcommand man_entry(CLI::App& program) {
   return {&app, {}, [&program](const Settings&) -> Command { return Show{man_page(description_of(program))}; }};
 }
 
+/// Newer versions of CLI11 wrap the texts of the help again and drop their indentation, which breaks tables.
+void keep_line_breaks(auto& formatter) {
+  if constexpr (requires { formatter.enable_footer_formatting(false); }) {
+    formatter.enable_description_formatting(false);
+    formatter.enable_footer_formatting(false);
+  }
+}
+
 /// The CLI11 definition of the command line.
 class Grammar {
  public:
@@ -246,6 +254,7 @@ class Grammar {
     app_.footer(help::program_more);
     app_.set_version_flag("--version", fmt::format("norikv {}", version()), "Print the version and exit");
     app_.get_formatter()->column_width(32);
+    keep_line_breaks(*app_.get_formatter());
     program_ = SharedOptions::all(app_);
     for (const auto make :
          {put_entry, get_entry, del_entry, status_entry, watch_entry, serve_entry, shard_entry, bench_entry,
