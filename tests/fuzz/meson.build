@@ -3,7 +3,6 @@
 fuzz_targets = {
   'address': norikv_util_dep,
   'command_line': [norikv_public_dep, fmt_dep],
-  'entry_file': [norikv_public_dep, fmt_dep, dependency('nlohmann_json', include_type: 'system')],
   'proxy': norikv_tcp_dep,
   'reply': [norikv_wire_dep, proto_dep],
   'request': [norikv_wire_dep, proto_dep],
@@ -13,6 +12,10 @@ fuzz_targets = {
   'url': norikv_util_dep,
   'view': [norikv_wire_dep, proto_dep],
 }
+# A build without the command must not need its JSON library.
+if cli_enabled or fuzz_enabled
+  fuzz_targets += {'entry_file': [norikv_public_dep, fmt_dep, dependency('nlohmann_json', include_type: 'system')]}
+endif
 if h2_enabled
   fuzz_targets += {'h2_receive': [norikv_h2_dep, proto_dep], 'tunnel': norikv_h2_dep}
 endif
