@@ -30,12 +30,16 @@ export interface ServeOptions {
 
 /** An in-memory cluster in a child process. It stops when this process exits, at the latest. */
 export interface Cluster {
-  /** `norikv://127.0.0.1:PORT,...?shards=N`, for `new Client(url)`. Append further parameters with `&`. */
-  url: string;
-  /** Its nodes and shards as options. Unlike a client from `url`, one from these does not combine writes. */
+  /** Its nodes and shards as options. Unlike a client from a URL, one from these does not combine writes. */
   options: ClientOptions & { nodes: string[] };
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** What `serve` returns. It is a type of its own, so that a `Cluster` which a program makes itself needs no URL. */
+export interface ServedCluster extends Cluster {
+  /** `norikv://127.0.0.1:PORT,...?shards=N`, for `new Client(url)`. Append further parameters with `&`. */
+  url: string;
 }
 
 function defaultCommand(): string {
@@ -54,7 +58,7 @@ function missingCommand(command: string, cause?: unknown): Error {
 }
 
 /** Starts `norikv serve` and resolves once its nodes answer. */
-export async function serve(options: ServeOptions = {}): Promise<Cluster> {
+export async function serve(options: ServeOptions = {}): Promise<ServedCluster> {
   checkOptions('serve', options);
   const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand() } = options;
   const behaviour = profile === 'realistic' ? ['--profile', 'norikv', '--commit-delay'] : ['--profile', profile];
@@ -96,5 +100,5 @@ export async function serve(options: ServeOptions = {}): Promise<Cluster> {
     await ended;
   };
   const url = `norikv://${nodes.join(',')}?shards=${totalShards}`;
-  return { url, options: { nodes, totalShards }, close, [asyncDispose]: close } as Cluster;
+  return { url, options: { nodes, totalShards }, close, [asyncDispose]: close } as ServedCluster;
 }

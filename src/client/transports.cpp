@@ -1,6 +1,6 @@
 #include "client/transports.hpp"
 
-#include "client/validation.hpp"
+#include "util/make_error.hpp"
 #ifdef NORIKV_WITH_GRPC
 #include "transport/grpc/grpc_transport.hpp"
 #include "transport/grpc/keeper.hpp"
@@ -8,7 +8,6 @@
 #endif
 #ifdef NORIKV_WITH_H2
 #include "transport/h2/h2_transport.hpp"
-#include "util/make_error.hpp"
 #endif
 
 namespace norikv {

@@ -31,16 +31,17 @@ namespace norikv::core {
 ///
 /// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard.
 ///
-/// The length of a queue matters at four moments. All but the second use `Capacity::write_duration`.
+/// Four checks keep queues from growing too long. All but `is_full` use `Capacity::write_duration`.
 ///
-/// | when              | function          | question                                        | result              |
-/// |-------------------|-------------------|-------------------------------------------------|---------------------|
-/// | before submission | `depth`           | does it drain in a third of the timeout?        | `has_room` is false |
-/// | at `enter`        | `is_full`         | has it reached the configured limit?            | `overloaded`        |
-/// | at `enter`        | `misses_deadline` | would the write's deadline pass while it waits? | `overloaded`        |
-/// | at its front      | `is_too_late`     | would the deadline pass before the answer?      | `overloaded`        |
+/// | when              | function          | question                                         | if so               |
+/// |-------------------|-------------------|--------------------------------------------------|---------------------|
+/// | before submission | `depth`           | would the queue need a third of the timeout?     | `has_room` is false |
+/// | at `enter`        | `is_full`         | has the queue reached the configured limit?      | `overloaded`        |
+/// | at `enter`        | `misses_deadline` | would the write's deadline pass while it waits?  | `overloaded`        |
+/// | after its wait    | `is_too_late`     | would the deadline pass before the answer comes? | it is not sent      |
 ///
-/// `depth` is the strictest, so that the writes of a producer which follows `has_room` pass the other three.
+/// `depth` is the strictest. So the writes of a producer that follows `has_room` normally pass the other three, if they
+/// have the client's default timeout and no bulk call writes beside them.
 class WritePipeline {
  public:
   WritePipeline(const WriteOptions& options, TimerQueue& timers, Capacity& capacity,

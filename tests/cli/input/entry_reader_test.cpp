@@ -118,7 +118,7 @@ TEST_CASE("a first row that may or may not be a header is not guessed at") {
   check_refusal("a,1,5\n", 1, "column 3 is not empty", {.has_header = false});
 }
 
-TEST_CASE("without a header, the first row is an entry whenever a later one would be") {
+TEST_CASE("without a header, a first row whose cells hold only white space is an entry") {
   const InputOptions options{.has_header = false};
   CHECK(entries_of("\" \",\"\"\na,1\n", options) == Entries{{" ", ""}, {"a", "1"}});
   CHECK(entries_of(" , \na,1\n", options) == Entries{{" ", " "}, {"a", "1"}});
