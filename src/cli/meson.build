@@ -35,12 +35,14 @@ norikv_command = executable('norikv',
   install_rpath: fs.is_absolute(libdir) ? libdir : origin / '..' / libdir)
 
 # The command prints these itself, which a cross build can't make it do.
+command_texts = []
 if meson.can_run_host_binaries()
   datadir = get_option('datadir')
   foreach text : [['norikv.1', ['man'], get_option('mandir') / 'man1'],
                   ['norikv.bash', ['completion', 'bash'], datadir / 'bash-completion' / 'completions'],
                   ['_norikv', ['completion', 'zsh'], datadir / 'zsh' / 'site-functions'],
                   ['norikv.fish', ['completion', 'fish'], datadir / 'fish' / 'vendor_completions.d']]
-    custom_target(output: text[0], command: [norikv_command, text[1]], capture: true, install: true, install_dir: text[2])
+    command_texts += custom_target(output: text[0], command: [norikv_command, text[1]], capture: true, install: true,
+      install_dir: text[2])
   endforeach
 endif

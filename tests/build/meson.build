@@ -17,7 +17,8 @@ if testing_enabled and get_option('default_library') != 'static'
     (prometheus_enabled ? [norikv_prometheus_library] : []), suite: 'build')
   # It compiles the library once more, as a subproject.
   test('consumers', python, args: [files('consumers.py'), meson.project_build_root()], suite: ['build', 'long'], timeout: 900,
-    depends: [norikv_library, norikv_testing_library] + (prometheus_enabled ? [norikv_prometheus_library] : []),
+    depends: [norikv_library, norikv_testing_library] + (prometheus_enabled ? [norikv_prometheus_library] : []) +
+      (cli_enabled ? [norikv_command] + command_texts : []),
     is_parallel: false)
 endif
 
