@@ -220,13 +220,13 @@ bool Link::try_connect_elsewhere(loop::EventLoop& loop) {
   connect_->Set(gpr_inf_past(GPR_CLOCK_MONOTONIC), [this, &loop](bool) {
     out_of_grpc(this);
     std::shared_ptr<grpc::Channel> channel = channel_;
-    if (const OpensslUse openssl; openssl) {
+    if (const OpensslUse openssl; openssl.allows_others()) {
       if (!channel) channel = create_channel();
       channel->GetState(true);
     }
     (void)loop.post([this, channel = std::move(channel)]() mutable {
       channel_ = std::move(channel);
-      if (const OpensslUse openssl; !openssl) {
+      if (const OpensslUse openssl; !openssl.allows_others()) {
         // A channel without credentials fails every call.
         retire(std::exchange(channel_, grpc::CreateChannel("", nullptr)), longest_attempt_);
       }

@@ -54,7 +54,7 @@ void end_tls_sockets() {
 
 bool try_add_tls_socket(int descriptor) {
   const OpensslUse openssl;
-  if (!openssl) return false;
+  if (!openssl.allows_others()) return false;
   TlsSockets& sockets = tls_sockets();
   before_openssl_ends(end_tls_sockets);
   const std::lock_guard lock(sockets.mutex);

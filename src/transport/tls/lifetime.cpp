@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdlib>
 #include <thread>
 
 // Other TLS libraries have no exit handler.
@@ -17,23 +18,38 @@ namespace norikv::transport {
 namespace {
 
 std::atomic<int> uses{0};
+std::atomic<bool> ends_soon{false};
 std::atomic<bool> cleaning_up{false};
 std::atomic<void (*)()> stop_others{nullptr};
 
 #ifdef NORIKV_OPENSSL_ENDS
-void on_cleanup() {
-  cleaning_up = true;
+void stop_threads() {
   // Bounded, because a use may belong to a thread that a signal has interrupted.
   const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds{5};
   while (uses > 0 && std::chrono::steady_clock::now() < limit)
     std::this_thread::sleep_for(std::chrono::milliseconds{1});
-  if (const auto stop = stop_others.load()) stop();
+  if (const auto stop = stop_others.exchange(nullptr)) stop();
+}
+
+// OpenSSL refuses to initialise anything even before it calls `on_cleanup`, which crashes gRPC 1.83 and handshakes of
+// OpenSSL 3.6. So gRPC's threads are stopped earlier, by an exit handler that runs before OpenSSL's.
+void before_cleanup() {
+  ends_soon = true;
+  stop_threads();
+}
+
+void on_cleanup() {
+  cleaning_up = true;
+  stop_threads();
 }
 
 // Only the first initialisation in a process can omit the handler, so this runs before ordinary static constructors.
 [[gnu::constructor(101)]] void keep_openssl_at_exit() {
+  // This call changes nothing, and fails if OpenSSL has already allocated memory.
+  const bool was_initialised = CRYPTO_set_mem_functions(nullptr, nullptr, nullptr) == 0;
+  if (was_initialised) static_cast<void>(std::atexit(before_cleanup));
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
-  OPENSSL_atexit(on_cleanup);  // not `atexit`: TLS has to work in static destructors for as long as OpenSSL does
+  OPENSSL_atexit(on_cleanup);  // not `atexit`: h2's TLS works in static destructors for as long as OpenSSL does
   pthread_atfork(nullptr, nullptr, [] { uses = 0; });  // a child lacks the threads
 }
 #endif
@@ -43,6 +59,7 @@ void on_cleanup() {
 OpensslUse::OpensslUse() noexcept {
   ++uses;  // before the check, so that the clean-up sees this use or this use sees the clean-up
   allowed_ = !cleaning_up;
+  allows_others_ = allowed_ && !ends_soon;
 }
 
 OpensslUse::~OpensslUse() { --uses; }

@@ -16,11 +16,14 @@ class OpensslUse {
 
   /// False once the clean-up has begun. Then OpenSSL must not be called, not even to free something.
   [[nodiscard]] explicit operator bool() const noexcept { return allowed_; }
+  /// Whether work may still be given to threads that use OpenSSL without an `OpensslUse`. They are stopped earlier.
+  [[nodiscard]] bool allows_others() const noexcept { return allows_others_; }
   /// Frees OpenSSL's data of this thread. Otherwise the end of the thread does, which may be during the clean-up.
   void release_thread() const noexcept;
 
  private:
   bool allowed_;
+  bool allows_others_;
 };
 
 /// Sets the function that stops threads which use OpenSSL without an `OpensslUse`. The clean-up calls it after the last
