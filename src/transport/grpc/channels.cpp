@@ -17,6 +17,7 @@
 #include <norikv/version.hpp>
 
 #include "transport/grpc/retiring.hpp"
+#include "transport/grpc/tls_exit.hpp"
 #include "transport/grpc/tsan.hpp"
 #include "transport/tcp/proxy.hpp"
 #include "transport/tls/lifetime.hpp"
@@ -221,6 +222,7 @@ bool Link::try_connect_elsewhere(loop::EventLoop& loop) {
     out_of_grpc(this);
     std::shared_ptr<grpc::Channel> channel = channel_;
     if (const OpensslUse openssl; openssl.allows_others()) {
+      stop_tls_at_exit();
       if (!channel) channel = create_channel();
       channel->GetState(true);
     }

@@ -43,24 +43,32 @@ void end_tls_sockets() {
   if (sockets.process.forked()) return;  // the connections are the parent's
   const std::lock_guard lock(sockets.mutex);
   // Bounded, because gRPC keeps the socket of a stream that a stopped loop has not released.
-  for (int round = 0; round < 10 && !sockets.identities.empty(); ++round) {
+  for (int round = 0; round == 0 || (round < 10 && !sockets.identities.empty()); ++round) {
     std::erase_if(sockets.identities, [](const auto& socket) { return !try_shut_down(socket.first, socket.second); });
     // Also after the last round: gRPC frees the TLS objects after it has closed their socket, and does not report it.
     std::this_thread::sleep_for(std::chrono::milliseconds{50});
   }
 }
 
-}  // namespace
-
-bool try_add_tls_socket(int descriptor) {
+bool try_record(int descriptor) {
   const OpensslUse openssl;
   if (!openssl.allows_others()) return false;
   TlsSockets& sockets = tls_sockets();
-  before_openssl_ends(end_tls_sockets);
   const std::lock_guard lock(sockets.mutex);
   if (const std::uint64_t identity = tcp::identity_of(descriptor); identity != 0)
     sockets.identities[descriptor] = identity;
   return true;
+}
+
+}  // namespace
+
+void stop_tls_at_exit() { before_openssl_ends(end_tls_sockets); }
+
+bool try_add_tls_socket(int descriptor) {
+  if (try_record(descriptor)) return true;
+  // After a failed attempt gRPC would soon make the next one, which uses OpenSSL even before it has a socket.
+  std::this_thread::sleep_for(std::chrono::seconds{2});
+  return false;
 }
 
 }  // namespace norikv::transport
