@@ -62,7 +62,10 @@ bool try_record(int descriptor) {
 
 }  // namespace
 
-void stop_tls_at_exit() { before_openssl_ends(end_tls_sockets); }
+void stop_tls_at_exit() {
+  tls_sockets();  // first, so that the handler of a forked child never finds it half constructed
+  before_openssl_ends(end_tls_sockets);
+}
 
 bool try_add_tls_socket(int descriptor) {
   if (try_record(descriptor)) return true;

@@ -26,8 +26,8 @@ class OpensslUse {
   bool allows_others_;
 };
 
-/// Sets the function that stops threads which use OpenSSL without an `OpensslUse`. The clean-up calls it after the last
-/// use has ended.
+/// Sets the function that stops threads which use OpenSSL without an `OpensslUse`. It is called once, before the
+/// clean-up frees anything. Uses may still begin afterwards, but none of them `allows_others`.
 void before_openssl_ends(void (*stop)()) noexcept;
 
 }  // namespace norikv::transport
