@@ -138,8 +138,9 @@ TEST_CASE("A node that claims another's id does so in its own views alone") {
   }
   REQUIRE(on.cluster.move_leader(0, 2));
   CHECK(own_id(*honest.next(), address) == "node1");
+  // The move has pushed this view. It is read first, because the next one would replace it if it were still unsent.
+  CHECK(own_id(*liar.next(), address) == "node0");
   fault.heal();
-  CHECK(own_id(*liar.next(), address) == "node0");  // pushed by the leader's move
   CHECK(own_id(*liar.next(), address) == "node1");
 }
 
