@@ -28,7 +28,7 @@ void stop_threads() {
   const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds{5};
   while (uses > 0 && std::chrono::steady_clock::now() < limit)
     std::this_thread::sleep_for(std::chrono::milliseconds{1});
-  if (const auto stop = stop_others.exchange(nullptr)) stop();
+  if (const auto stop = stop_others.load()) stop();
 }
 
 // OpenSSL refuses to initialise anything even before it calls `on_cleanup`, which crashes gRPC 1.83 and handshakes of
@@ -40,7 +40,7 @@ void before_cleanup() {
 
 void on_cleanup() {
   cleaning_up = true;
-  stop_threads();
+  stop_threads();  // again, for a handshake that has begun since `before_cleanup`
 }
 
 // Only the first initialisation in a process can omit the handler, so this runs before ordinary static constructors.

@@ -26,7 +26,7 @@ class OpensslUse {
   bool allows_others_;
 };
 
-/// Sets the function that stops threads which use OpenSSL without an `OpensslUse`. It is called once, before the
+/// Sets the function that stops threads which use OpenSSL without an `OpensslUse`. It may run twice before the
 /// clean-up frees anything. Uses may still begin afterwards, but none of them `allows_others`.
 void before_openssl_ends(void (*stop)()) noexcept;
 
