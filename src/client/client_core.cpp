@@ -130,7 +130,7 @@ void ClientCore::advance_to(TimePoint time) {
   if (carried && *carried <= time) transport_->advance_to(time);
 }
 
-void ClientCore::on_reply(core::Reply reply) noexcept {
+void ClientCore::on_reply(core::Reply&& reply) noexcept {
   tls_->on_reply(reply);
   session_.on_reply(std::move(reply), now());
 }

@@ -91,7 +91,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
 
   // loop::TurnHandler and core::TransportSink
   void on_turn() noexcept override;
-  void on_reply(core::Reply reply) noexcept override;
+  void on_reply(core::Reply&& reply) noexcept override;
   void on_view(core::WatchId id, wire::LeaderView view) noexcept override;
   void on_stream_end(core::StreamEnd end) noexcept override;
   std::optional<TimePoint> postpone_timeout(core::CallId id, TimePoint time) noexcept override;

@@ -177,7 +177,7 @@ struct TlsMaterial {
 /// Receives replies and stream events. [loop thread] Never called from inside a method of the transport.
 class TransportSink {
  public:
-  virtual void on_reply(Reply reply) = 0;
+  virtual void on_reply(Reply&& reply) = 0;
   /// A view, already decoded. A message that does not decode ends the stream with status 13 (INTERNAL).
   virtual void on_view(WatchId id, wire::LeaderView view) = 0;
   /// The last event of a stream. Called exactly once for every started stream, including cancelled ones.
@@ -195,7 +195,7 @@ class Transport {
  public:
   virtual ~Transport() = default;
 
-  virtual void start(Call call) = 0;
+  virtual void start(Call&& call) = 0;
   /// Opens a WatchCluster stream to a node. It has no deadline.
   virtual void watch(WatchId id, const std::string& address, const Metadata& metadata) = 0;
   /// Cancels a call or a stream. Its reply or end is still delivered, and may be a success. Unknown ids are ignored.

@@ -74,7 +74,7 @@ class Receiver final : public SessionListener {
     }
     session_.release_window(exchange);
   }
-  void on_end(Exchange& exchange, Outcome outcome) override {
+  void on_end(Exchange& exchange, Outcome&& outcome) override {
     require(!exchange.ended);
     exchange.ended = true;
     require(outcome.message.size() <= 1024);

@@ -153,7 +153,7 @@ void TestClient::close() {
   require(uv_loop_close(&loop_) == 0, "handles are left in the loop");
 }
 
-void TestClient::on_reply(core::Reply reply) {
+void TestClient::on_reply(core::Reply&& reply) {
   require(!inside_transport_, "a reply came from inside a method of the transport");
   replies.at(reply.id).push_back(std::move(reply));
   if (on_anything) on_anything();

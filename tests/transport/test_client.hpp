@@ -81,7 +81,7 @@ class TestClient final : public core::TransportSink, public loop::TurnHandler {
   std::function<void()> on_anything;
 
  private:
-  void on_reply(core::Reply reply) override;
+  void on_reply(core::Reply&& reply) override;
   void on_view(core::WatchId id, wire::LeaderView view) override;
   void on_stream_end(core::StreamEnd end) override;
   void on_turn() override;

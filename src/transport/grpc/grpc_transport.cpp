@@ -36,7 +36,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (needs_heartbeat() && options.heartbeat > Duration::zero()) next_beat_ = TimePoint{};
   }
 
-  void start(core::Call call) override {
+  void start(core::Call&& call) override {
     // gRPC would abort on illegal metadata, and would send an expired call because it rounds up to milliseconds.
     const TimePoint now = std::chrono::steady_clock::now();
     if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline))

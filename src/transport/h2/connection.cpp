@@ -162,7 +162,7 @@ void Connection::on_buffered(Exchange& exchange) {
   owner_.on_buffered(exchange);
 }
 
-void Connection::on_end(Exchange& exchange, Outcome outcome) {
+void Connection::on_end(Exchange& exchange, Outcome&& outcome) {
   exchange.connection = nullptr;
   exchanges_.remove(exchange);
   silence_.on_answer(exchanges_.calls());

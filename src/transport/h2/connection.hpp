@@ -53,7 +53,7 @@ class ConnectionOwner {
   virtual void on_output(Connection& connection) = 0;
   virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has left the connection.
-  virtual void on_end(Exchange& exchange, Outcome outcome) = 0;
+  virtual void on_end(Exchange& exchange, Outcome&& outcome) = 0;
 
  protected:
   ~ConnectionOwner() = default;
@@ -131,7 +131,7 @@ class Connection final : private SocketOwner, private SessionListener {
   void on_goaway() override;
   void on_pong() override;
   void on_buffered(Exchange& exchange) override;
-  void on_end(Exchange& exchange, Outcome outcome) override;
+  void on_end(Exchange& exchange, Outcome&& outcome) override;
 
   void begin_handshake();
   void take(std::string_view bytes);

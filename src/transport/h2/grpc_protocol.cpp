@@ -86,6 +86,9 @@ std::string percent_decoded(std::string_view text) {
 }
 
 int parse_status(std::string_view text) noexcept {
+  // Every successful call has these two, and comparing takes a fraction of the time of parsing.
+  if (text == "0") return 0;
+  if (text == "200") return 200;
   int status = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), status);
   return error == std::errc{} && end == text.data() + text.size() && status >= 0 ? status : Status::unknown;

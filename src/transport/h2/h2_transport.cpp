@@ -60,7 +60,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
 
   // --- core::Transport ---
 
-  void start(core::Call call) override {
+  void start(core::Call&& call) override {
     const TimePoint now = std::chrono::steady_clock::now();
     if (const auto refusal = core::refusal_of(call.metadata, now, call.deadline))
       return deliver_later(core::end_of_refused(call.id, *refusal));
@@ -196,7 +196,7 @@ class H2Transport final : public core::Transport, private LineOwner, private Pum
     if (!std::exchange(exchange.has_unread, true)) deliver_later(BufferedViews{core::WatchId{exchange.id}});
   }
 
-  void on_end(Exchange& exchange, Outcome outcome) override {
+  void on_end(Exchange& exchange, Outcome&& outcome) override {
     if (outcome.message.size() > longest_text) outcome.message.resize(longest_text);
     if (exchange.kind == Exchange::Kind::watch) {
       exchange.ended = true;

@@ -57,10 +57,10 @@ void Line::take_back(Exchange& exchange) {
 
 void Line::fail(Exchange& exchange) {
   exchange.line = nullptr;
-  owner_.on_end(exchange, last_failure_);
+  owner_.on_end(exchange, Outcome{last_failure_});
 }
 
-void Line::on_end(Exchange& exchange, Outcome outcome) {
+void Line::on_end(Exchange& exchange, Outcome&& outcome) {
   exchange.line = nullptr;
   owner_.on_end(exchange, std::move(outcome));
 }

@@ -17,7 +17,7 @@ class LineOwner {
  public:
   virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has left the line.
-  virtual void on_end(Exchange& exchange, Outcome outcome) = 0;
+  virtual void on_end(Exchange& exchange, Outcome&& outcome) = 0;
   /// The owner must call `flush` on this connection in this loop iteration.
   virtual void on_output(Connection& connection) = 0;
 
@@ -74,7 +74,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   void on_responsive(Connection& connection) override;
   void on_output(Connection& connection) override { owner_.on_output(connection); }
   void on_buffered(Exchange& exchange) override { owner_.on_buffered(exchange); }
-  void on_end(Exchange& exchange, Outcome outcome) override;
+  void on_end(Exchange& exchange, Outcome&& outcome) override;
   // LookupOwner
   void on_lookup(std::vector<Endpoint> found, std::string error) override;
 

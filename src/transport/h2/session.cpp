@@ -351,13 +351,13 @@ void Session::release_window(Exchange& exchange) {
 
 void Session::ping() { nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr); }
 
-void Session::end(Exchange& exchange, Outcome outcome) {
+void Session::end(Exchange& exchange, Outcome&& outcome) {
   nghttp2_session_set_stream_user_data(session_, exchange.stream, nullptr);
   listener_.on_end(exchange, std::move(outcome));
 }
 
 // Resets the stream. Further data from the peer for it is dropped.
-void Session::fail(Exchange& exchange, Outcome outcome) {
+void Session::fail(Exchange& exchange, Outcome&& outcome) {
   reset_now(exchange);
   listener_.on_end(exchange, std::move(outcome));
 }

@@ -27,7 +27,7 @@ class SessionListener {
   /// Bytes of a topology stream have arrived and are buffered in the exchange.
   virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has ended, and the session no longer refers to it.
-  virtual void on_end(Exchange& exchange, Outcome outcome) = 0;
+  virtual void on_end(Exchange& exchange, Outcome&& outcome) = 0;
 
  protected:
   ~SessionListener() = default;
@@ -71,8 +71,8 @@ class Session {
 
  private:
   struct Callbacks;
-  void end(Exchange& exchange, Outcome outcome);
-  void fail(Exchange& exchange, Outcome outcome);
+  void end(Exchange& exchange, Outcome&& outcome);
+  void fail(Exchange& exchange, Outcome&& outcome);
   void reset_now(Exchange& exchange);
   void take_data(Exchange& exchange, std::string_view bytes);
 
