@@ -21,6 +21,11 @@ export interface ServerOptions {
 
 const host = '127.0.0.1';
 
+/** @internal */
+export function urlOf(nodes: string[], totalShards: number): string {
+  return `norikv://${nodes.join(',')}?shards=${totalShards}`;
+}
+
 // Waits for the end of its input, which also comes when this process is killed. Each line names the running server, or
 // none. A server that is still ending can make the first removal fail.
 const cleanerScript = `
@@ -44,8 +49,9 @@ export class Server {
   /** @internal */
   constructor(private readonly command: string, private readonly timeout: number, private readonly ports: number[],
               totalShards: number) {
-    this.url = `norikv://${host}:${ports[0]}?shards=${totalShards}`;
-    this.options = { nodes: [`${host}:${ports[0]}`], totalShards };
+    const nodes = [`${host}:${ports[0]}`];
+    this.url = urlOf(nodes, totalShards);
+    this.options = { nodes, totalShards };
     this.httpAddress = `${host}:${ports[1]}`;
     this.#cleaner = spawn('/bin/sh', ['-c', cleanerScript, 'sh', this.folder],
       { stdio: ['pipe', 'ignore', 'ignore'], detached: true, env: {} });

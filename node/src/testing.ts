@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
+import { urlOf } from './server';
 
 export { type Server, type ServerOptions, startServer } from './server';
 
@@ -99,6 +100,6 @@ export async function serve(options: ServeOptions = {}): Promise<ServedCluster> 
     kill();
     await ended;
   };
-  const url = `norikv://${nodes.join(',')}?shards=${totalShards}`;
+  const url = urlOf(nodes, totalShards);
   return { url, options: { nodes, totalShards }, close, [asyncDispose]: close } as ServedCluster;
 }

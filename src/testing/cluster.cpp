@@ -27,9 +27,9 @@ tl::unexpected<Error> invalid(std::string_view message) {
 }
 
 tl::unexpected<Error> taken(std::uint32_t port) {
-  Error error;
-  error.code = ErrorCode::unavailable;
-  error.message = "port " + std::to_string(port) + " of 127.0.0.1 can't be listened on; is another server using it?";
+  const std::string message =
+      "port " + std::to_string(port) + " of 127.0.0.1 can't be listened on; is another server using it?";
+  Error error = util::make_error(ErrorCode::unavailable, message);
   error.node = local_address(port);
   return tl::unexpected(std::move(error));
 }

@@ -12,6 +12,7 @@
 #include "core/environment.hpp"
 #include "core/ids.hpp"
 #include "core/server_assumptions.hpp"
+#include "util/sorted_keys.hpp"
 
 namespace norikv::core {
 
@@ -85,12 +86,7 @@ class Openings {
     const Node& node = found->second;
     return node.openings >= server::most_openings && (node.has_sent_view || !node.has_failed_stream);
   }
-  [[nodiscard]] std::vector<CallId> calls() const {
-    std::vector<CallId> calls;
-    calls.reserve(openings_.size());
-    for (const auto& [call, opening] : openings_) calls.push_back(call);
-    return calls;
-  }
+  [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
 
  private:
   struct Opening {

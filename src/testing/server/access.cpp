@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "transport/tls/certificates.hpp"
+#include "util/make_error.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -20,10 +21,8 @@ std::shared_ptr<grpc::ServerCredentials> credentials_of(const ServerTls& tls) {
 
 Result<void> named(std::string_view field, const transport::Checked<void>& checked) {
   if (checked) return {};
-  Error error;
-  error.code = ErrorCode::invalid_argument;
-  error.message = "ServerTls::" + std::string(field) + " " + checked.error();
-  return tl::unexpected(std::move(error));
+  const std::string message = "ServerTls::" + std::string(field) + " " + checked.error();
+  return tl::unexpected(util::make_error(ErrorCode::invalid_argument, message));
 }
 
 }  // namespace
