@@ -42,7 +42,7 @@ void end_tls_sockets() {
   TlsSockets& sockets = tls_sockets();
   if (sockets.process.forked()) return;  // the connections are the parent's
   const std::lock_guard lock(sockets.mutex);
-  // Five rounds outlast the default pause before the next attempt, which `try_add_tls_socket` then holds back.
+  // Five rounds outlast the default first pause before the next attempt, which `try_add_tls_socket` then holds back.
   // Bounded, because gRPC keeps the socket of a stream that a stopped loop has not released.
   for (int round = 0; round < 5 || (round < 10 && !sockets.identities.empty()); ++round) {
     std::erase_if(sockets.identities, [](const auto& socket) { return !try_shut_down(socket.first, socket.second); });
