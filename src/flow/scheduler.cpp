@@ -106,7 +106,7 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
 
 /// Whether jobs pause for the first waiter of `when_room`. Each job that ends frees capacity, and the next job would
 /// take it at once, so a waiter that needs more than that would never be woken. Jobs pause only if the end of the
-/// running ones would make enough room, no shard is slow, and it is the waiter's turn: no waiter has been woken since
+/// running ones would make enough room, no shard is slow, and the waiter is next: no waiter has been woken since
 /// the last `start_jobs` in which `Admission` refused no job.
 bool Scheduler::yields_to_waiter() const {
   const bool is_next = waiters_woken_ == waiters_.woken();

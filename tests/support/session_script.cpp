@@ -73,6 +73,7 @@ Submitted Script::submit(wire::Method method, std::uint32_t shard, const Write& 
       std::make_shared<const std::string>(method == a_put ? wire::encode(wire::PutRequest{key, "value", ttl, token, {}})
                                                           : wire::encode(wire::RemoveRequest{key, token, {}}));
   request.may_apply_twice = write.repeatable;
+  if (write.is_bulk) request.clock_stopped = session_.stall_clock().stopped_for_shard(shard, now_);
   request.expected = write.expected;
   if (!write.ordered_as.empty()) request.key = key_hash(write.ordered_as);
   if (write.look_first) {

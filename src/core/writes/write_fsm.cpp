@@ -82,7 +82,7 @@ WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
   const std::uint32_t lane = request_.place().lane;
-  if (should_not_be_sent(context)) return {request_.deadline};
+  if (should_not_be_sent(context)) return {request_.deadline};  // it waits until its deadline timer ends it
 
   // The offset may have become uncertain while the write waited.
   if (history_.offset && !try_skip_first_read(context)) return enter(Stage::first_read);
@@ -116,11 +116,13 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
 bool WriteFsm::should_not_be_sent(const WriteContext& context) const {
   if (may_be_applied()) return false;
   const Duration left = request_.deadline - context.now;
-  if (!request_.clock_stopped)
-    return left < context.now - request_.submitted && context.pipeline.is_too_late(request_.place().lane, left);
+  const bool is_too_late = context.pipeline.is_too_late(request_.place().lane, left);
+  const bool is_bulk = request_.clock_stopped.has_value();
+  if (!is_bulk) return left < context.now - request_.submitted && is_too_late;
   // An entry of a bulk call is then started again with a new timeout, so it can afford a wider margin. Its first read
   // does not count as waiting, because a slow link would take that time at each start.
-  return left < context.now - std::max(read_at_, request_.submitted) && left < 2 * server::slowest_prompt_answer;
+  const Duration waited = context.now - std::max(read_at_, request_.submitted);
+  return left < waited && (is_too_late || left < 2 * server::slowest_prompt_answer);
 }
 
 void WriteFsm::on_sent(const WriteContext& context) {

@@ -170,6 +170,31 @@ TEST_CASE("A write whose first read has taken most of its time ends unsent") {
   CHECK_FALSE(late.error().maybe_applied);
 }
 
+TEST_CASE("A write that has less time left than the writes of its shard take ends unsent") {
+  const bool is_bulk = GENERATE(false, true);
+  const Duration waited = GENERATE(3s, 4s);
+  Led script;
+  for (std::uint64_t index = 1; index <= 2; ++index) {
+    static_cast<void>(script.put(0));
+    const OnWire slow = script.expect(a_put);
+    script.wait(1s);
+    script.answer(slow, written(index));
+  }
+  const auto put = script.put(0, {.is_bulk = is_bulk});
+  const OnWire refused = script.expect(a_put);
+  script.wait(waited);
+  script.answer(refused, not_sent());
+  script.wait(300ms);
+  if (waited == 3s) {
+    script.answer(script.expect(a_put), written(3));
+    CHECK(put.succeeded());
+  } else {
+    CHECK(script.quiet());
+    script.wait(700ms);
+    CHECK_FALSE(put.error().maybe_applied);
+  }
+}
+
 TEST_CASE("A proxy's answer leaves a write unknown, and a read is retried") {
   const int http_status = GENERATE(200, 400, 404, 500, 502, 503, 504);
   Led script;
