@@ -369,7 +369,7 @@ void Session::take_data(Exchange& exchange, std::string_view bytes) {
       return fail(exchange, {Status::internal, "The server sent a second message in answer to one request"});
     exchange.body = std::move(message);
   }
-  if (exchange.failure) fail(exchange, std::move(*exchange.failure));
+  if (exchange.failure) fail(exchange, *std::exchange(exchange.failure, std::nullopt));
 }
 
 }  // namespace norikv::transport::h2
