@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -72,8 +73,8 @@ class Combiner {
     core::OpId id{};
     core::OpId last{};  // of puts and removes, the one that is sent
     TimePoint deadline{};
-    bool withdrawn = false;  // cancelled from here
-    std::optional<Round> round{};
+    bool withdrawn = false;          // cancelled from here
+    std::unique_ptr<Round> round{};  // not optional, whose assignment g++ 12 takes for uninitialised with sanitizers
   };
   struct Key final : core::CombinedWrites {
     void add_to(core::RepetitionBudget& budget, double delay, double next_delay) const override;
