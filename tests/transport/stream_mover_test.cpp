@@ -35,7 +35,7 @@ struct Moving : core::Transport {
   }
   void cancel(WatchId id) override { open.erase(id); }
   bool is_draining(WatchId) const override { return draining; }
-  void start(core::Call) override {}
+  void start(core::Call&&) override {}
   void cancel(core::CallId) override {}
   void retain(const std::vector<std::string>&) override {}
   void secure(const core::TlsMaterial&) override {}

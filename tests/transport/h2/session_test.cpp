@@ -201,7 +201,7 @@ class Wire final : public SessionListener {
   void on_buffered(Exchange& exchange) override {
     if (takes) take_messages(exchange);
   }
-  void on_end(Exchange& exchange, Outcome outcome) override {
+  void on_end(Exchange& exchange, Outcome&& outcome) override {
     REQUIRE(ends.emplace(&exchange, std::move(outcome)).second);
   }
 };
