@@ -186,6 +186,7 @@ TEST_CASE("A write that has less time left than the writes of its shard take end
   script.answer(refused, not_sent());
   script.wait(300ms);
   if (waited == 3s) {
+    script.answer(script.expect(a_get), missing());  // the search for the leader
     script.answer(script.expect(a_put), written(3));
     CHECK(put.succeeded());
   } else {
