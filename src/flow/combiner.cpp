@@ -113,7 +113,7 @@ core::Callback Combiner::callback_of(Key& key, const Request& request) {
 // --- 2. run the functions of updates ---
 
 void Combiner::start_round(Key& key, const std::optional<Entry>& found) {
-  key.group.round = std::make_unique<Round>(Round{core::version_of(found), found});
+  key.group.round = Round{core::version_of(found), found};
   key.next = key.members.begin();
   for (Member& member : key.members) member.stores = false;
 }

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <list>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -73,8 +72,8 @@ class Combiner {
     core::OpId id{};
     core::OpId last{};  // of puts and removes, the one that is sent
     TimePoint deadline{};
-    bool withdrawn = false;          // cancelled from here
-    std::unique_ptr<Round> round{};  // not optional, whose assignment g++ 12 takes for uninitialised with sanitizers
+    bool withdrawn = false;  // cancelled from here
+    std::optional<Round> round{};
   };
   struct Key final : core::CombinedWrites {
     void add_to(core::RepetitionBudget& budget, double delay, double next_delay) const override;
