@@ -179,6 +179,31 @@ TEST_CASE("a peer that is frozen for a while keeps its connection and the calls 
 }
 
 // The proxy ends a connection as the HTTP/2 library of Rust does.
+TEST_CASE("a call that ends right after its start is not reset before its headers, which would end the connection") {
+  constexpr int headers = 1, rst_stream = 3;
+  std::atomic<int> early_resets{0};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    connection.write_frame(settings, 0, 0);
+    unsigned opened = 0;
+    while (const std::optional<int> type = connection.read_frame()) {
+      if (type == headers) opened = connection.stream();
+      if (type == data && !connection.payload().empty()) answer_ok(connection, connection.stream());
+      if (type == rst_stream && connection.stream() > opened) ++early_resets;
+    }
+  });
+  TestClient client(each_kind(), {peer.address()});
+  REQUIRE(client.call(peer.address()).status == 0);
+  for (int round = 0; round < 5; ++round) {
+    std::vector<core::CallId> calls;
+    for (int i = 0; i < 16; ++i) {
+      calls.push_back(client.start(peer.address(), {.body = "x"}));
+      if (i % 2 == 1) client.transport().cancel(calls.back());
+    }
+    for (const core::CallId call : calls) client.reply_of(call);
+  }
+  CHECK(early_resets == 0);
+}
+
 TEST_CASE("a peer that hangs and then finds many requests reset ends the connection, so few are reset") {
   std::optional<PlainKernel> kernel;
   if (GENERATE(false, true)) kernel.emplace();

@@ -104,8 +104,10 @@ void collect(const std::multimap<grpc::string_ref, grpc::string_ref>& from, core
 
 }  // namespace
 
-UnaryCall::UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoop& loop, CallOwner& owner)
+UnaryCall::UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoop& loop, CallOwner& owner,
+                     TimePoint now)
     : id_(call.id),
+      started_(now),
       path_(wire::path(call.method)),
       link_(std::move(link)),
       loop_(loop),
@@ -153,11 +155,11 @@ void UnaryCall::time_out() {
   }
 }
 
-core::Reply UnaryCall::timed_out_reply() const {
+core::Reply UnaryCall::early_reply() const {
   core::Reply reply;
   reply.id = id_;
-  reply.status = grpc::StatusCode::DEADLINE_EXCEEDED;
-  reply.message = timed_out_;
+  reply.status = timed_out_ != nullptr ? grpc::StatusCode::DEADLINE_EXCEEDED : grpc::StatusCode::CANCELLED;
+  reply.message = timed_out_ != nullptr ? timed_out_ : "Cancelled";
   return reply;
 }
 
@@ -166,7 +168,7 @@ core::Reply UnaryCall::take_reply() {
   reply.id = id_;
   reply.status = status_.error_code();
   reply.message = cut(status_.error_message());
-  if (timed_out_ != nullptr && status_.error_code() == grpc::StatusCode::CANCELLED) reply = timed_out_reply();
+  if (timed_out_ != nullptr && status_.error_code() == grpc::StatusCode::CANCELLED) reply = early_reply();
   if (status_.ok()) {
     reply.body = bytes_of(response_);
   } else {

@@ -43,12 +43,12 @@ class CallOwner {
 /// One attempt of a request. Owned by the transport from before its start until `on_done`.
 class UnaryCall {
  public:
-  UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoop& loop, CallOwner& owner);
+  UnaryCall(core::Call call, std::shared_ptr<Link> link, loop::EventLoop& loop, CallOwner& owner, TimePoint now);
   UnaryCall(const UnaryCall&) = delete;
   UnaryCall& operator=(const UnaryCall&) = delete;
 
   [[nodiscard]] core::CallId id() const noexcept { return id_; }
-
+  [[nodiscard]] TimePoint started() const noexcept { return started_; }
   [[nodiscard]] const std::shared_ptr<Link>& link() const noexcept { return link_; }
 
   /// The completion may run before this returns.
@@ -58,8 +58,8 @@ class UnaryCall {
   void time_out();
   /// Whether the request is small enough to be abandoned, which keeps its memory until the call ends.
   [[nodiscard]] bool small() const { return request_.Length() <= largest_abandoned; }
-  /// After `time_out`: the reply for the core.
-  [[nodiscard]] core::Reply timed_out_reply() const;
+  /// The reply for the core if the call ends without an answer: it has timed out, or else was cancelled.
+  [[nodiscard]] core::Reply early_reply() const;
   /// After `on_done`.
   [[nodiscard]] core::Reply take_reply();
   /// After `on_done`: whether gRPC found no address for the node's name.
@@ -76,6 +76,7 @@ class UnaryCall {
   static constexpr std::size_t largest_abandoned = 64 * 1024;
 
   const core::CallId id_;
+  const TimePoint started_;
   const std::string& path_;
   const std::shared_ptr<Link> link_;
   loop::EventLoop& loop_;

@@ -26,6 +26,10 @@ constexpr int timed_out_per_turn = 32;
 // Limit of abandoned calls: reported as timed out or cancelled, but not reset.
 constexpr std::size_t most_abandoned = 4096;
 
+// If a call is cancelled before gRPC has written its headers, gRPC resets a stream that the peer does not know. That
+// violates HTTP/2, and NoriKV closes the connection. gRPC does not report the write, so a call is given this time.
+constexpr Duration time_to_write_headers = std::chrono::milliseconds{50};
+
 /// Sends calls with gRPC's callback API, on one or more channels per node. Owned by the client core. Everything except
 /// the completions in `calls.cpp` runs on the loop's thread, so only that thread releases contexts and channels.
 class GrpcTransport final : public core::Transport, public CallOwner {
@@ -49,7 +53,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
     if (call.connect_by < call.deadline && !link->connected()) connect_deadlines_.add(call.connect_by, id, calls_);
     link->silence.on_request(now);
     ++link->waiting;
-    link->start(calls_.try_emplace(id, std::move(call), link, loop_, *this).first->second, loop_);
+    link->start(calls_.try_emplace(id, std::move(call), link, loop_, *this, now).first->second, loop_);
   }
 
   void watch(core::WatchId id, const std::string& address, const core::Metadata& metadata) override {
@@ -65,13 +69,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   void cancel(core::CallId id) override {
-    const auto found = calls_.find(id);
-    if (found == calls_.end()) return;
-    core::Reply reply;
-    reply.id = id;
-    reply.status = core::grpc_status::cancelled;
-    reply.message = "Cancelled";
-    end_early(found, std::move(reply));
+    if (const auto found = calls_.find(id); found != calls_.end()) end_early(found, std::chrono::steady_clock::now());
   }
 
   void cancel(core::WatchId id) override {
@@ -126,6 +124,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   [[nodiscard]] std::optional<TimePoint> next_deadline() const override {
     std::optional<TimePoint> next = util::earlier(deadlines_.next(calls_), next_beat_);
     next = util::earlier(next, connect_deadlines_.next(calls_));
+    next = util::earlier(next, postponed_ends_.next(calls_));
     for (const auto& [address, node] : nodes_) {
       for (const auto& link : node.all()) next = util::earlier(next, link->silence.next_deadline());
     }
@@ -138,8 +137,9 @@ class GrpcTransport final : public core::Transport, public CallOwner {
       if (!due) break;
       const auto call = calls_.find(*due);
       call->second.time_out();
-      end_early(call, call->second.timed_out_reply());
+      end_early(call, now);
     }
+    while (const auto id = postponed_ends_.take_due(now, calls_)) end_early(calls_.find(*id), now);
     if (next_beat_ && now >= *next_beat_) next_beat_ = heartbeat(now, options_.heartbeat);
     for (auto& [address, node] : nodes_) {
       for (const auto& link : node.all()) {
@@ -255,14 +255,16 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   }
 
   // Cancels a call, which resets its stream. If the peer has had too many resets (see `tcp::ResetAllowance`), abandons
-  // the call instead and delivers `reply`.
-  void end_early(Calls::iterator found, core::Reply reply) {
+  // the call instead and delivers its reply.
+  void end_early(Calls::iterator found, TimePoint now) {
     UnaryCall& call = found->second;
-    const std::optional<tcp::Traffic> traffic = call.link()->traffic(std::chrono::steady_clock::now());
+    if (const TimePoint earliest = call.started() + time_to_write_headers; now < earliest && call.link()->connected())
+      return postponed_ends_.add(earliest, call.id(), calls_);
+    const std::optional<tcp::Traffic> traffic = call.link()->traffic(now);
     if (!traffic || call.link()->resets.take(traffic->received) || abandoned_.size() >= most_abandoned ||
         !call.small() || !is_retained(*call.link()))
       return call.cancel();
-    abandon(found, std::move(reply));
+    abandon(found, call.early_reply());
   }
 
   // `on_done` follows when the peer answers or the connection closes.
@@ -395,6 +397,7 @@ class GrpcTransport final : public core::Transport, public CallOwner {
   Calls abandoned_{&memory_};  // reported as timed out or cancelled, but still in flight
   mutable util::Deadlines<core::CallId> deadlines_;
   mutable util::Deadlines<core::CallId> connect_deadlines_;
+  mutable util::Deadlines<core::CallId> postponed_ends_;  // see `time_to_write_headers`
   std::unordered_map<core::WatchId, std::unique_ptr<ViewStream>> streams_;
   std::vector<std::unique_ptr<HealthCheck>> health_checks_;
   std::size_t taken_bytes_ = 0;  // reply bytes since a turn was last cut short
