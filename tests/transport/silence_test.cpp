@@ -178,7 +178,6 @@ TEST_CASE("a peer that is frozen for a while keeps its connection and the calls 
   CHECK(peer.accepted() <= 3);  // the next one would follow after ten seconds
 }
 
-// The proxy ends a connection as the HTTP/2 library of Rust does.
 TEST_CASE("a call that ends right after its start is not reset before its headers, which would end the connection") {
   constexpr int headers = 1, rst_stream = 3;
   std::atomic<int> early_resets{0};
@@ -204,6 +203,7 @@ TEST_CASE("a call that ends right after its start is not reset before its header
   CHECK(early_resets == 0);
 }
 
+// The proxy ends a connection as the HTTP/2 library of Rust does.
 TEST_CASE("a peer that hangs and then finds many requests reset ends the connection, so few are reset") {
   std::optional<PlainKernel> kernel;
   if (GENERATE(false, true)) kernel.emplace();

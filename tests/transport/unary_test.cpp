@@ -243,7 +243,7 @@ TEST_CASE("a call with an infinite deadline succeeds") {
   CHECK(client.reply_of(client.start(std::move(call))).status == 0);
 }
 
-TEST_CASE("a call that is cancelled in flight ends at once, and the server notices") {
+TEST_CASE("a call that is cancelled in flight ends without an answer, and the server notices") {
   ScriptedServer server(silent());
   TestClient client(each_kind(), {server.address()});
   const core::CallId id = client.start(server.address());

@@ -28,7 +28,7 @@ constexpr std::size_t most_abandoned = 4096;
 
 // If a call is cancelled before gRPC has written its headers, gRPC resets a stream that the peer does not know. That
 // violates HTTP/2, and NoriKV closes the connection. gRPC does not report the write, so a call is given this time.
-constexpr Duration time_to_write_headers = std::chrono::milliseconds{50};
+constexpr Duration time_to_write_headers = std::chrono::milliseconds{25};
 
 /// Sends calls with gRPC's callback API, on one or more channels per node. Owned by the client core. Everything except
 /// the completions in `calls.cpp` runs on the loop's thread, so only that thread releases contexts and channels.
@@ -133,13 +133,13 @@ class GrpcTransport final : public core::Transport, public CallOwner {
 
   void advance_to(TimePoint now) override {
     for (int i = 0; i < timed_out_per_turn; ++i) {
-      const std::optional<core::CallId> due = take_timed_out(now);
+      const std::optional<core::CallId> postponed = postponed_ends_.take_due(now, calls_);
+      const std::optional<core::CallId> due = postponed ? postponed : take_timed_out(now);
       if (!due) break;
       const auto call = calls_.find(*due);
-      call->second.time_out();
+      if (!postponed) call->second.time_out();
       end_early(call, now);
     }
-    while (const auto id = postponed_ends_.take_due(now, calls_)) end_early(calls_.find(*id), now);
     if (next_beat_ && now >= *next_beat_) next_beat_ = heartbeat(now, options_.heartbeat);
     for (auto& [address, node] : nodes_) {
       for (const auto& link : node.all()) {
