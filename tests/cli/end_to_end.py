@@ -990,4 +990,6 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     norikv, data = sys.argv[1], Path(sys.argv[2])
     del sys.argv[1:3]
+    # ThreadSanitizer sleeps for a second at each exit, which would count as time that the command takes.
+    os.environ["TSAN_OPTIONS"] = os.environ.get("TSAN_OPTIONS", "") + ":atexit_sleep_ms=0"
     report.main()
