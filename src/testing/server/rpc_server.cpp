@@ -53,6 +53,7 @@ struct RpcServer::Core {
   explicit Core(Handler& handed) : handler(handed) {}
 
   static void accept(const std::shared_ptr<Core>& self);
+  void shut_down_server(std::chrono::system_clock::time_point deadline);
 
   Handler& handler;
   grpc::AsyncGenericService service;
@@ -60,8 +61,9 @@ struct RpcServer::Core {
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;
   std::unique_ptr<grpc::Server> server;
   std::thread thread;
-  std::mutex mutex;      ///< Held while starting an operation, so that none starts after the queue's shutdown.
-  bool stopped = false;  ///< Under `mutex`.
+  std::mutex mutex;       ///< Held while starting an operation, so that the flags below do not change meanwhile.
+  bool accepting = true;  ///< The server's shutdown has not begun. Under `mutex`.
+  bool stopped = false;   ///< The queue's shutdown has begun. Under `mutex`.
 };
 
 /// Kept alive by its tags in the completion queue.
@@ -188,13 +190,23 @@ class RpcServer::Call final : public Exchange, public std::enable_shared_from_th
 
 void RpcServer::Core::accept(const std::shared_ptr<Core>& self) {
   const std::lock_guard lock(self->mutex);
-  if (self->stopped) return;
+  if (!self->accepting) return;
   auto call = std::make_shared<Call>(self);
   call->request([self, call](bool ok) {
     if (!ok) return call->never_came();
     accept(self);
     self->handler.on_call(call, [call] { call->read(); });
   });
+}
+
+/// Shutdown fails the waiting RequestCall operations. It can miss one that is being started at the same time, and the
+/// queue would then wait for that one for ever.
+void RpcServer::Core::shut_down_server(std::chrono::system_clock::time_point deadline) {
+  {
+    const std::lock_guard lock(mutex);
+    accepting = false;
+  }
+  server->Shutdown(deadline);
 }
 
 RpcServer::RpcServer(Handler& handler) : core_(std::make_shared<Core>(handler)) {}
@@ -253,7 +265,7 @@ void RpcServer::serve(int socket) {
 
 void RpcServer::retire() {
   drain_ = std::thread([this] {
-    core_->server->Shutdown(std::chrono::system_clock::time_point::max());
+    core_->shut_down_server(std::chrono::system_clock::time_point::max());
     drained_ = true;
   });
 }
@@ -265,7 +277,7 @@ void RpcServer::kill() {
   if (drain_.joinable()) {
     drain_.join();
   } else {
-    core_->server->Shutdown(std::chrono::system_clock::time_point{});
+    core_->shut_down_server(std::chrono::system_clock::time_point{});
   }
   {
     const std::lock_guard lock(core_->mutex);

@@ -186,4 +186,18 @@ TEST_CASE("Thousands of requests wait at a frozen node without a thread for each
   CHECK(flood.answered() == 4000);
 }
 
+TEST_CASE("A node stops while it accepts a burst of calls, and comes back") {
+  // A stress test for a hang, which needs gRPC's shutdown to overtake the accepting thread. That seldom happens.
+  Fixture on(instant());
+  for (int round = 0; round < 20; ++round) {
+    Stub stub(on.cluster.addresses()[0]);
+    REQUIRE(eventually([&] { return stub.get("key").ok(); }));
+    Flood flood(stub, "key", 200);
+    if (round % 2 == 1) on.cluster.go_away(0);
+    on.cluster.stop(0);
+    (void)flood.answered();
+    REQUIRE(on.cluster.restart(0));
+  }
+}
+
 }  // namespace norikv::load_test
