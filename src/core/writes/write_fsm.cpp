@@ -115,14 +115,14 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
 /// "not applied" instead.
 bool WriteFsm::should_not_be_sent(const WriteContext& context) const {
   if (may_be_applied()) return false;
-  const Duration left = request_.deadline - context.now;
-  const bool is_too_late = context.pipeline.is_too_late(request_.place().lane, left);
-  const bool is_bulk = request_.clock_stopped.has_value();
-  if (!is_bulk) return left < context.now - request_.submitted && is_too_late;
   // An entry of a bulk call is then started again with a new timeout, so it can afford a wider margin. Its first read
   // does not count as waiting, because a slow link would take that time at each start.
-  const Duration waited = context.now - std::max(read_at_, request_.submitted);
-  return left < waited && (is_too_late || left < 2 * server::slowest_prompt_answer);
+  const bool is_bulk = request_.clock_stopped.has_value();
+  const TimePoint waits_since = is_bulk ? std::max(read_at_, request_.submitted) : request_.submitted;
+  const Duration left = request_.deadline - context.now;
+  if (left >= context.now - waits_since) return false;
+  if (is_bulk && left < 2 * server::slowest_prompt_answer) return true;
+  return context.pipeline.is_too_late(request_.place().lane, left);
 }
 
 void WriteFsm::on_sent(const WriteContext& context) {
