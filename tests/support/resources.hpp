@@ -5,7 +5,9 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <set>
 #include <string>
+#include <system_error>
 #include <thread>
 
 // Counts of this process's threads and file descriptors, from /proc.
@@ -34,6 +36,31 @@ inline std::ptrdiff_t lasting_threads() {
   });
 }
 inline std::ptrdiff_t descriptors() { return entries("/proc/self/fd"); }
+
+/// Counts the descriptors that were opened since its construction and are still open. A difference of `descriptors()`
+/// would be too low whenever gRPC closes the sockets of an earlier test meanwhile.
+class NewDescriptors {
+ public:
+  [[nodiscard]] std::size_t count() const {
+    std::multiset<std::string> now = targets();
+    for (const std::string& old : before_) now.extract(old);
+    return now.size();
+  }
+
+ private:
+  /// The target of a socket or pipe has its inode, which is not used again as its descriptor is.
+  static std::multiset<std::string> targets() {
+    std::multiset<std::string> found;
+    for (const auto& descriptor : std::filesystem::directory_iterator("/proc/self/fd")) {
+      std::error_code closed;
+      const std::filesystem::path target = std::filesystem::read_symlink(descriptor, closed);
+      if (!closed) found.insert(target.string());
+    }
+    return found;
+  }
+
+  const std::multiset<std::string> before_ = targets();
+};
 
 /// Waits until `count()` is at most `most`; false on timeout. gRPC releases connections and threads asynchronously.
 template <class Count>

@@ -20,7 +20,7 @@
 namespace norikv::proxy_test {
 
 using namespace cluster_tests;
-using norikv::test::descriptors;
+using norikv::test::NewDescriptors;
 
 namespace {
 
@@ -389,7 +389,7 @@ TEST_CASE("A proxy's faults may outlive it") {
 TEST_CASE("A proxy that ends closes its connections and its port, and leaves no descriptor") {
   Server server;
   { const Proxy warm_up = Proxy::start(server.address()).value(); }
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   std::string address;
   for (int i = 0; i < 20; ++i) {
     auto proxy = std::make_unique<Proxy>(Proxy::start(server.address()).value());
@@ -406,7 +406,7 @@ TEST_CASE("A proxy that ends closes its connections and its port, and leaves no 
     CHECK(peers[0].read(1).empty());
   }
   CHECK_FALSE(Peer(address).connected());
-  CHECK(descriptors() == before);
+  CHECK(opened.count() == 0);
 }
 
 TEST_CASE("A node behind a proxy answers, and its client meets what the proxy does") {

@@ -99,10 +99,10 @@ TEST_CASE("h2: while one address of a name is silent the next one is dialled, an
   const SilentPeer silent("127.0.0.2", port_of(peer));
   const std::string node = named(silent.port());
   TestClient client(h2, {node}, {.connect_timeout = 60s});
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   CHECK(client.call(node, {.timeout = 5s}).status == 0);
   // The other attempt is closed, which leaves the two ends of the connection.
-  CHECK(client.run_until([&] { return descriptors() == before + 2; }));
+  CHECK(client.run_until([&] { return opened.count() == 2; }));
 }
 
 TEST_CASE("h2: while one address of a name is silent the node is reached at the next one with TLS too") {
@@ -152,13 +152,13 @@ TEST_CASE("h2: a name whose addresses are all silent fails after the connect tim
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());
   TestClient client(h2, {node}, {.connect_timeout = 400ms, .reconnect = {.base = 60s, .cap = 60s}});
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   const core::Reply reply = client.call(node);
   INFO(reply.message);
   CHECK(reply.status == unavailable);
   CHECK(reply.sent == Sent::not_sent);
   CHECK(reply.message.find("ConnectionOptions::connect_timeout (400 ms)") != std::string::npos);
-  CHECK(descriptors() == before);
+  CHECK(opened.count() == 0);
   // As after every failed attempt there is a pause.
   CHECK(client.call(node).message == reply.message);
 }
@@ -214,9 +214,9 @@ TEST_CASE("h2: the next address is not dialled for a cancelled call") {
   const SilentPeer silent("127.0.0.2", port_of(peer));
   const std::string node = named(silent.port());
   TestClient client(h2, {node}, {.connect_timeout = 60s});
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   const core::CallId call = client.start(node);
-  REQUIRE(client.run_until([&] { return descriptors() == before + 1; }));
+  REQUIRE(client.run_until([&] { return opened.count() == 1; }));
   client.transport().cancel(call);
   // Real time: longer than the delay, in which nothing is to happen.
   (void)client.run_until([] { return false; }, 400ms);
@@ -230,16 +230,16 @@ TEST_CASE("h2: closing a transport while two addresses are dialled closes both s
   const SilentPeer second("127.0.0.1", 0);
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   {
     TestClient client(h2, {node}, {.connect_timeout = 60s});
-    const std::ptrdiff_t idle = descriptors();
+    const NewDescriptors dialled;
     client.start(node);
     client.watch(node);
-    REQUIRE(client.run_until([&] { return descriptors() == idle + 2; }));
+    REQUIRE(client.run_until([&] { return dialled.count() == 2; }));
     client.close();
   }
-  CHECK(descriptors() == before);
+  CHECK(opened.count() == 0);
 }
 
 TEST_CASE("h2: removing a node while two addresses are dialled closes both sockets") {
@@ -247,12 +247,12 @@ TEST_CASE("h2: removing a node while two addresses are dialled closes both socke
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());
   TestClient client(h2, {node}, {.connect_timeout = 60s});
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   const core::CallId call = client.start(node);
-  REQUIRE(client.run_until([&] { return descriptors() == before + 2; }));
+  REQUIRE(client.run_until([&] { return opened.count() == 2; }));
   client.transport().retain({});
   client.transport().cancel(call);
-  CHECK(client.run_until([&] { return descriptors() == before; }));
+  CHECK(client.run_until([&] { return opened.count() == 0; }));
   CHECK(client.reply_of(call).sent == Sent::not_sent);
 }
 
@@ -261,9 +261,9 @@ TEST_CASE("h2: addresses that are dialled do not hold the loop") {
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());
   TestClient client(h2, {node}, {.connect_timeout = 60s});
-  const std::ptrdiff_t before = descriptors();
+  const NewDescriptors opened;
   client.start(node, {.timeout = 60s});
-  REQUIRE(client.run_until([&] { return descriptors() == before + 2; }));
+  REQUIRE(client.run_until([&] { return opened.count() == 2; }));
   CHECK(client.runs_out());
 }
 
