@@ -79,8 +79,8 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
   // commit, until the other clients have no round left.
   if (request.origin == Request::Origin::group && contention > 0) contention = most_commits_for_a_group;
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
-  if (compares_bytes && !request.user_idempotency_key && owners_.may_be_in_lockstep(request.shard, now))
-    contention = std::max(contention, 2U);
+  if (compares_bytes && !request.user_idempotency_key)
+    contention = std::max(contention, owners_.commits_against_lockstep(request.shard, now));
   return contention == 0 || is_reliable(leader) ? 0 : contention;
 }
 

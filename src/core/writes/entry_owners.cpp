@@ -30,15 +30,25 @@ EntryOwners::Owner EntryOwners::owner_of(std::uint32_t shard, const std::optiona
   const std::uint32_t most = std::ranges::max_element(seen, less_often)->second;
   const auto usual = std::ranges::find_if(seen, [&](const auto& each) { return each.second >= most / 4; });
   state.is_known = usual->second >= enough || usual->first == state.lower_bound;
-  if (difference <= usual->first || !state.is_known) return Owner::self;
+  // A server that commits at once has no commits for clients to share.
+  state.may_be_too_large =
+      usual->first > state.lower_bound && usual->second < enough_in_any_order && at - sent >= server::fastest_commit;
+  if (difference <= usual->first) return Owner::self;
+  state.contested_until = at + contest_lifetime;
+  if (!state.is_known) return Owner::self;
   // A few samples at the lower bound may come from lost writes that followed another client's equal write. But 0 is the
   // difference of a server that was never restarted.
   return usual->second >= enough || usual->first == 0 ? Owner::other : Owner::unknown;
 }
 
-bool EntryOwners::may_be_in_lockstep(std::uint32_t shard, TimePoint now) const {
+std::uint32_t EntryOwners::commits_against_lockstep(std::uint32_t shard, TimePoint now) const {
   const auto found = shards_.find(shard);
-  return found != shards_.end() && !found->second.is_known && now - found->second.seen <= lockstep_window;
+  if (found == shards_.end() || now - found->second.seen > lockstep_window) return 0;
+  const Shard& state = found->second;
+  // Competitors that do not know the difference yet learn it from the commits that this client skips.
+  if (now < state.contested_until) return 3;
+  if (!state.is_known) return 2;
+  return state.may_be_too_large ? 1 : 0;
 }
 
 }  // namespace norikv::core

@@ -34,9 +34,12 @@ class EntryOwners {
   /// `stream`: the topology stream to the leader at that time.
   [[nodiscard]] Owner owner_of(std::uint32_t shard, const std::optional<Version>& before, Version acknowledged,
                                Version found, std::optional<WatchId> stream, TimePoint sent, TimePoint at);
-  /// Whether the shard was just written while its difference is still unknown. Clients that write in lockstep would
-  /// then keep mistaking each other's entries for their own.
-  [[nodiscard]] bool may_be_in_lockstep(std::uint32_t shard, TimePoint now) const;
+  /// The number of commits among which the shard's next conditional write picks one at random: 0 = no delay, 1 = a
+  /// random moment before the next commit.
+  ///
+  /// Only the last of the equal writes of a commit sees the true difference. Clients that write as soon as they are
+  /// answered keep their order from commit to commit, so the others would keep mistaking its entries for their own.
+  [[nodiscard]] std::uint32_t commits_against_lockstep(std::uint32_t shard, TimePoint now) const;
   /// Each node has its own difference, so it does not outlast a leader.
   void forget(std::uint32_t shard) { shards_.erase(shard); }
 
@@ -46,11 +49,16 @@ class EntryOwners {
     std::int64_t lower_bound = std::numeric_limits<std::int64_t>::min();  // of the difference
     std::optional<WatchId> stream{};
     TimePoint seen{};
+    TimePoint contested_until{};  // set by a difference above the usual one
     bool is_known = false;
+    bool may_be_too_large = false;  // the known difference, if another client has followed each write so far
   };
   static constexpr Duration lockstep_window = std::chrono::milliseconds{100};  // maximum gap between writes
-  static constexpr std::size_t most_differences = 16;                          // per shard
-  static constexpr std::uint32_t enough = 3;  // samples of a difference that rule out a larger one
+  static constexpr Duration contest_lifetime = std::chrono::seconds{4};
+  static constexpr std::size_t most_differences = 16;  // per shard
+  static constexpr std::uint32_t enough = 3;           // samples of a difference that rule out a larger one
+  // If the order of two clients is random, each is almost surely the last in one of so many commits.
+  static constexpr std::uint32_t enough_in_any_order = 12;
   std::unordered_map<std::uint32_t, Shard> shards_;
 };
 

@@ -18,6 +18,11 @@ struct Confirming : Script {
   }
   /// Answers the first read of a write.
   void before(Answer answer) { this->answer(expect(a_get), std::move(answer)); }
+  /// The same after the random delay against lockstep, which spans three commits at most.
+  void before_after_delay(Answer answer) {
+    for (Duration waited{0}; quiet() && waited < 3 * 150ms; waited += 1ms) wait(1ms);
+    before(std::move(answer));
+  }
   /// The write, acknowledged after the time that it takes.
   OnWire acknowledge(std::uint64_t index) {
     OnWire request = expect(a_put);
@@ -183,18 +188,17 @@ TEST_CASE("Equal bytes with a larger index difference are another client's, and 
   Confirming script;
   for (std::uint64_t index = 2; index <= 4; ++index) {  // the client learns the difference
     const auto first = script.update(0, store_more);
-    script.before(found("", index - 1));
+    script.before_after_delay(found("", index - 1));
     script.acknowledge(index);
     script.read_back(found("+", index));
     CHECK(first.succeeded());
   }
   const auto second = script.update(0, store_more);
-  script.before(found("+", 4));
+  script.before_after_delay(found("+", 4));
   script.acknowledge(5);
   script.read_back(found("++", 6));
   CHECK(second.pending());
-  script.wait(150ms);
-  script.before(found("++", 6));
+  script.before_after_delay(found("++", 6));
   script.acknowledge(7);
   script.read_back(found("+++", 7));
   CHECK(second.succeeded());
@@ -356,8 +360,7 @@ TEST_CASE("The same bytes of an earlier write are somebody else's, and no update
   Confirming script;
   const auto raise = [&](std::uint64_t before, std::uint64_t acknowledged, std::uint64_t found_as) {
     auto update = script.update(0, store_more);
-    script.wait(150ms);
-    script.before(found("", before));
+    script.before_after_delay(found("", before));
     script.acknowledge(acknowledged);
     script.read_back(found("+", found_as));
     return update;
