@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Several programs write to one server at the same time, and nothing that was acknowledged is lost.
 
-usage: writers.py NORIKV WRITER [unittest's arguments]
+usage: writers.py NORIKV WRITER ATOMIC_SERVER [unittest's arguments]
 
 The server is `norikv serve` with the slow commits of NoriKV 0.1.0, which loses writes that meet. NORIKV_TEST_NODES=host:port
-names another one with 4 shards, NORIKV_TEST_ROUNDS how often each test is repeated.
+names another one with 4 shards, NORIKV_TEST_ROUNDS how often each test is repeated. One test always uses ATOMIC_SERVER.
 """
 
 import contextlib
@@ -22,6 +22,7 @@ import report  # noqa: E402
 
 norikv = None
 writer = None
+atomic_server = None
 
 ROUNDS = int(os.environ.get("NORIKV_TEST_ROUNDS", "2"))
 PROGRAMS = ["a", "b", "c"]
@@ -30,18 +31,21 @@ UPDATES = 40
 
 
 @contextlib.contextmanager
-def serving(*arguments):
-    """A server that loses writes: its address."""
-    named = os.environ.get("NORIKV_TEST_NODES")
-    if named and not arguments:
-        yield named
-        return
-    command = [norikv, "serve", "--port", "0", "--shards", "4", "--commit-delay", *arguments]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as server:
+def running(*command):
+    """The address of the server that `command` starts."""
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as server:
         try:
             yield server.stdout.readline().strip().removeprefix("listening ")
         finally:
             server.kill()
+
+
+def serving(*arguments):
+    """A server that loses writes: its address."""
+    named = os.environ.get("NORIKV_TEST_NODES")
+    if named and not arguments:
+        return contextlib.nullcontext(named)
+    return running(norikv, "serve", "--port", "0", "--shards", "4", "--commit-delay", *arguments)
 
 
 def in_rounds(run, *options):
@@ -122,21 +126,31 @@ class Writers(unittest.TestCase):
             self.assertLessEqual(counted, succeeded + unsure)
             self.assertGreaterEqual(succeeded, 0.9 * len(PROGRAMS) * UPDATES)
 
-    def test_crowd(self):
-        """a crowd of clients that fight for one key counts 95 % of its successes or more, and ends in time"""
+    def fight(self, server):
+        """How many updates of a crowd have succeeded, and what the counter counts."""
         clients, seconds = (1000, 60) if ROUNDS > 2 else (100, 10)
-        with serving() as address:
+        with server as address:
             before = create_counter(address)
             crowd = finish(start(address, "--h2", "fight", clients, seconds))
             counted = finish(start(address, "counter"))["succeeded"] - before
         print(f"{clients} clients, {seconds} s: {crowd}, counted {counted:.0f}")
         self.assertGreater(crowd["succeeded"], 0)
         self.assertEqual(crowd["failed"], 0)
-        # Some writes of a crowd arrive just before a commit, which then falls between the server's comparison and its write.
-        # A read-back cannot see that (docs/server.md, "Limits of confirmation"). Without confirmation 1 % would be counted.
-        self.assertGreaterEqual(counted, 0.95 * crowd["succeeded"])
         self.assertLessEqual(counted, crowd["succeeded"] + crowd["unsure"])
         self.assertLess(crowd["late"], 2)
+        return crowd["succeeded"], counted
+
+    def test_crowd(self):
+        """a crowd of clients that fight for one key counts 95 % of its successes or more, and ends in time"""
+        succeeded, counted = self.fight(serving())
+        # Some writes of a crowd arrive just before a commit, which then falls between the server's comparison and its write.
+        # A read-back cannot see that (docs/server.md, "Limits of confirmation"). Without confirmation 1 % would be counted.
+        self.assertGreaterEqual(counted, 0.95 * succeeded)
+
+    def test_crowd_exactly(self):
+        """a crowd counts all its successes if no commit falls between the server's comparison and its write"""
+        succeeded, counted = self.fight(running(atomic_server))
+        self.assertGreaterEqual(counted, succeeded)
 
 
 class Rates(unittest.TestCase):
@@ -169,8 +183,8 @@ class Rates(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
+    if len(sys.argv) < 4:
         sys.exit(__doc__)
-    norikv, writer = sys.argv[1:3]
-    del sys.argv[1:3]
+    norikv, writer, atomic_server = sys.argv[1:4]
+    del sys.argv[1:4]
     report.main()
