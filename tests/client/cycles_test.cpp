@@ -32,10 +32,10 @@ void check_cycles(void (*use)(const ClientOptions&)) {
   const ClientOptions options{.nodes = {*address}, .total_shards = 4};
   for (int cycle = 0; cycle < 10; ++cycle) use(options);
   const auto most_threads = lasting_threads();
-  const auto most_descriptors = descriptors();
+  const NewDescriptors opened;
   for (int cycle = 10; cycle < 200; ++cycle) use(options);
   CHECK(comes_down(lasting_threads, most_threads));
-  CHECK(comes_down(descriptors, most_descriptors));
+  CHECK(comes_down([&] { return static_cast<std::ptrdiff_t>(opened.count()); }, 0));
 }
 
 }  // namespace

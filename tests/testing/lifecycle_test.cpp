@@ -8,8 +8,8 @@
 namespace norikv::lifecycle_test {
 
 using namespace cluster_tests;
-using norikv::test::descriptors;
 using norikv::test::lasting_threads;
+using norikv::test::NewDescriptors;
 
 namespace {
 
@@ -234,11 +234,11 @@ TEST_CASE("Fifty clusters in a row leave no thread and no descriptor") {
   };
   for (int i = 0; i < 5; ++i) use();
   const auto threads_before = lasting_threads();
-  const auto descriptors_before = descriptors();
+  const NewDescriptors opened;
   for (int i = 0; i < 50; ++i) use();
   // gRPC ends some of its threads and closes some descriptors a moment later.
   CHECK(eventually([&] { return lasting_threads() <= threads_before; }, 15s));
-  CHECK(eventually([&] { return descriptors() <= descriptors_before; }, 15s));
+  CHECK(eventually([&] { return opened.count() == 0; }, 15s));
 }
 
 }  // namespace norikv::lifecycle_test

@@ -140,10 +140,10 @@ TEST_CASE("fifty short-lived transports leak no threads or descriptors") {
   // Real time: gRPC stops its spare threads a little later, without a notification.
   (void)idle.run_until([] { return false; }, 200ms);
   const std::ptrdiff_t threads_before = lasting_threads();
-  const std::ptrdiff_t descriptors_before = descriptors();
+  const NewDescriptors opened;
   cycles(50);
   CHECK(idle.run_until([&] { return lasting_threads() <= threads_before; }));
-  CHECK(idle.run_until([&] { return descriptors() <= descriptors_before; }));
+  CHECK(idle.run_until([&] { return opened.count() == 0; }));
 }
 
 }  // namespace

@@ -8,7 +8,7 @@
 namespace norikv::isolation_test {
 
 using namespace cluster_tests;
-using norikv::test::descriptors;
+using norikv::test::NewDescriptors;
 
 namespace {
 
@@ -131,13 +131,10 @@ TEST_CASE("Clusters with every kind of fault come and go, and leave no descripto
     CHECK_FALSE(on.node(2).put(on.key_of(2), "v").ok());
   };
   once();
-  // gRPC closes a client's descriptors on its own threads, soon.
-  std::ptrdiff_t settled = descriptors();
-  const auto quiet_down = [&] { return eventually([&, end = Clock::now() + 300ms] { return Clock::now() > end; }); };
-  REQUIRE(quiet_down());
-  settled = descriptors();
+  const NewDescriptors opened;
   for (int i = 0; i < 10; ++i) once();
-  CHECK(eventually([&] { return descriptors() <= settled; }));
+  // gRPC closes a client's descriptors on its own threads, soon.
+  CHECK(eventually([&] { return opened.count() == 0; }));
 }
 
 }  // namespace norikv::isolation_test
