@@ -188,13 +188,13 @@ TEST_CASE("Equal bytes with a larger index difference are another client's, and 
   Confirming script;
   for (std::uint64_t index = 2; index <= 4; ++index) {  // the client learns the difference
     const auto first = script.update(0, store_more);
-    script.before_after_delay(found("", index - 1));
+    script.before(found("", index - 1));
     script.acknowledge(index);
     script.read_back(found("+", index));
     CHECK(first.succeeded());
   }
   const auto second = script.update(0, store_more);
-  script.before_after_delay(found("+", 4));
+  script.before(found("+", 4));
   script.acknowledge(5);
   script.read_back(found("++", 6));
   CHECK(second.pending());
