@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <sstream>
+#include <thread>
 
 #include "client/guest.hpp"
 #include "client/process.hpp"
+#include "transport/grpc/keeper.hpp"
 
 namespace norikv::silence_test {
 
@@ -34,9 +36,18 @@ std::vector<double> read_gets(std::vector<Process>& clients) {
   return gets;
 }
 
+/// Compares with the fastest get, because most of them can be stalled.
 std::size_t stalls(const std::vector<double>& gets) {
-  const double limit = gets[gets.size() / 2] + 20;
+  const double limit = gets.front() + 20;
   return static_cast<std::size_t>(std::count_if(gets.begin(), gets.end(), [&](double get) { return get > limit; }));
+}
+
+/// A stall needs all callback threads asleep at once. Each counts the second from its own last event, so each must get
+/// one when the silence begins.
+void occupy_all_threads(Guest& guest) {
+  const std::vector<GetOutcome> outcomes(32);
+  for (const GetOutcome& outcome : outcomes) guest->get("key", outcome.callback());
+  REQUIRE(guest.wait(outcomes));
 }
 
 }  // namespace
@@ -50,7 +61,9 @@ TEST_CASE("A client with silences for another process", "[.process]") {
   tell_parent("ready");
   while (line_of_parent()) {
     std::ostringstream line;
-    for (const auto silence : {1000ms, 1200ms, 2000ms}) {
+    // The threads sleep from 1.0 to 1.1 s and from 2.1 to 2.2 s. The get in between gives the time without a stall.
+    for (const auto silence : {1020ms, 1200ms, 2120ms}) {
+      occupy_all_threads(guest);
       guest.loop().run_for(silence);
       const auto begin = std::chrono::steady_clock::now();
       REQUIRE(ended(guest.get("key")) == "ok");
@@ -61,7 +74,7 @@ TEST_CASE("A client with silences for another process", "[.process]") {
 }
 
 TEST_CASE("A get after a silence is as fast as any, thanks to the heartbeat; without it there are stalls", "[slow]") {
-  // Real time: silences of 1, 1.2 and 2 s are what is tested; they pass in all processes at once.
+  // Real time: the silences are what is tested; they pass in all processes side by side.
   Process server = server_process();
   const auto node = server.read_line(20s);
   REQUIRE(node.has_value());
@@ -73,13 +86,17 @@ TEST_CASE("A get after a silence is as fast as any, thanks to the heartbeat; wit
   for (auto* group : {&with, &without}) {
     for (Process& client : *group) REQUIRE(client.read_line(60s) == "ready");
   }
-  const bool needs_it = chosen_transport() == TransportKind::grpc;  // h2 has no background threads
+  const bool needs_it = chosen_transport() == TransportKind::grpc && transport::needs_heartbeat();
   std::size_t slow_with = 0;
   std::size_t slow_without = 0;
   // A machine that is busy with other things makes a get late too, but not the same test three times over.
   for (int round = 0; round < 3; ++round) {
     for (auto* group : {&with, &without}) {
-      for (const Process& client : *group) client.write_line("go");
+      for (const Process& client : *group) {
+        client.write_line("go");
+        // Gets of all processes at the same moment would wait for a processor, as long as a stall lasts.
+        std::this_thread::sleep_for(30ms);
+      }
     }
     const auto gets = read_gets(with);
     REQUIRE(gets.size() == 3 * clients_per_group);
