@@ -2,6 +2,7 @@
 #include <chrono>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "support/catch.hpp"
@@ -259,6 +260,16 @@ TEST_CASE("a topology stream with metadata that HTTP/2 can't carry is refused") 
   CHECK(client.end_of(client.watch(server.address(), {{"authorization", "a\nb"}})).status == invalid_argument);
   CHECK(client.end_of(client.watch(server.address(), {{"Authorization", "ab"}})).status == invalid_argument);
   CHECK(server.calls() == 0);
+}
+
+TEST_CASE("a loop that is blocked for longer than the connect timeout does not fail the handshake") {
+  ScriptedServer server(always({}), "127.0.0.1:0", serving(certificates().server));
+  TestClient client(each_kind(), {server.address()}, {}, trusting(certificates().ca));
+  const core::CallId call = client.start(server.address());
+  std::this_thread::sleep_for(ConnectionOptions{}.connect_timeout + 50ms);
+  const core::Reply reply = client.reply_of(call);
+  INFO(reply.message);
+  CHECK(reply.status == 0);
 }
 
 TEST_CASE("material for new connections leaves the open one in use, and secures the next") {

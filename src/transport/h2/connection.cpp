@@ -43,7 +43,7 @@ Connection::Connection(Shared& shared, ConnectionOwner& owner, const std::string
       session_(*this) {}
 
 std::string Connection::start(const Endpoint& endpoint, TimePoint now) {
-  attempt_ends_ = now + shared_.options.connect_timeout;
+  part_ends_ = now + shared_.options.connect_timeout / connect_timeout_parts;
   if (security_->tls() && security_->context() == nullptr) {
     state_ = State::dead;
     return security_->error();
@@ -269,6 +269,11 @@ void Connection::lose(std::string why) {
   while (!exchanges_.empty()) {
     Exchange& exchange = exchanges_.pop_front();
     exchange.connection = nullptr;
+    // After a GOAWAY nghttp2 refuses a queued request only when it would write it, and the peer can close before that.
+    if (!exchange.on_wire && session_.going_away()) {
+      owner_.on_end(exchange, excluded_by_goaway());
+      continue;
+    }
     const core::Sent sent = exchange.on_wire ? core::Sent::unknown : core::Sent::not_sent;
     owner_.on_end(exchange, {Status::unavailable, "The connection to " + name_ + " was lost: " + why, sent});
   }
@@ -289,7 +294,7 @@ void Connection::drop() {
 
 std::optional<TimePoint> Connection::next_deadline() const noexcept {
   if (state_ == State::dead) return std::nullopt;
-  if (state_ != State::open) return attempt_ends_;
+  if (state_ != State::open) return part_ends_;
   const std::optional<TimePoint> silent = silence_.next_deadline();
   if (keepalive_ <= Duration::zero()) return silent;
   return util::earlier(silent, next_ping());
@@ -307,6 +312,8 @@ void Connection::advance_to(TimePoint now) {
   if (state_ != State::connecting) on_readable();
   if (!is_due()) return;
   if (state_ != State::open) {
+    part_ends_ = now + shared_.options.connect_timeout / connect_timeout_parts;
+    if (--parts_left_ > 0) return;
     const char* const stage = state_ == State::connecting   ? "the connection"
                               : state_ == State::tunnelling ? "the proxy's answer"
                               : state_ == State::securing   ? "the TLS handshake"

@@ -174,7 +174,11 @@ class Connection final : private SocketOwner, private SessionListener {
   bool had_room_ = false;
   bool carried_ = false;
 
-  TimePoint attempt_ends_{};
+  // The connect timeout is counted in parts, one after the other. The handshake needs the loop, so a loop that is
+  // blocked must not use up more than one of them.
+  static constexpr int connect_timeout_parts = 4;
+  int parts_left_ = connect_timeout_parts;
+  TimePoint part_ends_{};
   tcp::SilenceDetector silence_;
   TimePoint heard_{};                     // when data was last received
   std::optional<TimePoint> ping_ends_{};  // deadline of the outstanding PING

@@ -29,6 +29,13 @@ struct Outcome {
   core::Incident incident = core::Incident::none;
 };
 
+[[nodiscard]] inline Outcome excluded_by_goaway() {
+  return {.status = Status::unavailable,
+          .message = "The server did not take the request: it is replacing the connection",
+          .sent = core::Sent::refused_unprocessed,
+          .incident = core::Incident::goaway};
+}
+
 /// A request and the response so far: a unary call or a topology stream. Owned by the transport. It belongs to one
 /// `Line`, where it is either queued or in flight on a connection.
 struct Exchange {

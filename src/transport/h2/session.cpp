@@ -174,10 +174,7 @@ struct Session::Callbacks {
     } else if (error_code == NGHTTP2_REFUSED_STREAM && (stream > self.last_taken_ || !exchange->on_wire)) {
       // nghttp2 closes with this code the streams that a GOAWAY excludes. From the peer the code proves nothing:
       // HAProxy also sends it for a request that it has forwarded.
-      self.end(*exchange, {.status = Status::unavailable,
-                           .message = "The server did not take the request: it is replacing the connection",
-                           .sent = core::Sent::refused_unprocessed,
-                           .incident = core::Incident::goaway});
+      self.end(*exchange, excluded_by_goaway());
     } else {
       self.end(*exchange, {.status = status_of_reset(error_code),
                            .message = std::string("The stream was reset: ") + nghttp2_http2_strerror(error_code),

@@ -52,6 +52,8 @@ class Session {
   /// Whether either side has ended the session, and nothing is left to send or receive.
   [[nodiscard]] bool over() const noexcept;
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
+  /// Whether the session takes no more requests because the connection is being replaced.
+  [[nodiscard]] bool going_away() const noexcept { return going_away_; }
   /// The error code and debug data of the peer's GOAWAY. Empty unless it reported an error.
   [[nodiscard]] const std::string& goaway_reason() const noexcept { return goaway_reason_; }
 

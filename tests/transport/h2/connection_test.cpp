@@ -235,6 +235,35 @@ TEST_CASE("h2: GOAWAY fails the calls above its last stream as unprocessed, and 
   CHECK(refused.sent == Sent::refused_unprocessed);
 }
 
+TEST_CASE("h2: a call that is not written yet when the peer sends GOAWAY and closes is unprocessed") {
+  std::atomic<bool> receiving{false};
+  std::atomic<bool> queued{false};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    constexpr unsigned window = 1U << 30;
+    connection.write_frame(settings, 0, 0, std::string("\0\4", 2) + number(window));
+    connection.write_frame(window_update, 0, 0, number(window));
+    receiving = connection.read_until_frame(data);
+    for (int tries = 0; tries < 10'000 && !queued; ++tries) std::this_thread::sleep_for(1ms);
+    connection.write_frame(goaway, 0, 0, last_stream(1));
+    connection.end_writing();
+    for (int tries = 0; tries < 10'000 && queued; ++tries) std::this_thread::sleep_for(1ms);
+  });
+  TestClient client(h2, {peer.address()});
+  // The first call fills the socket, so the second one stays in the session's queue.
+  const core::CallId taken = client.start(peer.address(), {.body = std::string(32 * 1024 * 1024, 'x')});
+  REQUIRE(client.run_until([&] { return receiving.load(); }));
+  for (int i = 0; i < 50; ++i) client.turn();
+  const core::CallId unwritten = client.start(peer.address());
+  queued = true;
+  const core::Reply refused = client.reply_of(unwritten);
+  const core::Reply lost = client.reply_of(taken);
+  queued = false;
+  CHECK(refused.sent == Sent::refused_unprocessed);
+  CHECK(refused.incident == core::Incident::goaway);
+  CHECK(lost.sent == Sent::unknown);
+  CHECK(lost.incident == core::Incident::none);
+}
+
 TEST_CASE("h2: calls that wait for a stream when GOAWAY comes are sent on the next connection") {
   RawPeer peer(Form::ipv4, [](RawConnection& connection) {
     connection.write_frame(settings, 0, 0, max_streams(1));
