@@ -6,6 +6,7 @@
 #include <norikv/version.hpp>
 
 #include "support/catch.hpp"
+#include "support/patience.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
@@ -150,7 +151,11 @@ TEST_CASE("a trailer beyond every limit may cost the connection, which is made a
     call.answer({.trailing_metadata = {{"leader-hint", std::string(size, 'x')}}});
   });
   TestClient client(each_kind(), {server.address()});
-  const Reply reply = client.call(server.address(), {.body = "huge"});
+  // gRPC 1.51 needs about a second of processor time for this trailer, and several with a sanitizer.
+  const Duration limit = 10s * static_cast<int>(patience());
+  const core::CallId id = client.start(server.address(), {.body = "huge", .timeout = 2 * limit});
+  REQUIRE(client.run_until([&] { return client.replied(id); }, limit));
+  const Reply reply = client.reply_of(id);
   CHECK(reply.status != 0);
   CHECK(reply.sent == Sent::unknown);
   CHECK(client.run_until([&] { return client.call(server.address()).status == 0; }));
