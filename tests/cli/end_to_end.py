@@ -401,13 +401,16 @@ class Data(Case):
 
     def test_ttl(self):
         """--ttl ends the key; real time, because the server's clock counts"""
+        self.put("long ttl", "v", "--ttl", "1h")
+        start = time.monotonic()
         self.put("ttl", "v", "--ttl", "700ms")
-        self.assert_run(b"v", *self.norikv("get", "ttl"))
-        limit = time.monotonic() + LIMIT
-        while run(*self.norikv("get", "ttl"))[0] == 0:
-            self.assertLess(time.monotonic(), limit)
+        # On a slow machine the key may have expired before the first get.
+        while (result := run(*self.norikv("get", "ttl"))) == (0, b"v", ""):
+            self.assertLess(time.monotonic() - start, LIMIT)
             time.sleep(0.05)
-        self.assertEqual(run(*self.norikv("get", "ttl"))[0], 1)
+        self.assertEqual(result, (1, b"", "norikv: the key does not exist\n"))
+        self.assertGreaterEqual(time.monotonic() - start, 0.7)
+        self.assert_run(b"v", *self.norikv("get", "long ttl"))
 
     def test_idempotency_key(self):
         """a repeated --idempotency-key is answered with the first version, and is an error for another value"""
