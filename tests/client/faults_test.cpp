@@ -133,7 +133,13 @@ TEST_CASE("Operations go on over GOAWAY, streams that end, epochs that go back a
       REQUIRE(on.cluster.move_leader(shard, static_cast<std::uint32_t>(round)));
     }
     CHECK(on.reads("key"));
-    CHECK(on.put("key").result());
+    // The node may cancel a write that races with its GOAWAY (see `go_away`). Any other error fails the test.
+    Result<Written> written;
+    CHECK(eventually([&] {
+      written = on.put("key").result();
+      return written || written.error().message != "CANCELLED";
+    }));
+    CHECK(ended(written) == "ok");
   }
 }
 
