@@ -157,20 +157,24 @@ TEST_CASE("a stream that is cancelled twice, or after its end, ends once") {
 TEST_CASE("a client that consumes slowly slows the server down instead of piling up views") {
   // 40 MB. What may be under way are the buffers of the two sockets and one flow control window.
   constexpr std::size_t views = 400;
-  ScriptedServer server([](ServerCall& call) {
-    for (std::uint64_t epoch = 1; epoch <= views; ++epoch) call.send(view_bytes(epoch, 100'000));
-  });
+  ScriptedServer server([](ServerCall& call) { call.send(view_bytes(1, 100'000)); });
   TestClient client(each_kind(), {server.address()});
   const core::WatchId id = client.watch(server.address());
   REQUIRE(client.run_until([&] { return client.views.at(id).size() == 1; }));
 
-  // The loop stands still. Real time: that the server makes no progress any more shows only after a while.
+  // The loop stands still. The views are paced, because gRPC widens its window to what arrives during one ping.
+  for (std::uint64_t epoch = 2; epoch <= views; ++epoch) {
+    server.call(0).send(view_bytes(epoch, 100'000));
+    std::this_thread::sleep_for(1ms);
+  }
+  // Real time: that the server makes no progress any more shows only after a while.
   std::size_t sent = 0;
   for (std::size_t before = views + 1; before != sent;) {
     before = sent;
     std::this_thread::sleep_for(150ms);
     sent = server.call(0).sent();
   }
+  CHECK(sent > 1);
   CHECK(sent < views / 2);
 
   REQUIRE(client.run_until([&] { return client.views.at(id).size() == views; }));
