@@ -20,9 +20,10 @@
 #include "core/cluster/readiness.hpp"
 #include "core/cluster/streams.hpp"
 #include "core/cluster/topology.hpp"
+#include "core/confirm/confirmer.hpp"
 #include "core/environment.hpp"
-#include "core/flow/capacity.hpp"
-#include "core/flow/stall_clock.hpp"
+#include "core/estimates/capacity.hpp"
+#include "core/estimates/stall_clock.hpp"
 #include "core/operations/observer_feed.hpp"
 #include "core/operations/operations.hpp"
 #include "core/operations/retry_budget.hpp"
@@ -31,7 +32,6 @@
 #include "core/routing/router.hpp"
 #include "core/shards/write_spacing.hpp"
 #include "core/token_cache.hpp"
-#include "core/writes/confirmer.hpp"
 #include "core/writes/write_pipeline.hpp"
 
 namespace norikv::core {

@@ -5,7 +5,7 @@
 
 #include <norikv/types.hpp>
 
-#include "core/flow/capacity.hpp"
+#include "core/estimates/capacity.hpp"
 
 namespace norikv::flow {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/confirm/confirmer.hpp"
 #include "core/server_assumptions.hpp"
-#include "core/writes/confirmer.hpp"
 #include "util/text.hpp"
 
 namespace norikv::core {

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/openings/openings.hpp"
 #include "core/operations/operation.hpp"
 #include "core/routing/calls.hpp"
-#include "core/routing/openings.hpp"
 #include "core/routing/rounds.hpp"
 
 namespace norikv::core {

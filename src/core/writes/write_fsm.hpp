@@ -9,11 +9,11 @@
 #include <variant>
 
 #include "core/cluster/cluster_state.hpp"
+#include "core/confirm/confirmer.hpp"
 #include "core/environment.hpp"
 #include "core/operations/error_report.hpp"
 #include "core/operations/request.hpp"
 #include "core/operations/retry_policy.hpp"
-#include "core/writes/confirmer.hpp"
 #include "core/writes/write_pipeline.hpp"
 
 namespace norikv::core {

@@ -10,13 +10,13 @@
 
 #include <norikv/options.hpp>
 
-#include "core/flow/capacity.hpp"
+#include "core/confirm/write_pace.hpp"
+#include "core/estimates/capacity.hpp"
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
 #include "core/writes/contention.hpp"
 #include "core/writes/repetition_budget.hpp"
 #include "core/writes/write_backlog.hpp"
-#include "core/writes/write_pace.hpp"
 
 namespace norikv::core {
 

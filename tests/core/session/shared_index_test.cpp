@@ -1,4 +1,4 @@
-#include "core/writes/stored_writes.hpp"
+#include "core/confirm/stored_writes.hpp"
 #include "support/session_script.hpp"
 
 // A write is certainly lost if another one is stored under its index, however late its read-back is.

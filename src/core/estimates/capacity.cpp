@@ -1,4 +1,4 @@
-#include "core/flow/capacity.hpp"
+#include "core/estimates/capacity.hpp"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 
 #include <norikv/options.hpp>
 
-#include "core/flow/window.hpp"
+#include "core/estimates/window.hpp"
 #include "core/operations/status_policy.hpp"
 #include "core/transport.hpp"
 

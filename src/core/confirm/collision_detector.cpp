@@ -1,4 +1,4 @@
-#include "core/writes/collision_detector.hpp"
+#include "core/confirm/collision_detector.hpp"
 
 namespace norikv::core {
 

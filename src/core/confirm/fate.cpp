@@ -1,4 +1,4 @@
-#include "core/writes/fate.hpp"
+#include "core/confirm/fate.hpp"
 
 #include <norikv/routing.hpp>
 

@@ -1,4 +1,4 @@
-#include "core/flow/stall_clock.hpp"
+#include "core/estimates/stall_clock.hpp"
 
 #include "support/catch.hpp"
 

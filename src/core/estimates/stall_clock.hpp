@@ -10,7 +10,7 @@
 
 #include <norikv/types.hpp>
 
-#include "core/flow/transfer_detector.hpp"
+#include "core/estimates/transfer_detector.hpp"
 
 namespace norikv::core {
 

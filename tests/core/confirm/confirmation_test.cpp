@@ -1,6 +1,6 @@
-#include "core/writes/fate.hpp"
+#include "core/confirm/fate.hpp"
 
-#include "core/writes/entry_owners.hpp"
+#include "core/confirm/entry_owners.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_confirmation_test {

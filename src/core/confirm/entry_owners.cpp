@@ -1,4 +1,4 @@
-#include "core/writes/entry_owners.hpp"
+#include "core/confirm/entry_owners.hpp"
 
 #include <algorithm>
 

@@ -7,13 +7,13 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/confirm/collision_detector.hpp"
+#include "core/confirm/entry_owners.hpp"
+#include "core/confirm/fate.hpp"
+#include "core/confirm/index_offsets.hpp"
+#include "core/confirm/stored_writes.hpp"
 #include "core/operations/request.hpp"
 #include "core/routing/calls.hpp"
-#include "core/writes/collision_detector.hpp"
-#include "core/writes/entry_owners.hpp"
-#include "core/writes/fate.hpp"
-#include "core/writes/index_offsets.hpp"
-#include "core/writes/stored_writes.hpp"
 
 namespace norikv::core {
 

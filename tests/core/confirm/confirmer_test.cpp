@@ -1,4 +1,4 @@
-#include "core/writes/confirmer.hpp"
+#include "core/confirm/confirmer.hpp"
 
 #include "support/catch.hpp"
 #include "support/core_parts.hpp"
