@@ -15,11 +15,9 @@ std::string list_of(const core::Metadata& metadata) {
 }
 
 std::string brought_by(const AttemptRecord& answered) {
-  constexpr const char* confirmations[] = {"", ", not confirmed yet", ", kept", ", lost", ", a conflict", ", unknown"};
   if (!answered.succeeded() || !answered.version) return "";
   return (answered.is_write() ? "" : simulation::text_of(answered.value) + " ") + "version " +
-         std::to_string(answered.version->term) + ":" + std::to_string(answered.version->index) +
-         confirmations[static_cast<std::size_t>(answered.confirmation)];
+         std::to_string(answered.version->term) + ":" + std::to_string(answered.version->index);
 }
 
 }  // namespace
@@ -48,7 +46,7 @@ void Host::start() {
 void Host::on_reply(core::Reply reply) {
   post([this, reply = std::move(reply)]() mutable {
     guarantees_.answered(reply);
-    const OperationRecord* const operation = policy_.replied(reply, session_.next_deadline());
+    const OperationRecord* const operation = policy_.replied(reply);
     trace_("client {}: call {} is answered: status {} {}{}{}{}", index_, number(reply.id), reply.status, reply.message,
            list_of(reply.metadata), reply.sent == core::Sent::unknown ? "" : " (not carried out)",
            operation == nullptr ? "" : brought_by(operation->last_answered()));
@@ -79,7 +77,6 @@ void Host::on_stream_end(core::StreamEnd end) {
     // The status of a cancelled stream is ignored.
     if (end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
     if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
-    policy_.stream_ends(end.id);
     session_.on_stream_end(end, agenda_.now());
   });
 }
@@ -126,10 +123,7 @@ void Host::input(const std::function<void()>& change) {
     if (const auto* retain = std::get_if<core::Retain>(&action))
       policy_.retains(retain->addresses, *session_.cluster());
     if (const auto* given_up = std::get_if<core::CancelCall>(&action)) policy_.given_up(given_up->id);
-    if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) {
-      replaced_.insert(replaced->id);
-      policy_.stream_ends(replaced->id);
-    }
+    if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) replaced_.insert(replaced->id);
     actions_.push_back({std::move(action), operation});
   }
   policy_.believes(*before, *session_.cluster());

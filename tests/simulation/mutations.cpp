@@ -42,29 +42,25 @@ void fail(core::Reply& reply, Code status) { reply = {reply.id, status, "Changed
 
 bool opens(const core::Call& call) { return call.deadline - call.decided >= 1min; }
 
+/// The read that preceded the operation's latest write; null if there is none.
+const ObservedRequest* first_read(const OperationRecord& operation) {
+  const ObservedRequest* const write = operation.latest_write();
+  return write == nullptr ? nullptr : operation.read_before(write->sent);
+}
+
 /// A pending write that is stored, and whose read-back at a new leader has found the value before it; or null.
 const OperationRecord* read_stale_value(const Policy& policy) {
   for (const std::uint64_t number : policy.pending_operations()) {
     const OperationRecord& operation = policy.operations()[number];
-    const AttemptRecord* const look = operation.look_answered();
-    const AttemptRecord* const read = operation.read_back();
-    if (look != nullptr && read != nullptr && operation.written()->leader_changed && operation.applied() > 0 &&
-        read->value == look->value && read->value != operation.value)
+    const ObservedRequest* const look = first_read(operation);
+    if (look == nullptr || operation.applied() == 0) continue;
+    const AttemptRecord& read = operation.attempts.back();
+    if (read.reads_back && read.succeeded() && read.node != operation.latest_write()->node &&
+        read.value == look->value && read.value != operation.value)
       return &operation;
   }
   return nullptr;
 }
-
-/// Makes a write believe that its repetition would delay too many others.
-struct EndlessQueue final : core::CombinedWrites {
-  void add_to(core::RepetitionBudget& budget, double, double) const override { budget.add_queue(1, 0); }
-};
-/// Hides the deadlines of a write from the decision to repeat it.
-struct NoDeadlines final : core::CombinedWrites {
-  void add_to(core::RepetitionBudget&, double, double) const override {}
-};
-const EndlessQueue endless_queue;
-const NoDeadlines no_deadlines;
 
 constexpr Mutation all[] = {
     // --- Results and callbacks.
@@ -154,15 +150,15 @@ constexpr Mutation all[] = {
     {"the acknowledgements of a server that loses writes count", "confirmation",
      [](Incoming& answer) {
        const AttemptRecord& write = answer.attempt;
-       if (write.confirmation != Confirmation::awaited) return;
+       if (!write.is_write() || !write.version || write.version->term != 0 || answer.operation.is_vector()) return;
        const Version version{1, write.version->index};
        answer.reply.body =
            write.method == wire::Method::put ? encode_put_response(version) : encode_remove_response(version);
      }},
     {"a write that took effect is repeated", "confirmation",
      [](Incoming& answer) {
-       const AttemptRecord* const look = answer.operation.look_answered();
-       if (answer.attempt.stage != Stage::confirm || !answer.attempt.succeeded() || look == nullptr) return;
+       const ObservedRequest* const look = first_read(answer.operation);
+       if (!answer.attempt.reads_back || !answer.attempt.succeeded() || look == nullptr) return;
        std::optional<Entry> before;
        if (look->value != missing) before = Entry{text_of(look->value), *look->version};
        answer.reply.status = ok;
@@ -171,23 +167,13 @@ constexpr Mutation all[] = {
     {"a lost write is treated as stored", "confirmation",
      [](Incoming& answer) {
        const AttemptRecord* const write = answer.operation.last_write();
-       if (answer.attempt.stage != Stage::confirm || !answer.attempt.succeeded() || write->value == missing) return;
+       if (!answer.attempt.reads_back || !answer.attempt.succeeded() || write->value == missing || !write->version) return;
        answer.reply.status = ok;
        answer.reply.body = encode_get_response(Entry{text_of(write->value), *write->version});
      }},
-    {"a replaced write is not repeated", "replaced writes",
-     [](core::Request& request) { request.combined = &endless_queue; }},
-    {"a replaced write is repeated until it times out", "replaced writes",
-     [](core::Request& request) { request.combined = &no_deadlines; }},
-    {"without a first read, a newer entry counts as older", "skipped reads",
-     [](Incoming& answer) {
-       const AttemptRecord& read = answer.attempt;
-       if (read.stage != Stage::confirm || !read.version || !answer.operation.written()->offset) return;
-       answer.reply.body = encode_get_response(Entry{text_of(read.value), {0, read.version->index - 1}});
-     }},
     {"keys are treated as unreadable", "confirmation",
      [](Incoming& answer) {
-       if (answer.attempt.stage == Stage::confirm && answer.attempt.succeeded()) fail(answer.reply, permission_denied);
+       if (answer.attempt.reads_back && answer.attempt.succeeded()) fail(answer.reply, permission_denied);
      }},
     {"lost writes are not reported", "collision warnings",
      [](core::Delivery& delivery) {
@@ -249,7 +235,7 @@ constexpr Mutation all[] = {
     {"a write is repeated at a node that can't know its idempotency key", "idempotency keys",
      [](Outgoing& request, Mutant& mutant) {
        const AttemptRecord* const earlier = request.operation.last_write();
-       if (writes(request.call.method) && earlier != nullptr && earlier->outcome_unknown())
+       if (writes(request.call.method) && earlier != nullptr && earlier->unanswered())
          request.call.address = other_node(request.call, mutant);
      }},
 
@@ -348,7 +334,7 @@ constexpr Mutation all[] = {
        if (operation == nullptr || operation->looks != Looks::never || mutant.scenario().options.tokens.source) return;
        core::Call again;
        again.id = core::CallId{any_number};
-       again.address = address_of_node(operation->read_back()->node);
+       again.address = address_of_node(operation->attempts.back().node);
        again.method = operation->method;
        again.payload = operation->payload;
        again.deadline = operation->deadline;
@@ -394,8 +380,10 @@ constexpr Mutation all[] = {
     {"a shard is said to drop writes after three losses that were not in a row", "dropped writes",
      [](core::Completion&, Mutant& mutant) {
        std::ptrdiff_t losses = 0;
-       for (const OperationRecord& operation : mutant.policy().operations())
-         losses += operation.shard == 0 ? operation.losses() : 0;
+       for (const OperationRecord& operation : mutant.policy().operations()) {
+         const auto is_lost = [&](const ObservedRequest& each) { return each.is_write() && operation.discarded(each); };
+         if (operation.shard == 0) losses += std::ranges::count_if(operation.requests, is_lost);
+       }
        if (losses < 3 || mutant.scenario().faults.dropping_shard) return;
        WarningEvent warning;
        warning.kind = WarningKind::writes_dropped;

@@ -236,8 +236,8 @@ void Users::check_recovered() const {
     if (trial.refused || (trial.error && trial.error->code == ErrorCode::overloaded)) continue;
     if (trial.is_write() && trial.lane() == scenario_.faults.dropping_shard) continue;
     // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
-    const AttemptRecord* const write = trial.last_write();
-    if (trial.error && write != nullptr && write->confirmation == Confirmation::unknown) continue;
+    const ObservedRequest* const write = trial.latest_write();
+    if (trial.error && trial.error->maybe_applied && write != nullptr && write->succeeded()) continue;
     // So it is if a former leader refuses: without a topology stream, nothing has told the client of the change.
     if (write != nullptr && write->meaning.may_follow_append && !scenario_.options.connection.watch_topology) continue;
     if (trial.error)

@@ -13,6 +13,13 @@ bool ended_by_attempt(const OperationRecord& operation) {
   return !operation.attempts.empty() && operation.attempts.back().ended;
 }
 
+// Whether a write has ended because of what a read of its key has shown.
+bool ended_by_read(const OperationRecord& operation) {
+  const ErrorCode code = operation.error->code;
+  return (code == ErrorCode::aborted && operation.was_read_back()) ||
+         (code == ErrorCode::precondition_failed && operation.has_just_read());
+}
+
 // The attempts that an error must count. For a write this excludes successful requests, and reads that are abandoned or
 // still in flight.
 std::size_t attempts_that_failed(const OperationRecord& operation) {
@@ -28,21 +35,14 @@ std::size_t attempts_that_failed(const OperationRecord& operation) {
 void Policy::check_end(const OperationRecord& operation) const {
   if (!operation.error) {
     const wire::Method last = operation.updated && !operation.updated->stored ? wire::Method::get : operation.method;
-    const bool answered =
-        std::any_of(operation.attempts.begin(), operation.attempts.end(), [&](const AttemptRecord& attempt) {
-          const bool there = attempt.succeeded() || attempt.confirmation == Confirmation::kept;
-          return there && attempt.method == last && !attempt.refuted();
-        });
-    if (!answered) fail("wrong-end", operation, "a success without a successful reply");
-    if (operation.wrote() && !operation.is_vector()) check_confirmed(operation);
+    const bool answered = std::ranges::any_of(
+        operation.attempts, [&](const AttemptRecord& each) { return each.succeeded() && each.method == last; });
+    if (!answered && !operation.was_read_back()) fail("wrong-end", operation, "a success without a successful reply");
     return;
   }
-  if (may_give_up(operation) != nullptr)
-    fail("wrong-end", operation, "it was replaced, and fails although no repetition of it can be applied");
   check_secrets(operation);
   check_code(operation);
   check_attempts(operation);
-  check_dropped(operation);
   check_maybe_applied(operation);
   check_retried(operation);
 }
@@ -74,21 +74,17 @@ void Policy::check_code(const OperationRecord& operation) const {
       [[fallthrough]];
     default:
       if (error.code == ErrorCode::unauthenticated && source_failed(operation)) return;  // it waited for a token
-      if (gave_up_as_dropped(operation) || (operation.loser_deposed && error.code == ErrorCode::aborted)) return;
-      if (judged_by_client(operation)) return check_judged(operation);
-      if (judged_by_read(operation)) return check_refuted(operation);
+      if (ended_by_read(operation)) return;
+      // After an inconclusive read-back, a failed write keeps its own error.
+      if (told_by_server && operation.attempts.back().reads_back && operation.outcome_unknown()) return;
       // Some node has the shard, or may have it, even if the last reply was NOT_FOUND.
       if (operation.is_snapshot() && error.code == ErrorCode::not_leader && told_by_server) return;
       if (operation.is_snapshot() && error.code == ErrorCode::unavailable && ended_by_attempt(operation) &&
           operation.last_answered().meaning.code == ErrorCode::not_found)
         return;
       if (!ended_by_attempt(operation)) fail("wrong-end", operation, code + " without an answer");
-      // After an inconclusive read-back, a failed write keeps its own error.
-      const AttemptRecord* last = &operation.last_answered();
-      if (last->stage == Stage::confirm && !operation.written()->succeeded()) last = operation.written();
-      if (last->meaning.code != error.code)
-        fail("status", operation,
-             "it ends with " + code + ", its last answer means " + std::string{to_string(last->meaning.code)});
+      if (const ErrorCode last = operation.last_answered().meaning.code; last != error.code)
+        fail("status", operation, "it ends with " + code + ", its last answer means " + std::string{to_string(last)});
   }
 }
 
@@ -115,7 +111,8 @@ void Policy::check_attempts(const OperationRecord& operation) const {
 }
 
 void Policy::check_maybe_applied(const OperationRecord& operation) const {
-  const bool unknown = operation.outcome_unknown() || operation.lost_by || operation.was_replaced();
+  const bool unknown = operation.outcome_unknown();
+  const bool may_be_applied = std::ranges::any_of(operation.attempts, &AttemptRecord::may_be_applied);
   // The error cannot reflect a reply that arrived after the request was abandoned.
   const bool given_up = std::any_of(operation.attempts.begin(), operation.attempts.end(),
                                     [](const AttemptRecord& each) { return each.is_write() && each.given_up; });
@@ -123,15 +120,14 @@ void Policy::check_maybe_applied(const OperationRecord& operation) const {
     fail("maybe-applied", operation, "it may have been applied, and its error does not say so");
   // With a user's idempotency key, the condition may have failed on an earlier submission of the same write.
   const bool maybe_resubmitted = operation.users_key && operation.error->code == ErrorCode::precondition_failed;
-  if (!unknown && !given_up && !maybe_resubmitted && operation.error->maybe_applied)
-    fail("maybe-applied", operation, "every answer was definite, and its error says that it may have been applied");
+  if (!may_be_applied && !given_up && !maybe_resubmitted && operation.error->maybe_applied)
+    fail("maybe-applied", operation, "every write of it was refused, and its error says that it may have been applied");
 }
 
 // A retryable failure must be retried as long as the deadline allows.
 void Policy::check_retried(const OperationRecord& operation) const {
-  if (operation.cancelled || closes_at_ || operation.loser_deposed || !ended_by_attempt(operation)) return;
-  if (operation.error->code == ErrorCode::overloaded || judged_by_client(operation) || judged_by_read(operation))
-    return;
+  if (operation.cancelled || closes_at_ || !ended_by_attempt(operation)) return;
+  if (operation.error->code == ErrorCode::overloaded || ended_by_read(operation) || operation.has_just_read()) return;
   if (operation.error->code == ErrorCode::unauthenticated && source_failed(operation)) return;
   const AttemptRecord& last_attempt = operation.last_answered();
   const Meaning& last = last_attempt.meaning;
@@ -211,7 +207,7 @@ void Policy::check_collisions() const {
     if (a == nullptr || b == nullptr || !collide(*a, *b)) fail("collisions", "a false alarm: " + warning.message);
   }
   for (const OperationRecord& lost : operations_) {
-    if (!lost.wrote() || lost.applied() > 0 || lost.last_write()->confirmation != Confirmation::none) continue;
+    if (!lost.wrote() || lost.applied() > 0 || lost.was_read_back() || lost.read_denied()) continue;
     const bool noticeable = std::any_of(operations_.begin(), operations_.end(), [&](const OperationRecord& other) {
       return &other != &lost && collide(lost, other);
     });

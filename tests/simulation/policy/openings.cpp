@@ -43,7 +43,7 @@ void Policy::timers_run(const core::ClusterState& state) {
     if (call.operation->deadline <= agenda_.now() || call.operation->cancelled || closes_at_) attempt.given_up = true;
     core::Reply timeout;
     timeout.status = core::grpc_status::deadline_exceeded;
-    end_attempt(call, timeout, std::nullopt);
+    end_attempt(call, timeout);
     call.operation = nullptr;
   }
 }

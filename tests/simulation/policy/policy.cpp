@@ -41,8 +41,21 @@ void Policy::submitted(const OperationRecord& operation) {
 
 void Policy::told(const OperationRecord& operation) {
   std::erase(pending_, operation.number);
-  if (operation.error && !operation.error->maybe_applied) accept_proof_of_loss(operations_[operation.number]);
   check_end(operation);
+}
+
+void Policy::asked(OperationRecord& operation, const std::optional<Entry>& found) const {
+  if (!operation.pending()) fail("attempt-after-end", operation, "its function runs after its callback");
+  if (operation.rounds.size() >= operation.max_rounds)
+    fail("rounds", operation, "its function runs more often than max_rounds allows");
+  operation.rounds.push_back({value_of(found), found ? std::optional(found->version) : std::nullopt, std::nullopt});
+}
+
+void Policy::decided(OperationRecord& operation, std::optional<Value> stored, std::optional<Duration> ttl) {
+  operation.rounds.back().stored = stored;
+  if (!stored) return;
+  operation.value = *stored;
+  operation.ttl = ttl ? std::optional(kept_for(*ttl)) : std::nullopt;
 }
 
 void Policy::topology(const TopologyEvent& event) {
@@ -52,9 +65,7 @@ void Policy::topology(const TopologyEvent& event) {
 void Policy::warning(const WarningEvent& event) {
   if (event.kind == WarningKind::write_collision)
     collisions_.push_back(event);
-  else if (event.kind == WarningKind::writes_dropped)
-    said_to_drop_.insert(event.shard);
-  else if (event.kind != WarningKind::writes_unconfirmed)
+  else if (event.kind != WarningKind::writes_dropped && event.kind != WarningKind::writes_unconfirmed)
     fail("unexpected-warning", event.message);
 }
 
@@ -64,19 +75,13 @@ void Policy::loop_idle(const core::ClusterState& state) {
 }
 
 void Policy::at_end() const {
-  check_losses_were_real();
   check_collisions();
-  check_looked_in_time();
   check_retry_budget();
   check_back_off();
 }
 
 void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t node, const ClusterView& before,
                      const ClusterView& after, const core::ClusterState& state) {
-  // The client counts no loss while its number of shards may be wrong, as until a view lists a shard that it has
-  // written.
-  if (owner != nullptr && owner->is_write() && state.may_have_wrong_shard_count())
-    last_stored_[owner->shard] = std::max(last_stored_[owner->shard], owner->begin);
   OnWire& entry = on_wire_[call.id];
   entry.method = call.method;
   entry.node = node;
@@ -88,7 +93,6 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
 
   const auto request = decode_request(call.method, *call.payload + call.suffix);
   entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.options.total_shards);
-  note_leaders(before, after);
   check_opening(entry, call);
   check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty() ||
                           (owner != nullptr && owner->repeatable));
@@ -103,9 +107,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   const bool is_write = writes(call.method);
   entry.operation = &operation;
   entry.attempt = operation.attempts.size();
-  accept_proof_of_loss(operation);
-  const Stage stage = stage_of(operation, call.method);
-  if (!operation.attempts.empty() && (operation.attempts.back().stage != stage || reads_anew(operation)))
+  if (!operation.attempts.empty() && (operation.attempts.back().is_write() != is_write || operation.has_just_read()))
     operation.step = operation.attempts.size();
   check_budget(operation, call, entry);
   check_renewed(operation, entry.token);
@@ -120,25 +122,22 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
     fail("route", operation, "it needs the leader but permits a stale read");
   check_hops(operation, call.method, node, belief);
   if (operation.is_write()) {
-    if (is_write)
-      check_sent(operation);
-    else
-      check_read(operation, stage);
-    if (is_write && operation.looks != Looks::never) check_write(operation, *request);
     check_order(operation);
     check_lane(operation);
   }
   if (is_write) check_spacing(operation);
   // An operation with a leader hint follows it immediately; others wait for the search. Snapshots are exempt, because a
   // probe reads a key and would create the shard. A read-back may go to the node that acknowledged the write.
-  const bool goes_back = stage == Stage::confirm && node == operation.written()->node;
+  const bool goes_back = !is_write && std::ranges::any_of(operation.attempts, [node](const AttemptRecord& each) {
+    return each.may_be_applied() && each.node == node;
+  });
   entry.searches = needs_leader(operation) && !operation.is_snapshot() && !belief.known() && !goes_back &&
                    !repeats_where_it_was(operation, node) && !follows_hint(operation, node);
   if (entry.searches) check_single_search(operation.shard);
 
   AttemptRecord attempt;
   static_cast<ObservedRequest&>(attempt) = operation.requests.back();
-  attempt.stage = stage;
+  attempt.reads_back = !is_write && std::ranges::any_of(operation.attempts, &AttemptRecord::may_be_applied);
   attempt.token = entry.token;
   attempt.searches = needs_leader(operation) && !belief.known();
   attempt.at_leader = belief.known() && belief.after == static_cast<std::int32_t>(node);
@@ -147,7 +146,6 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
       (belief.source == LeaderSource::view || state.has_led(*state.known_leader(entry.shard), entry.shard));
   attempt.runs_on = entry.runs_on;
   if (is_write) {
-    attempt.offset = offset_for(operation);
     Lane& lane = lanes_[operation.lane()];
     lane.writes.push_back({operation.number, operation.attempts.size()});
     lane.last_sent = agenda_.now();
@@ -172,7 +170,6 @@ void Policy::believes(const ClusterView& before, const ClusterView& view) {
   std::erase_if(last_views_, [&](const auto& told) { return find_node(view, told.first) == nullptr; });
   std::erase_if(silent_, [&](const auto& node) { return find_node(view, node.first) == nullptr; });
   if (!closes_at_) check_members(view);
-  note_leaders(before, view);
   members_.clear();
   for (const NodeView& node : view.nodes) members_.insert(node_of_address(node.address).value());
   for (auto& [id, entry] : on_wire_) {
@@ -188,7 +185,7 @@ void Policy::believes(const ClusterView& before, const ClusterView& view) {
   }
 }
 
-const OperationRecord* Policy::replied(const core::Reply& reply, std::optional<TimePoint> due) {
+const OperationRecord* Policy::replied(const core::Reply& reply) {
   const auto found = on_wire_.find(reply.id);
   const OnWire entry = found->second;
   on_wire_.erase(found);
@@ -198,41 +195,25 @@ const OperationRecord* Policy::replied(const core::Reply& reply, std::optional<T
   if (reply.sent != core::Sent::refused_unprocessed) count_silence(entry, answered);
   learn_open_shards(entry, reply, meaning);
   if (meaning.success()) budget_steps_.push_back({agenda_.now(), nullptr, 0});
-  if (entry.operation != nullptr) end_attempt(entry, reply, due);
+  if (entry.operation != nullptr) end_attempt(entry, reply);
   return entry.operation;
 }
 
-void Policy::end_attempt(const OnWire& entry, const core::Reply& reply, std::optional<TimePoint> due) {
+void Policy::end_attempt(const OnWire& entry, const core::Reply& reply) {
   AttemptRecord& attempt = entry.operation->attempts[entry.attempt];
   attempt.ended = agenda_.now();
   attempt.answered = agenda_.stamp();
-  attempt.stream = stream_to(attempt.node);
-  attempt.arrived = std::max(attempt.started, std::min(agenda_.now(), due.value_or(agenda_.now())));
   attempt.meaning = meaning_of(reply, entry.method);
   // A node can have led without the client's knowledge. It has then waited for the commit before it refused.
   const bool waited = members_.size() > 1 && agenda_.now() - attempt.started >= std::chrono::milliseconds{40};
   if (attempt.meaning.may_follow_append && (attempt.node_has_led || waited)) attempt.meaning.definite = false;
   if (attempt.runs_on && (!entry.operation->pending() || entry.operation->cancelled)) attempt.given_up = true;
-  if (attempt.outcome_unknown()) attempt.confirmation = doubt(*entry.operation);
   if (attempt.meaning.success()) {
     const ObservedRequest& observed = entry.operation->requests[entry.attempt];
     attempt.value = observed.value;
     attempt.version = observed.version;
     for (AttemptRecord& other : entry.operation->attempts) {
       if (other.runs_on && !other.ended && !attempt.given_up) other.given_up = true;
-    }
-    if (entry.operation->is_write()) {
-      if (!attempt.is_write() && !attempt.given_up) {
-        const Duration took = agenda_.now() - attempt.started;
-        Duration& quickest = round_trips_.try_emplace(attempt.node, took).first->second;
-        quickest = std::min(quickest, took);
-      }
-      const auto quickest = round_trips_.find(attempt.node);
-      if (quickest != round_trips_.end()) attempt.round_trip = quickest->second;
-      const AttemptRecord* const written = entry.operation->written();
-      const bool silent = attempt.stage == Stage::confirm && written->confirmation != Confirmation::awaited;
-      if (silent && !attempt.given_up && takes_too_long(attempt)) quickest->second = *attempt.ended - attempt.started;
-      confirm(*entry.operation, attempt);
     }
   }
   // Record failures that are certainly followed by back-off: the leader is known, and no other request is in flight. A

@@ -17,7 +17,7 @@
 
 namespace norikv::simulation {
 
-/// Checks that one client follows its own rules: where it sends requests, when it retries, how it confirms writes. The
+/// Checks that one client follows its own rules: where it sends requests, when it retries, which writes overlap. The
 /// rules are implemented a second time here, may ask the client's state, and change when the client's rules change.
 /// The host reports each event to `Guarantees` first, which fills in the observed part of the records.
 class Policy {
@@ -49,8 +49,6 @@ class Policy {
   void timers_run(const core::ClusterState& state);
   /// A stream that has had views has ended.
   void stream_lost(std::size_t node);
-  /// Any stream has ended or was cancelled.
-  void stream_ends(core::WatchId id);
   /// Checks the client's cluster view before and after an input. A known leader ends the search for it, and a leader
   /// change must produce a new generation, so that subscribers are notified.
   void believes(const ClusterView& before, const ClusterView& after);
@@ -58,8 +56,7 @@ class Policy {
   void watches(std::size_t node, const ClusterView& view) const;
   void retains(std::vector<std::string> addresses, const ClusterView& view);
   /// Returns the operation that the reply belongs to; null for a probe.
-  /// `due`: when the client's next turn was due. A reply that it processes later may have arrived at that time.
-  const OperationRecord* replied(const core::Reply& reply, std::optional<TimePoint> due);
+  const OperationRecord* replied(const core::Reply& reply);
 
   // Tokens: requests to the source, its answers, and the token of each stream.
   void source_needed(const core::TokenCache::Ask& ask);
@@ -121,7 +118,7 @@ class Policy {
       return (before >= 0 || after >= 0) && source != LeaderSource::hint && !doubted && !(down_before && down_after);
     }
   };
-  void end_attempt(const OnWire& entry, const core::Reply& reply, std::optional<TimePoint> due);
+  void end_attempt(const OnWire& entry, const core::Reply& reply);
 
   // routing.cpp: checks on the node that a request goes to
   [[nodiscard]] static Belief belief_of(const ClusterView& before, const ClusterView& after, std::uint32_t shard);
@@ -141,7 +138,7 @@ class Policy {
   void check_settled(const OperationRecord& operation) const;
   void check_spacing(const OperationRecord& operation) const;
   void check_lane(const OperationRecord& operation);
-  [[nodiscard]] bool holds_place(const OperationRecord& operation) const;
+  [[nodiscard]] static bool holds_place(const OperationRecord& operation);
   void check_order(const OperationRecord& operation) const;
 
   // cluster_view.cpp: checks on the client's view of the cluster
@@ -159,54 +156,6 @@ class Policy {
   void check_cancel(const OnWire& call) const;
   void learn_open_shards(const OnWire& call, const core::Reply& reply, const Meaning& meaning);
   void learn_open_shards(std::size_t node, const wire::View& view);
-
-  // first_reads.cpp: checks on writes that read their key first
-  void check_look(const OperationRecord& operation) const;
-  void check_write(const OperationRecord& operation, const ServerRequest& request) const;
-  void check_judged(const OperationRecord& operation) const;
-  void check_looked_in_time() const;
-  [[nodiscard]] bool will_write(const OperationRecord& operation) const;
-  [[nodiscard]] bool judged_by_client(const OperationRecord& operation) const;
-
-  // confirmation.cpp: checks on write confirmation
-  [[nodiscard]] static Stage stage_of(const OperationRecord& operation, wire::Method method);
-  [[nodiscard]] bool reads_anew(const OperationRecord& operation) const;
-  [[nodiscard]] Confirmation doubt(const OperationRecord& operation) const;
-  [[nodiscard]] static bool takes_too_long(const AttemptRecord& read);
-  [[nodiscard]] bool is_inconclusive(const OperationRecord& operation, const AttemptRecord& read) const;
-  [[nodiscard]] static Confirmation outcome_of_unanswered(const OperationRecord& operation, const AttemptRecord& write,
-                                                          const AttemptRecord& read);
-  [[nodiscard]] bool needs_confirmation(const OperationRecord& operation, const AttemptRecord& write) const;
-  [[nodiscard]] Confirmation outcome_of_acknowledged(const OperationRecord& operation, const AttemptRecord& write,
-                                                     const AttemptRecord& read) const;
-  void confirm(OperationRecord& operation, AttemptRecord& attempt);
-  void check_read(const OperationRecord& operation, Stage stage) const;
-  void check_sent(const OperationRecord& operation) const;
-  void check_confirmed(const OperationRecord& operation) const;
-  void accept_proof_of_loss(OperationRecord& operation) const;
-  [[nodiscard]] bool judged_by_read(const OperationRecord& operation) const;
-  void note_leaders(const ClusterView& before, const ClusterView& after);
-  [[nodiscard]] std::ptrdiff_t unseen_writes(std::uint32_t shard) const;
-  void check_dropped(const OperationRecord& operation) const;
-  [[nodiscard]] static bool gave_up_as_dropped(const OperationRecord& operation);
-  void check_losses_were_real() const;
-  void check_refuted(const OperationRecord& operation) const;
-
-  // replaced_writes.cpp: checks on the repetitions of a replaced write
-  static constexpr std::ptrdiff_t most_repetitions = 8;
-  [[nodiscard]] static const AttemptRecord* may_give_up(const OperationRecord& operation);
-  void check_repetition(const OperationRecord& operation) const;
-  void check_given_up(const OperationRecord& operation, const AttemptRecord& replaced) const;
-
-  // skipped_reads.cpp: checks on writes without a first read
-  struct Offsets {
-    Offset latest{};
-    std::size_t agreeing = 0;
-    TimePoint seen{};
-  };
-  [[nodiscard]] std::optional<core::WatchId> stream_to(std::size_t node) const;
-  void learn_offset(const OperationRecord& operation, const AttemptRecord& write, const AttemptRecord& read);
-  [[nodiscard]] std::optional<Offset> offset_for(const OperationRecord& operation) const;
 
   // tokens.cpp
   struct KnownToken {
@@ -229,8 +178,6 @@ class Policy {
 
   // Concurrent requests of one shard's leader search: the first one and a hedge.
   static constexpr std::ptrdiff_t max_searches = 2;
-  // From this number of losses on, a write reports that its shard drops writes.
-  static constexpr std::ptrdiff_t many_losses = 3;
 
   // errors.cpp: checks on how an operation ends
   void check_end(const OperationRecord& operation) const;
@@ -274,18 +221,12 @@ class Policy {
   std::map<std::size_t, wire::View> last_views_;  // by node
   std::vector<WarningEvent> collisions_;
   std::set<std::size_t> named_;
-  std::set<std::size_t> members_;                       // the nodes in the client's view
-  std::map<std::size_t, OpenShards> open_;              // by node
-  std::map<std::uint32_t, std::uint64_t> last_stored_;  // by shard: stamp of a read-back that found a change
-  std::set<std::uint32_t> said_to_drop_;                // shards
-  std::map<std::size_t, std::uint32_t> silent_;         // by node: consecutive requests without an answer
-  std::map<std::uint32_t, Offsets> offsets_;            // by shard
-  std::map<std::size_t, core::WatchId> open_streams_;   // by node
+  std::set<std::size_t> members_;                // the nodes in the client's view
+  std::map<std::size_t, OpenShards> open_;       // by node
+  std::map<std::size_t, std::uint32_t> silent_;  // by node: consecutive requests without an answer
   std::vector<BudgetStep> budget_steps_;
   std::optional<TimePoint> closes_at_;
-  TimePoint last_turn_{};                        // of the client's loop, before this one
-  std::optional<Duration> usual_write_;          // typical duration of a confirmed write
-  std::map<std::size_t, Duration> round_trips_;  // by node: of the quickest read that belonged to a write
+  TimePoint last_turn_{};  // of the client's loop, before this one
   struct AskedSource {
     core::AskId id{};
     TimePoint since{};

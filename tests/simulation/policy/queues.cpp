@@ -27,7 +27,10 @@ void Policy::check_settled(const OperationRecord& operation) const {
   const Duration settle = writes.in_flight_per_shard == 0 && !operation.repeatable ? Duration{0} : writes.lane_settle;
   for (const AttemptRecord& earlier : operation.attempts) {
     if (!earlier.is_write()) continue;
-    if (earlier.meaning.success() && !operation.starts_over(earlier) && earlier.confirmation != Confirmation::replaced)
+    const auto is_read_back = [&](const AttemptRecord& each) {
+      return &each > &earlier && each.reads_back && each.succeeded();
+    };
+    if (earlier.meaning.success() && std::ranges::none_of(operation.attempts, is_read_back))
       fail("repeated-after-success", operation, "it is sent again, and nothing says that it was lost");
     if (earlier.meaning.definite) continue;
     if (!operation.may_repeat())
@@ -86,23 +89,13 @@ void Policy::check_lane(const OperationRecord& operation) {
        "it overlaps with operation " + std::to_string(*beside) + ", which may still be under way on the server");
 }
 
-/// Whether the operation certainly holds a slot in its lane, which it keeps from its first request until it ends.
-bool Policy::holds_place(const OperationRecord& operation) const {
-  if (!operation.is_write() || operation.is_snapshot() || operation.attempts.empty()) return false;
-  if (operation.loser_deposed) return false;
-  const bool reading = std::ranges::any_of(operation.attempts, [](const auto& each) {
+/// Whether the operation certainly holds a slot in its lane, because it waits for a read of its key. After a read-back
+/// it may have ended, with its callback still queued.
+bool Policy::holds_place(const OperationRecord& operation) {
+  if (!operation.is_write() || operation.is_snapshot() || operation.was_read_back()) return false;
+  return std::ranges::any_of(operation.attempts, [](const auto& each) {
     return !each.is_write() && !each.ended && !each.given_up && !each.runs_on;
   });
-  if (reading) return true;
-  // It may have ended, with its callback still queued.
-  if (operation.cancelled || closes_at_ || operation.deadline <= agenda_.now() || source_failed(operation))
-    return false;
-  const AttemptRecord& last = operation.attempts.back();
-  if (last.is_write()) return last.confirmation == Confirmation::awaited && !operation.unreadable();
-  if (last.stage == Stage::look) return will_write(operation);
-  // After many losses it ends if another try may not fit: a pause of up to 16 commits, a read and a write.
-  if (operation.written()->confirmation != Confirmation::lost || last.precedes_repetition) return false;
-  return operation.deadline - agenda_.now() > std::chrono::seconds{3} || unseen_writes(operation.shard) < many_losses;
 }
 
 void Policy::check_order(const OperationRecord& operation) const {

@@ -83,7 +83,6 @@ void Policy::check_renewed(const OperationRecord& operation, std::size_t token) 
 }
 
 void Policy::stream_opens(const core::StartWatch& stream) {
-  open_streams_[node_of_address(stream.address).value()] = stream.id;
   const std::size_t token = check_token(stream.metadata);
   stream_tokens_[stream.id] = {token, stream.address};
   if (token > 0 && refusing_streams_[stream.address] == token)
