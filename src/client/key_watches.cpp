@@ -99,7 +99,7 @@ bool KeyWatches::is_open(std::uint64_t hash) const {
   const core::ClusterState& cluster = session_.cluster_state();
   const std::uint32_t shard = jump_hash(hash, session_.cluster()->total_shards);
   const std::optional<std::size_t> leader = cluster.known_leader(shard);
-  return leader && cluster.has_opened(*leader, shard);
+  return leader && cluster.shard_number().may_open(*leader, shard, hash).empty();
 }
 
 bool KeyWatches::is_silent() const {

@@ -4,12 +4,14 @@
 
 #include <norikv/routing.hpp>
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::connecting {
 namespace {
 
 using core::ShardSearch;
-using core::time_for_proof;
-using core::views_for_proof;
+using core::server::time_for_proof;
+using core::server::views_for_proof;
 
 std::optional<std::uint32_t> highest_shard_of(const ClusterView& cluster) {
   std::optional<std::uint32_t> highest;

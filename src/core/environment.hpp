@@ -12,9 +12,6 @@
 
 namespace norikv::core {
 
-/// What views say about the number of shards that the client works with. `suspect`: it may be about to prove wrong.
-enum class ShardFit : std::uint8_t { plausible, suspect, wrong };
-
 /// The state that all parts of a session share.
 struct Environment {
   Environment(const ClientOptions& what, std::uint64_t seed) : options(what), random(seed), out(&memory) {}
@@ -25,7 +22,6 @@ struct Environment {
   Counters counters;
   TimerQueue timers;
   Output out;
-  ShardFit shard_fit = ShardFit::plausible;  ///< Set by `Topology`.
 };
 
 }  // namespace norikv::core

@@ -81,8 +81,20 @@ inline constexpr std::uint32_t rounds_of_an_election = 16;
 /// Two nodes that claim a shard for this long are not in an election: three views, and three times the longest above.
 inline constexpr Duration lasting_rivalry = std::chrono::seconds{3};
 
-/// How long a busy client usually needs to be certain of the number of shards: three views, one a second, and a margin.
-inline constexpr Duration longest_doubt = std::chrono::seconds{4};
+// --- topology views ---
+
+/// A node sends a view at this interval, even if nothing has changed. Observed: NoriKV 0.1.0 does so, although its
+/// source intends a view only after a change. The client depends on it: it takes a stream without views for a silent
+/// node (`ConnectionOptions::silence`), and it proves the number of shards by views that follow an answer.
+inline constexpr Duration view_interval = std::chrono::seconds{1};
+
+/// When a view was certainly made after an answer. The first one may have been on its way, and after a stall several
+/// old ones arrive together.
+inline constexpr std::uint32_t views_for_proof = 2;
+inline constexpr Duration time_for_proof = view_interval / 4;
+
+/// How long a busy client usually needs to be certain of the number of shards: three views, and a margin.
+inline constexpr Duration longest_doubt = 4 * view_interval;
 
 // --- gossip ---
 

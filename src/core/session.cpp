@@ -15,6 +15,7 @@ namespace norikv::core {
 void Session::submit(Request&& request, Callback&& callback, TimePoint now) {
   const OpId id = request.id;
   locate(request, now);
+  leader_table().locate_new(request);
   Operation& op = operations_.add(std::move(request), std::move(callback));
   observer_.on_start(op, now);
   if (closing_.begun && (op.request().origin == Request::Origin::user || now >= closing_.grace_ends))
@@ -60,7 +61,6 @@ void Session::run(TimePoint now) {
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
   if (closed()) {
-    spacing_.take_all();
     for (const CallId call : openings_.calls()) calls_.cancel(call);
   }
   if (tokens_.enabled()) poll_token_cache(now);
@@ -76,20 +76,9 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   postpone_deadline(op.request(), now);
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
-  if (op.write.awaits_proof()) return execute(op, op.write.look_for_proof(write_context(now)), now);
-  if (op.stage_effect() == Effect::write) {
-    if (std::optional<Success> result = op.write.try_give_way(write_context(now)))
-      return finish(op.id(), std::move(*result), now);
-  }
-  if (op.is_requeued && op.stage_effect() == Effect::write) return op.wait_for(Waits::lane);
+  if (op.writes() && !prepare_write(op, admitted_at.has_value(), now)) return;
   // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
-  if (op.stage_effect() == Effect::write) {
-    const auto waited = admitted_at ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
-    const step::Send next = op.write.on_ready_to_send(write_context(now), waited);
-    if (next.not_before) return pause(op, *next.not_before, Waits::lane);
-    if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
-  }
   const Router::Target target = router_.next_target(op, now, admitted_at);
   if (target.node) return send(op, *target.node, now, admitted_at);
   op.write.on_no_node();
@@ -109,14 +98,11 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   const bool is_next = admitted_at == node || !calls_.has_queue(node);
   if (!is_next || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
-    const bool is_bulk_write = op.writes() && op.request().clock_stopped;
+    const bool is_bulk_write = op.writes() && op.request().origin == Request::Origin::bulk;
     return calls_.enqueue(node, op.id(), op.shard(),
                           is_bulk_write ? SlotQueue::Group::bulk_writes : SlotQueue::Group::others);
   }
-  if (op.stage_effect() == Effect::write) {
-    if (!try_pass_spacing(op, node, now)) return op.wait_for(Waits::lane);
-    op.write.on_sent(write_context(now));
-  }
+  if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));
   launch(op, node, op.take_reason(), now);
   // Not for a write, which may go to a former leader on purpose: that node may know the idempotency key.
   if (op.stage_effect() == Effect::read) schedule_second(op, now);
@@ -143,7 +129,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   if (topology_.cluster().has_led(node, request.shard)) record.role = Role::leader;
   record.key = request.key;
   Openings::Shards closed;
-  if (is_of_key(call.method)) closed = topology_.cluster().may_open(node, request.shard, request.key);
+  if (is_of_key(call.method)) closed = shard_number().may_open(node, request.shard, request.key);
   record.opens = !closed.empty();
   if (record.runs_on())
     call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);

@@ -30,7 +30,6 @@
 #include "core/routing/calls.hpp"
 #include "core/routing/leader_search.hpp"
 #include "core/routing/router.hpp"
-#include "core/shards/write_spacing.hpp"
 #include "core/token_cache.hpp"
 #include "core/writes/write_pipeline.hpp"
 
@@ -54,6 +53,8 @@ class Session {
   void cancel_wait(std::uint64_t id) { readiness_.fail(id, ErrorCode::cancelled, "cancelled"); }
   /// Replaces the configured nodes. Requires at least one address, all well-formed.
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
+  /// See `ShardNumber::start_counting`.
+  void count_shards() { topology_.shard_number().start_counting(); }
   /// Moves the topology streams to new connections, after the TLS settings have changed.
   void reopen_streams(TimePoint now);
   /// Delivers `callback` after the results of all operations submitted so far.
@@ -127,6 +128,7 @@ class Session {
 
   [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
   [[nodiscard]] const ClusterState& cluster_state() const { return topology_.cluster(); }
+  [[nodiscard]] const ShardNumber& shard_number() const { return topology_.cluster().shard_number(); }
   [[nodiscard]] const LeaderTable& leader_table() const { return topology_.cluster().leader_table(); }
   [[nodiscard]] WriteBacklog::Depth write_depth() const { return writes_.depth(env_.options.timeout); }
   [[nodiscard]] const Counters& counters() const { return env_.counters; }
@@ -184,11 +186,11 @@ class Session {
   void on_node_answer(std::size_t node, TimePoint now);
   void on_request_timeout(const CallRecord& call, TimePoint now);
 
-  // session_openings.cpp: requests that may be opening a shard
+  // openings/session_openings.cpp: requests that may be opening a shard
   void await_opening(Operation& op, TimePoint now);
   void resume_opening_waiters(std::uint32_t shard, std::set<OpId> others = {});
   void resume_opening_waiters(const std::set<OpId>& waiters);
-  void find_further_openings(TimePoint now);
+  void review_openings(TimePoint now);
   void on_opening_timer(CallId id, TimePoint now);
   [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op) const;
 
@@ -197,19 +199,18 @@ class Session {
 
   // session_shards.cpp: a number of shards that is in doubt, or changes
   [[nodiscard]] bool has_uncertain_shard(const Operation& op) const;
-  [[nodiscard]] bool try_pass_spacing(Operation& op, std::size_t node, TimePoint now);
-  void on_spacing_timer(std::uint32_t shard, TimePoint now);
-  void resume_write(Operation& op);
   void search_shard_number(TimePoint now);
   void follow_shard_number(TimePoint now);
-  void move_to_new_shards(TimePoint now);
+  void move_operations(TimePoint now);
   void move_to_new_shard(Operation& op, TimePoint now);
+  void leave_former_lane(Operation& op, const Place& former, TimePoint now);
   void resume_requeued(Operation& op);
 
   // session_writes.cpp: the lanes of writes, and the steps that their `WriteFsm` returns
   void enter_lane(Operation& op, TimePoint now);
   void start_writes(std::uint32_t lane, TimePoint now);
   void leave_place(const Place& place, bool outcome_unknown, TimePoint now);
+  [[nodiscard]] bool prepare_write(Operation& op, bool has_waited_for_slot, TimePoint now);
   void on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now);
   void execute(Operation& op, WriteStep&& next, TimePoint now);
   [[nodiscard]] WriteContext write_context(TimePoint now) {
@@ -220,6 +221,7 @@ class Session {
   // session_cluster.cpp: topology streams and changes of the cluster
   void open_stream(const Streams::Due& due, TimePoint now);
   void on_stream_timer(std::size_t node, TimePoint now);
+  void on_no_views(std::size_t node);
   void after_view(TimePoint now);
   void on_cluster_change(const Topology::Changes& changes, TimePoint now);
   void forget_nodes(TimePoint now);
@@ -263,11 +265,9 @@ class Session {
   Readiness readiness_;
   RetryBudget budget_;
   Closing closing_;
-  WriteSpacing spacing_{env_.timers, topology_.cluster().shard_number().possible_or_assumed()};
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = env_.options.total_shards;  // under which the operations have their shards
   std::uint64_t shard_revision_ = 0;                        // of the `ShardNumber`, when it was last followed
-  bool shards_in_doubt_ = topology_.cluster().shard_number().in_doubt();  // likewise
 };
 
 }  // namespace norikv::core

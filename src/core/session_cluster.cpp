@@ -46,7 +46,7 @@ void Session::on_stream_timer(std::size_t node, TimePoint now) {
   if (streams_.is(node, ConnectionState::silent)) topology_.on_possible_restart(node, now);
   if (const auto report = streams_.on_timer(node, topology_.cluster().health(node), now))
     topology_.on_silence(node, report->health, report->cause, now);
-  if (streams_.is(node, ConnectionState::silent)) openings_.on_no_stream(node);
+  if (streams_.is(node, ConnectionState::silent)) on_no_views(node);
 }
 
 void Session::on_stream_end(StreamEnd end, TimePoint now) {
@@ -63,10 +63,16 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
     topology_.on_health(*node, report->health, report->cause, now);
   if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
-    openings_.on_no_stream(*node);
+    on_no_views(*node);
   }
   streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
+}
+
+/// The node's topology stream was refused, or has stayed silent.
+void Session::on_no_views(std::size_t node) {
+  openings_.on_no_stream(node);
+  topology_.shard_number().on_no_stream();
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {

@@ -17,7 +17,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       router_(env_, topology_.cluster(), calls_, openings_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),
-      confirmer_(env_, topology_.cluster().index_count()),
+      confirmer_(env_, shard_number(), topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
   const ClusterState& cluster = topology_.cluster();
@@ -69,8 +69,6 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return confirmer_.check_loop(now);
     case TimerKind::lane:
       return start_writes(static_cast<std::uint32_t>(token.subject), now);
-    case TimerKind::write_spacing:
-      return on_spacing_timer(static_cast<std::uint32_t>(token.subject), now);
     case TimerKind::node_slot:
       return calls_.mark_changed(token.subject);
     case TimerKind::opening:

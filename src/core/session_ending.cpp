@@ -54,9 +54,7 @@ Error Session::error_of(const Operation& op, Ending ending, const Verdict& verdi
   if (facts.awaits_search) search_.add_attempts_to(facts);
   const ClusterState& cluster = topology_.cluster();
   if (const std::optional<std::size_t> node = opening_node(op)) facts.opening_node = cluster.address(*node);
-  // The user need not correct a number that the client is about to correct itself.
-  const bool will_correct = cluster.shard_number().in_doubt() && cluster.shard_number().may_change();
-  if (cluster.has_wrong_shard_count() && !will_correct) facts.wrong_shards = total_shards_;
+  if (shard_number().needs_correction()) facts.wrong_shards = total_shards_;
   if (ending == Ending::out_of_time && op.waits() == Waits::token) facts.token_failure = tokens_.failure();
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());

@@ -40,7 +40,7 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
   if (reply.status != 0)
     learn_about_shard(call, verdict, now);
   else if (is_of_key(call.method))
-    topology_.on_shard_answer(call.shard, call.key, call.node, call.started);
+    topology_.shard_number().on_answer(call.node, call.shard, call.key, call.started);
   if (effect_of(call.method) == Effect::read) return;
   const bool unknown = reply.status != 0
                            ? verdict.applied_unknown
@@ -80,8 +80,8 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   stop_waiting(op);  // a second request of it may have waited for a slot
   // A node that knows the user's idempotency key, perhaps from another key, answers without looking at the shard.
   if (is_of_key(call.method) && !(op.request().user_idempotency_key && effect_of(call.method) == Effect::write))
-    topology_.on_served(call.key, call.node, call.started, now);
-  if (is_of_key(call.method)) topology_.on_shard_answer(shard, call.key, call.node, call.started);
+    topology_.shard_number().on_served(call.node, call.key, call.started, now);
+  if (is_of_key(call.method)) topology_.shard_number().on_answer(call.node, shard, call.key, call.started);
   budget_.on_success(now);
   on_node_answer(call.node, now);
   // A former leader still answers a write whose idempotency key it knows.
@@ -181,7 +181,9 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
 /// Updates whether the shard is open on the node after a failed request.
 void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now) {
   if (is_of_key(call.method) && comes_from_shard(verdict)) {
-    topology_.on_shard_answer(call.shard, call.key, call.node, call.started);
+    topology_.shard_number().on_answer(call.node, call.shard, call.key, call.started);
+    if (verdict.code == ErrorCode::not_leader)
+      topology_.shard_number().on_refused(call.node, call.key, call.started, now);
     // A shard that has just been opened is electing its leader, however long the search has lasted before.
     if (call.opens) search_.restart_rounds(call.shard);
   }
@@ -199,7 +201,7 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
 }
 
 void Session::on_request_timeout(const CallRecord& call, TimePoint now) {
-  topology_.on_shard_timeout(call.shard, call.node);
+  topology_.shard_number().on_timeout(call.node, call.shard);
   if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
 }
 

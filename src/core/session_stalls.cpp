@@ -25,8 +25,6 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
     calls_.for_each([&](const CallRecord& call) {
       if (working.contains(call.node)) excused.insert(call.shard);
     });
-  }
-  if (!working.empty() || cluster.shard_number().in_doubt()) {
     operations_.for_each([&](const Operation& op) {
       if (waits_behind_others(op, working)) excused.insert(op.shard());
     });
@@ -35,9 +33,8 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
 }
 
 /// Whether requests of other shards keep the operation from sending its own. They can hold all slots of a working node.
-/// While the number of shards is in doubt, they can also open its shard there, or be writes to that shard.
+/// While the number of shards is in doubt, they can also open its shard there.
 bool Session::waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const {
-  if (op.spacing == Operation::Spacing::queued) return true;
   // A search goes on with the other nodes, although the one that it leaves out may be the leader.
   const bool needs_node = op.waits() == Waits::opening || op.route.searching();
   return std::ranges::any_of(working, [&](std::size_t node) {

@@ -9,7 +9,9 @@ namespace norikv::core {
 // --- lanes ---
 
 void Session::enter_lane(Operation& op, TimePoint now) {
-  switch (writes_.enter(op.request().as_queued(), now)) {
+  // While the number of shards is in doubt the next view can divide a lane, so its length says little about the wait.
+  const auto limits = op.request().lane ? WritePipeline::Limits::waived : WritePipeline::Limits::apply;
+  switch (writes_.enter(op.request().as_queued(), now, limits)) {
     case WritePipeline::Entry::started:
       return execute(op, op.write.start(write_context(now)), now);
     case WritePipeline::Entry::queued:
@@ -40,13 +42,27 @@ void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint no
 
 // --- events and steps ---
 
+/// The part of `advance` for a write. True if its next request may be routed now; otherwise it waits, or has ended.
+bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint now) {
+  const WriteContext context = write_context(now);
+  if (op.write.awaits_proof()) return execute(op, op.write.look_for_proof(context), now), false;
+  if (op.stage_effect() != Effect::write) return true;
+  if (std::optional<Success> result = op.write.try_give_way(context))
+    return finish(op.id(), std::move(*result), now), false;
+  if (op.is_requeued) return op.wait_for(Waits::lane), false;
+  if (!may_send(op, now)) return await_token(op), false;
+  const auto waited = has_waited_for_slot ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
+  const step::Send next = op.write.on_ready_to_send(context, waited);
+  if (next.not_before) return pause(op, *next.not_before, Waits::lane), false;
+  if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
+  return true;
+}
+
 /// The request of a stage has succeeded.
 void Session::on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now) {
   const WriteContext context = write_context(now);
-  if (op.stage() == Stage::request) {
-    if (is_of_key(call.method)) topology_.on_written(op.shard(), call.node, now);
+  if (op.stage() == Stage::request)
     return execute(op, op.write.on_answer(context, call, std::move(answer), streams_.stream_to(call.node)), now);
-  }
   // A second request for this read may be in flight or scheduled. Its reply must not reach the next stage.
   env_.timers.cancel(op.timers.wake);
   env_.timers.cancel(op.timers.second);

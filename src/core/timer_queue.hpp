@@ -15,7 +15,6 @@ enum class TimerKind : std::uint8_t {
   operation_second,  // sends a second request
   loop_check,        // detects a blocked loop
   lane,
-  write_spacing,
   node_slot,
   opening,  // checks a request that may be opening a shard
   view,     // processes the next slice of a view

@@ -222,7 +222,8 @@ class Admission {
     const std::size_t bytes = taken.bytes.fetch_add(ticket.bytes, std::memory_order_relaxed) + ticket.bytes;
     const bool must_queue = before >= limits_.in_flight_per_node;
     const bool too_many = must_queue && before - limits_.in_flight_per_node >= limits_.queued_per_node;
-    // A ticket stays `beyond` after its operation has left the queue, so these tickets need a limit of their own.
+    // An operation that has to queue for its node is not counted against the client's limit, even after it has been
+    // sent. The node's count can fall meanwhile and admit further such operations, so they have a limit of their own.
     ticket.beyond = must_queue && taken.beyond.fetch_add(1, std::memory_order_relaxed) < limits_.queued_per_node;
     if (must_queue && !ticket.beyond) taken.beyond.fetch_sub(1, std::memory_order_relaxed);
     const bool too_large = before > 0 && bytes > limits_.bytes - limits_.bytes / 2;

@@ -123,7 +123,7 @@ void Bulk::start(Job& job, Duration timeout, TimePoint now) {
   core::Request request = order_.encode(item.entry, item.index);
   request.origin = core::Request::Origin::bulk;
   context_.session.locate(request, now);
-  item.has_uncertain_shard = context_.session.cluster_state().shard_number().in_doubt();
+  item.has_uncertain_shard = context_.session.shard_number().in_doubt();
   request.submitted = now;
   request.deadline = std::min(now + timeout, order_.deadline.value_or(TimePoint::max()));
   if (request.deadline != order_.deadline)

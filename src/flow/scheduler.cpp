@@ -89,10 +89,13 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
   if (total.is_refused) return Choice::wait_for_client;  // smaller jobs must not overtake the refused one for ever
   if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_) return Choice::wait_for_others;
   demand.node = cluster_.leader_table().leader(demand.shard);
+  // Keys spread evenly over the lanes, so any division of the jobs among the lanes' windows gives the right load.
+  const std::optional<core::ShardRange> lanes = cluster_.leader_table().queueing_range();
+  demand.lane = lanes && demand.effect == Effect::write ? std::optional{demand.shard % lanes->least} : std::nullopt;
   if (std::ranges::find(full_links_, demand.node) != full_links_.end()) return Choice::wait_for_others;
   switch (capacity_.shortage(demand)) {
     case core::Capacity::Shortage::shard_window:
-      return Choice::wait_for_shard;
+      return demand.lane ? Choice::wait_for_others : Choice::wait_for_shard;
     case core::Capacity::Shortage::link_window:
       full_links_.push_back(demand.node);  // smaller jobs must not overtake this one for ever
       return Choice::wait_for_others;
@@ -150,6 +153,7 @@ void Scheduler::move(Job& job, std::uint32_t shard, TimePoint now) {
   is_waiting ? dequeue(former, job) : vacate(former, job, now);
   update(former, now);
   job.demand.shard = shard;
+  job.demand.lane.reset();
   is_waiting ? add(job, now) : occupy(queue_of(job), job, now);
 }
 
@@ -172,8 +176,8 @@ Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
   const bool has_stalled = silence_of(job, now) >= job.demand.timeout - margin_of(job.demand.timeout);
   // A silence of all shards alone does not prove that the cluster is dead: the entries of one dead shard can fill the
-  // read-ahead of a source, which leaves the other shards without work. Then those have answered since this shard fell
-  // silent, or since this job started.
+  // read-ahead of a source, which leaves the other shards without work. So only this shard counts as stalled if
+  // another one has answered since this shard fell silent, or since this job started.
   const bool others_answer =
       (queue.answers_before != answers_ || job.answers_before_ != answers_) && !is_cluster_dead(job, now);
   vacate(queue, job, now);

@@ -135,7 +135,8 @@ class Scheduler {
   std::array<Total, 2> totals_;                                          // by `Effect`
   Silence silence_;                                                      // of the cluster; as that of a `ShardQueue`
   std::uint64_t answers_ = 0;
-  // `RoomWaiters::woken` at the last `start_jobs` that lacked no capacity. If it has grown since, the jobs are next.
+  // Jobs and the waiters of `when_room` take turns at a full client. This is how many waiters had been woken when the
+  // jobs last got all the capacity that they wanted. If more have been woken since, it is the jobs' turn.
   std::uint64_t waiters_woken_ = 0;
   bool has_slow_shard_ = false;           // at the last `check`, so that running jobs may not end soon
   std::vector<std::int32_t> full_links_;  // during `start_jobs`

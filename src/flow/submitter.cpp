@@ -12,7 +12,7 @@ Submitter::Submitter(const WriteOptions& options, core::Session& session, Admiss
 }
 
 tl::expected<void, Admission::Full> Submitter::admit(core::Request& request) {
-  request.shard = session_.leader_table().shard_of(request);
+  session_.leader_table().locate_new(request);
   auto ticket = admission_.try_admit(request.ticket.bytes, request.shard, request.effect());
   if (!ticket && ticket.error() != Admission::Full::client && request.origin == Origin::bulk)
     ticket = admission_.try_admit_without_quota(request.ticket.bytes, request.effect());

@@ -73,7 +73,10 @@ Submitted Script::submit(wire::Method method, std::uint32_t shard, const Write& 
       std::make_shared<const std::string>(method == a_put ? wire::encode(wire::PutRequest{key, "value", ttl, token, {}})
                                                           : wire::encode(wire::RemoveRequest{key, token, {}}));
   request.may_apply_twice = write.repeatable;
-  if (write.is_bulk) request.clock_stopped = session_.stall_clock().stopped_for_shard(shard, now_);
+  if (write.is_bulk) {
+    request.origin = core::Request::Origin::bulk;
+    request.clock_stopped = session_.stall_clock().stopped_for_shard(shard, now_);
+  }
   request.expected = write.expected;
   if (!write.ordered_as.empty()) request.key = key_hash(write.ordered_as);
   if (write.look_first) {
@@ -157,6 +160,9 @@ Submitted Script::submit(core::Request request, Duration timeout, std::string ke
   request.submitted = now_;
   request.trace = trace;
   if (request.key == 0) request.key = key_hash(key);
+  // The session takes the hash of a served key as evidence of the number of shards, so it must fit the shard.
+  while (jump_hash(request.key, options_.total_shards) != request.shard)
+    request.key = key_hash(std::to_string(request.key));
   submitted_.push_back(submitted);
   core::Callback callback = callback_of(submitted);
   if (request.is_update()) {

@@ -15,6 +15,7 @@ ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint3
     add(index, first);
   }
   snapshots_.set_total_shards(total_shards, number_.in_doubt());
+  publish_queueing_range();
   publish(first);
 }
 
@@ -40,7 +41,6 @@ std::size_t ClusterState::index_of(const std::string& address) {
   }
   Node& node = nodes_.emplace_back();
   node.view.address = address;
-  node.answered.resize(shards_.size());
   node.claims.assign(shards_.size(), unlisted);
   return known->second;
 }
@@ -101,9 +101,7 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
   on_possible_restart(index, now);
   node.peers.clear();
   node.rival.reset();
-  node.range_reported = node.absence_reported = false;
   node.pending.reset();
-  node.unlisted_writes.clear();
   std::fill(node.claims.begin(), node.claims.end(), unlisted);
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) forget_unlisted(shard);
 }
@@ -200,14 +198,8 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
   return change;
 }
 
-void ClusterState::on_written(std::uint32_t shard, std::size_t node, TimePoint now) {
-  if (lists(node, shard) || nodes_[node].view.incarnation == 0) return;
-  nodes_[node].unlisted_writes.try_emplace(shard, now);  // keeps the first time, or steady writes would defer the check
-}
-
 void ClusterState::on_possible_restart(std::size_t node, TimePoint now) {
   nodes_[node].possible_restart = now;
-  nodes_[node].answered.assign(shards_.size(), false);
   number_.on_possible_restart(node, now);
 }
 

@@ -63,11 +63,6 @@ class ClusterState {
     std::vector<LeaderChange> leaders;
     std::vector<std::size_t> added;
     std::vector<std::size_t> removed;
-    /// A view listed this shard, which `total_shards` rules out. Reported once per incarnation.
-    std::optional<std::uint32_t> shard_out_of_range;
-    /// A view omits this shard although its node has acknowledged a write to it, so `total_shards` is larger than the
-    /// server's. Reported once per incarnation.
-    std::optional<std::uint32_t> shard_not_listed;
     bool has_new_shard_number = false;
     std::vector<std::uint32_t> confirmed;  ///< Shards whose leader is the same and now confirmed.
     std::optional<Rival> rival;            ///< Of the view's node. Reported once it has lasted.
@@ -106,17 +101,6 @@ class ClusterState {
     members_.on_lost(address(node), Members::Loss::refuses_stream, now);
   }
   [[nodiscard]] std::vector<MemberEvent> take_member_events() { return members_.take_events(); }
-  /// The node acknowledged a write to this shard: its views have to list it from now on.
-  void on_written(std::uint32_t shard, std::size_t node, TimePoint now);
-  /// The shard on this node has answered a request sent at `asked`, so it is open.
-  void on_shard_answer(std::uint32_t shard, std::size_t node, TimePoint asked) {
-    if (asked >= nodes_[node].possible_restart) nodes_[node].answered[shard] = true;
-  }
-  /// Without a topology stream, a timeout may be the only sign of a restart.
-  void on_shard_timeout(std::uint32_t shard, std::size_t node) {
-    nodes_[node].answered[shard] = false;
-    number_.on_timeout(node);
-  }
   /// The node's open shards and leaderships count again only after a later answer or view.
   void on_possible_restart(std::size_t node, TimePoint now);
 
@@ -142,14 +126,6 @@ class ClusterState {
     return known_leader(shard) == node && shards_[shard].view.source != LeaderSource::hint &&
            shards_[shard].evidence == Evidence::proven;
   }
-  /// Whether the shard is known to be open on the node, so that a request for it will not open it.
-  [[nodiscard]] bool has_opened(std::size_t index, std::uint32_t shard) const {
-    const Node& node = nodes_[index];
-    return node.answered[shard] || !server::opens_on_request(shard) ||
-           (lists(index, shard) && node.view.last_view > node.possible_restart);
-  }
-  /// The shards that a request for the key, whose shard is taken to be `shard`, may open on the node.
-  [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
   /// Whether the node's latest view has the shard.
   [[nodiscard]] bool lists(std::size_t node, std::uint32_t shard) const {
     return nodes_[node].claims[shard] != unlisted;
@@ -169,16 +145,14 @@ class ClusterState {
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
   [[nodiscard]] std::size_t nodes_up() const;
-  /// Whether the current stream of a node has shown that `total_shards` is wrong.
-  [[nodiscard]] bool has_wrong_shard_count() const;
-  /// Also true while a shard that has acknowledged a write is not listed yet.
-  [[nodiscard]] bool may_have_wrong_shard_count() const;
   [[nodiscard]] const ShardNumber& shard_number() const { return number_; }
-  /// For answers and the search. Views and restarts reach it through this class.
+  /// Views and restarts reach it through this class.
   [[nodiscard]] ShardNumber& shard_number() { return number_; }
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
+  /// Lets all threads queue writes as `ShardNumber::queueing_range` now says. True if that has changed.
+  bool publish_queueing_range() { return table_.set_queueing_range(number_.queueing_range()); }
   /// A node by its address, or by an id such as "node0" or "node0-shard17"; -1 if there is none.
   [[nodiscard]] std::int32_t find(std::string_view address_or_id) const;
 
@@ -215,20 +189,16 @@ class ClusterState {
     NodeView view;  // an empty address marks a free index
     bool present = false;
     bool configured = false;
-    bool fresh_stream = true;  // the next view is the first of its stream
-    bool only_silent = false;  // why it is down
-    bool range_reported = false;
-    bool absence_reported = false;
+    bool fresh_stream = true;   // the next view is the first of its stream
+    bool only_silent = false;   // why it is down
     bool no_peers_yet = false;  // its current stream has listed no other node yet
     std::uint64_t removal = 0;  // sequence number of its latest removal
     TimePoint stream_opened{};
     TimePoint possible_restart{};
-    std::vector<bool> answered;        // per shard: since `possible_restart`
     std::vector<std::int32_t> claims;  // per shard
     std::vector<std::size_t> peers;    // the other nodes in its latest view whose addresses can be translated
     std::optional<Rival> rival;
     std::unique_ptr<PendingView> pending;
-    std::unordered_map<std::uint32_t, TimePoint> unlisted_writes;  // acknowledged, and not in a view yet
   };
   struct Shard {
     ShardView view;
@@ -261,7 +231,6 @@ class ClusterState {
   [[nodiscard]] bool claims_to_lead(std::size_t node, std::uint32_t shard) const;
   [[nodiscard]] bool has_returned_to(std::size_t node, std::uint32_t shard) const;
   void check_rival(std::size_t index, Change& change);
-  void check_writes(Node& node, TimePoint previous_view, Change& change);
   void apply_claim(std::size_t node, std::uint32_t shard, std::int32_t claim, TimePoint arrived, Change& change);
   void forget_unconfirmed(std::size_t node, PendingView& pending, std::size_t& left, Change& change);
   void forget_unlisted(std::uint32_t shard);

@@ -14,9 +14,12 @@ void ClusterState::learn_shard_number(std::size_t index, const wire::LeaderView&
   adopt_shard_number(now, change);
 }
 
-/// A node that is dialled and has not sent a view has no id yet, so it can be any one of the view's nodes.
+/// A balancer can't lead to a node that has failed, so such a node does not count. A node that is dialled and has not
+/// sent a view has no id yet, so it can be any one of the view's nodes.
 bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
-  const auto is_stranger = [this](const wire::Node& node) { return !ids_.contains(node.id); };
+  const auto is_stranger = [this](const wire::Node& node) {
+    return state_of_role(node.role) != MemberState::failed && !ids_.contains(node.id);
+  };
   const auto has_no_id = [](const Node& node) { return node.present && node.view.id.empty(); };
   return std::ranges::count_if(view.nodes, is_stranger) <= std::ranges::count_if(nodes_, has_no_id);
 }
@@ -28,34 +31,15 @@ void ClusterState::adopt_shard_number(TimePoint now, Change& change) {
   shards_.resize(size);
   table_.set_total_shards(total);
   for (Node& node : nodes_) {
-    node.answered.assign(size, false);  // the answers were for keys of other shards
     node.claims.resize(size, unlisted);
     std::fill(node.claims.begin() + total, node.claims.end(), unlisted);
     if (node.pending != nullptr) node.pending->listed.resize(size);
-    node.range_reported = node.absence_reported = false;
-    node.unlisted_writes.clear();
   }
   if (grows) snapshots_.rebuild(nodes_, shards_);
   for (std::uint32_t shard = total; shard < size; ++shard) {
     if (likely_leader(shard)) set_leader(shard, -1, LeaderSource::none, now, change);
     forget_unlisted(shard);
   }
-}
-
-std::vector<std::uint32_t> ClusterState::may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
-  if (number_.in_doubt()) return number_.may_open(node, key);
-  return has_opened(node, shard) ? std::vector<std::uint32_t>{} : std::vector{shard};
-}
-
-bool ClusterState::has_wrong_shard_count() const {
-  if (number_.mode() == ShardCount::unknown && number_.may_change()) return false;  // nobody has given a number
-  return std::ranges::any_of(nodes_, [](const Node& node) { return node.range_reported || node.absence_reported; });
-}
-
-bool ClusterState::may_have_wrong_shard_count() const {
-  return number_.is_disproved() || std::ranges::any_of(nodes_, [](const Node& node) {
-           return node.range_reported || node.absence_reported || !node.unlisted_writes.empty();
-         });
 }
 
 }  // namespace norikv::core

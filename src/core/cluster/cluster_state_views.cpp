@@ -81,11 +81,8 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
 }
 
 void ClusterState::begin_incarnation(Node& node) {
-  if (node.view.incarnation++ > 0) node.answered.assign(shards_.size(), false);
+  ++node.view.incarnation;
   node.view.shards_complete = false;
-  node.range_reported = false;
-  node.absence_reported = false;
-  node.unlisted_writes.clear();  // a new process creates its shards anew
   std::fill(node.claims.begin(), node.claims.end(), unlisted);
 }
 
@@ -157,7 +154,6 @@ void ClusterState::process_slice(std::size_t index, Change& change) {
   std::stable_sort(change.leaders.begin(), change.leaders.end(),
                    [](const LeaderChange& a, const LeaderChange& b) { return a.shard < b.shard; });
   if (!listed_all || (pending.first_of_stream && pending.next_to_confirm < shards_.size())) return;
-  if (!pending.first_of_stream && !pending.view.shards.empty()) check_writes(node, pending.previous_view, change);
   check_rival(index, change);
   if (!std::exchange(node.view.shards_complete, true)) snapshots_.set_node(index, node.view);
   const std::unique_ptr<PendingView> finished = std::move(node.pending);
@@ -176,9 +172,7 @@ void ClusterState::process_shards(std::size_t index, PendingView& pending, std::
       led = led && leader != wire::LeaderView::nobody;  // ignore duplicates after an entry without a leader
       if (led && claim == nobody) claim = claim_of(index, pending, leader);
     }
-    if (id >= number_.total()) {
-      if (!std::exchange(nodes_[index].range_reported, true)) change.shard_out_of_range = id;
-    } else if (!pending.listed[id]) {
+    if (id < number_.total() && !pending.listed[id]) {
       pending.listed[id] = true;
       const std::optional<std::size_t> other =
           claim == static_cast<std::int32_t>(index) ? known_leader(id) : std::nullopt;
@@ -253,20 +247,6 @@ void ClusterState::check_rival(std::size_t index, Change& change) {
   if (both_heard < rival->since + server::lasting_rivalry || std::exchange(rival->reported, true)) return;
   const std::optional<Rival>& reverse = nodes_[rival->node].rival;
   if (!reverse || reverse->node != index || !reverse->reported) change.rival = rival;
-}
-
-// A view that was in transit when the write was acknowledged may lack the shard; the next one must list it.
-void ClusterState::check_writes(Node& node, TimePoint previous_view, Change& change) {
-  for (auto write = node.unlisted_writes.begin(); write != node.unlisted_writes.end();) {
-    const auto [shard, acknowledged] = *write;
-    const bool listed = node.claims[shard] != unlisted;
-    if (!listed && acknowledged >= previous_view) {
-      ++write;
-      continue;
-    }
-    if (!listed && !std::exchange(node.absence_reported, true)) change.shard_not_listed = shard;
-    write = node.unlisted_writes.erase(write);
-  }
 }
 
 }  // namespace norikv::core

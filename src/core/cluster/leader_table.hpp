@@ -3,16 +3,18 @@
 #include <atomic>
 #include <cstdint>
 #include <list>
+#include <optional>
 #include <vector>
 
 #include <norikv/routing.hpp>
 
 #include "core/operations/request.hpp"
+#include "core/shards/node_evidence.hpp"
 
 namespace norikv::core {
 
-/// The number of shards and the last known leader of each, as hints for admission. Written by the loop's thread, read
-/// by any. `ClusterState` is authoritative.
+/// The number of shards and of lanes, and the last known leader of each shard, as hints for admission. Written by the
+/// loop's thread, read by any. `ClusterState` is authoritative.
 class LeaderTable {
  public:
   explicit LeaderTable(std::uint32_t total_shards) { grow(total_shards); }
@@ -27,6 +29,32 @@ class LeaderTable {
   [[nodiscard]] std::uint32_t shard_of(const Request& request) const {
     const std::uint32_t total = adopted_.load(std::memory_order_acquire);
     return total != 0 && is_of_key(request.method) ? jump_hash(request.key, total) : request.shard;
+  }
+  /// Gives the request its shard and its lane. Returns whether its key may be in another shard than its lane says.
+  bool locate(Request& request) const {
+    request.shard = shard_of(request);
+    const std::optional<ShardRange> range = queueing_range();
+    request.lane.reset();
+    if (!range || !is_of_key(request.method) || request.effect() != Effect::write) return false;
+    request.lane = jump_hash(request.key, range->least);
+    return jump_hash(request.key, range->most) != *request.lane;
+  }
+  /// The same for a new request. A lane that may hold the keys of many shards must not make them wait for each other,
+  /// so such a write is ordered by key only. The rate of the lane still keeps it apart from other writes.
+  void locate_new(Request& request) const {
+    if (locate(request)) request.ordered_by_key = true;
+  }
+
+  /// See `ShardNumber::queueing_range`.
+  [[nodiscard]] std::optional<ShardRange> queueing_range() const {
+    const std::uint64_t packed = queueing_range_.load(std::memory_order_relaxed);
+    if (packed == 0) return std::nullopt;
+    return ShardRange{static_cast<std::uint32_t>(packed >> 32U), static_cast<std::uint32_t>(packed)};
+  }
+  /// True if it has changed.
+  bool set_queueing_range(std::optional<ShardRange> range) {
+    const std::uint64_t packed = range ? (std::uint64_t{range->least} << 32U) | range->most : 0;
+    return queueing_range_.exchange(packed, std::memory_order_relaxed) != packed;
   }
   void set_total_shards(std::uint32_t total) {
     if (total > tables_.back().size()) grow(total);
@@ -46,7 +74,8 @@ class LeaderTable {
 
   std::list<Leaders> tables_;  // the earlier ones stay, because other threads may still read them
   std::atomic<const Leaders*> leaders_{nullptr};
-  std::atomic<std::uint32_t> adopted_{0};  // 0 until the number has changed
+  std::atomic<std::uint32_t> adopted_{0};         // 0 until the number has changed
+  std::atomic<std::uint64_t> queueing_range_{0};  // 0 = none
 };
 
 }  // namespace norikv::core

@@ -9,11 +9,6 @@
 namespace norikv::core {
 namespace {
 
-MemberState state_of_role(const std::string& role) {
-  if (role == "suspect") return MemberState::suspected;
-  return role == "failed" ? MemberState::failed : MemberState::alive;
-}
-
 /// Whether a report that went `from` one state `to` another is newer than the member's `current` state.
 bool supersedes(MemberState current, MemberState from, MemberState to) {
   // A node lists every member as alive when it first hears of it.
@@ -24,6 +19,11 @@ bool supersedes(MemberState current, MemberState from, MemberState to) {
 }
 
 }  // namespace
+
+MemberState state_of_role(std::string_view role) {
+  if (role == "suspect") return MemberState::suspected;
+  return role == "failed" ? MemberState::failed : MemberState::alive;
+}
 
 void Members::on_new_stream(const std::string& reporter, TimePoint now) {
   Reporter& source = reporters_[reporter];

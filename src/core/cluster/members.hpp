@@ -6,6 +6,7 @@
 #include <map>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,9 @@
 #include "wire/wire.hpp"
 
 namespace norikv::core {
+
+/// What the role of a node in a view says about it.
+[[nodiscard]] MemberState state_of_role(std::string_view role);
 
 /// Merges the member lists of all topology streams into one state per member; `Client::members` states the rule.
 ///

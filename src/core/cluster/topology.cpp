@@ -39,11 +39,10 @@ void Topology::on_view(std::size_t node, wire::LeaderView view, TimePoint now) {
 }
 
 void Topology::apply_slice(std::size_t node, const ClusterState::Change& change, TimePoint now) {
-  update_shard_fit();
   if (change.rival) warn_of_rival(node, *change.rival);
   if (change.empty()) cluster_.publish(change);  // the time of the last view is new, and perhaps a member
   apply(change);
-  report_shard_count(node, change, now);
+  report_shard_count(node, now);
   publish_members();
   // The delay defers the next slice to a later turn of the loop.
   TimerId& timer = slice_timers_[node];
@@ -74,13 +73,8 @@ void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival)
 
 // --- the number of shards ---
 
-void Topology::update_shard_fit() {
-  env_.shard_fit = cluster_.may_have_wrong_shard_count() ? ShardFit::suspect : ShardFit::plausible;
-  if (cluster_.has_wrong_shard_count()) env_.shard_fit = ShardFit::wrong;
-}
-
 /// A number that is about to be corrected raises no warning, so that the correction is the only one.
-void Topology::report_shard_count(std::size_t node, const ClusterState::Change& change, TimePoint now) {
+void Topology::report_shard_count(std::size_t node, TimePoint now) {
   const ShardNumber& number = cluster_.shard_number();
   const std::uint32_t total = number.total();
   const std::optional<std::uint32_t> before = number.in_doubt() ? std::nullopt : std::exchange(trusted_shards_, total);
@@ -89,24 +83,20 @@ void Topology::report_shard_count(std::size_t node, const ClusterState::Change& 
                         "the shard count of " + cluster_.address(node) + " is " + std::to_string(total) + ", not " +
                             std::to_string(*before) + ": the client has corrected its number");
   }
-  if (change.shard_out_of_range && (!number.may_change() || total == number.limit()))
-    warn_of_wrong_count(node, *change.shard_out_of_range, has_more_shards);
-  if (change.shard_not_listed && !number.may_change())
-    warn_of_wrong_count(node, *change.shard_not_listed, has_fewer_shards);
 
-  if (!number.is_disproved() || !number.may_change()) return correction_due_.reset();
-  if (!correction_due_) correction_due_ = now + longest_correction;
-  if (now < *correction_due_) return;
-  correction_due_ = TimePoint::max();
-  trusted_shards_.reset();  // a late correction is no second warning
-  warn_of_wrong_count(node, number.possible().most, has_fewer_shards);
-}
-
-void Topology::warn_of_wrong_count(std::size_t node, std::uint32_t shard, std::string_view what) {
+  // Without a configured number there is nothing for the user to correct.
+  if (!number.is_disproved() || env_.options.shard_count == ShardCount::unknown) return warning_due_.reset();
+  if (!warning_due_) warning_due_ = now + longest_correction;
+  if (warning_due_ == TimePoint::max() || (!number.needs_correction() && now < *warning_due_)) return;
+  warning_due_ = TimePoint::max();
+  if (number.in_doubt()) trusted_shards_.reset();  // a late correction is no second warning
+  const ShardRange possible = number.possible();
+  const bool has_more = total < possible.least;
+  const std::uint32_t shard = has_more ? possible.least - 1 : possible.most;
   warn_of_shard_count(node, shard,
-                      "ClientOptions::total_shards is " + std::to_string(cluster_.shard_number().total()) +
-                          ", which is not the shard count of " + cluster_.address(node) + ", seen at shard " +
-                          std::to_string(shard) + ": " + std::string{what});
+                      "ClientOptions::total_shards is " + std::to_string(total) + ", which is not the shard count of " +
+                          cluster_.address(node) + ", seen at shard " + std::to_string(shard) + ": " +
+                          std::string{has_more ? has_more_shards : has_fewer_shards});
 }
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message) {

@@ -30,6 +30,9 @@ class Topology {
   explicit Topology(Environment& environment);
 
   [[nodiscard]] const ClusterState& cluster() const { return cluster_; }
+  /// For the evidence of answers, and for the search.
+  [[nodiscard]] ShardNumber& shard_number() { return cluster_.shard_number(); }
+  bool publish_queueing_range() { return cluster_.publish_queueing_range(); }
 
   /// Stops processing large views.
   void close();
@@ -64,22 +67,6 @@ class Topology {
   }
   /// Forgets the shard's leader if it is `node`. The event's cause is `why` ("refusal of") and the node's address.
   void forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
-  void on_written(std::uint32_t shard, std::size_t node, TimePoint now) {
-    cluster_.on_written(shard, node, now);
-    update_shard_fit();
-  }
-  /// `key`: the hash of the request's key.
-  void on_shard_answer(std::uint32_t shard, std::uint64_t key, std::size_t node, TimePoint asked) {
-    cluster_.on_shard_answer(shard, node, asked);
-    cluster_.shard_number().on_answer(node, key, asked);
-  }
-  void on_served(std::uint64_t key, std::size_t node, TimePoint asked, TimePoint now) {
-    cluster_.shard_number().on_served(node, key, asked, now);
-  }
-  [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now) {
-    return cluster_.shard_number().take_search_key(now);
-  }
-  void on_shard_timeout(std::uint32_t shard, std::size_t node) { cluster_.on_shard_timeout(shard, node); }
   void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }
 
   using Changes = ClusterChanges;
@@ -91,9 +78,7 @@ class Topology {
   void apply_slice(std::size_t node, const ClusterState::Change& change, TimePoint now);
   void publish_members();
   void warn_of_rival(std::size_t node, const ClusterState::Rival& rival);
-  void update_shard_fit();
-  void report_shard_count(std::size_t node, const ClusterState::Change& change, TimePoint now);
-  void warn_of_wrong_count(std::size_t node, std::uint32_t shard, std::string_view what);
+  void report_shard_count(std::size_t node, TimePoint now);
   void warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message);
 
   Environment& env_;
@@ -101,7 +86,7 @@ class Topology {
   std::vector<TimerId> slice_timers_;  // by node, while a part of its view is unprocessed
   std::optional<Changes> changes_;
   std::optional<std::uint32_t> trusted_shards_;  // configured or proven last; to find a first one is no correction
-  std::optional<TimePoint> correction_due_;      // while the number of shards is disproved
+  std::optional<TimePoint> warning_due_;         // while the number of shards is disproved; max() once it was raised
 };
 
 }  // namespace norikv::core

@@ -156,7 +156,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
                                                       found->version, acknowledged.stream, write.sent, write.at);
     own = owner == EntryOwners::Owner::self;
     // With a wrong number of shards, `EntryOwners` mixes up the index differences of several shards.
-    if (owner == EntryOwners::Owner::unknown || (!own && env_.shard_fit == ShardFit::wrong)) return {Fate::unknown};
+    if (owner == EntryOwners::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
@@ -177,11 +177,11 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   return finding;
 }
 
-std::optional<StoredWrites::Collision> Confirmer::collision_of(const Request& request, const WriteHistory& history,
-                                                               ShardRange possible) const {
+std::optional<StoredWrites::Collision> Confirmer::collision_of(const Request& request,
+                                                               const WriteHistory& history) const {
   const std::optional<StoredWrites::Write> position = log_position(request, history);
-  if (!position) return std::nullopt;
-  return stored_.collision_of(*position, possible);
+  if (!position || shards_.needs_correction()) return std::nullopt;
+  return stored_.collision_of(*position, shards_.possible());
 }
 
 std::string never_stored(std::uint32_t losses) {
@@ -189,9 +189,10 @@ std::string never_stored(std::uint32_t losses) {
          " times, never stored (see docs/server.md#storage-faults)";
 }
 
-std::uint32_t Confirmer::count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now) {
+std::uint32_t Confirmer::count_loss(const Request& request, const std::string& node, TimePoint sent, TimePoint now) {
   // With a wrong number of shards the client's own writes collide, however often they are repeated.
-  if (env_.shard_fit != ShardFit::plausible) return 0;
+  if (!shards_.is_certain(request.key)) return 0;
+  const std::uint32_t shard = request.shard;
   Losses& losses = losses_[shard];
   if (sent < losses.last) return losses.in_a_row;
   losses.last = now;

@@ -14,6 +14,7 @@
 #include "core/confirm/stored_writes.hpp"
 #include "core/operations/request.hpp"
 #include "core/routing/calls.hpp"
+#include "core/shards/shard_number.hpp"
 
 namespace norikv::core {
 
@@ -44,7 +45,8 @@ struct WriteHistory {
 /// known about nodes and shards; what is known about one write is in its `WriteHistory`.
 class Confirmer {
  public:
-  Confirmer(Environment& environment, std::size_t nodes) : env_(environment), nodes_(nodes) {}
+  Confirmer(Environment& environment, const ShardNumber& shards, std::size_t nodes)
+      : env_(environment), shards_(shards), nodes_(nodes) {}
 
   void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
@@ -102,11 +104,12 @@ class Confirmer {
   [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
                               TimePoint now, std::optional<WatchId> stream = {});
   /// Whether a stored write of this client has taken the index of an acknowledged one. None if its index says nothing.
-  [[nodiscard]] std::optional<StoredWrites::Collision> collision_of(const Request& request, const WriteHistory& history,
-                                                                    ShardRange possible) const;
+  [[nodiscard]] std::optional<StoredWrites::Collision> collision_of(const Request& request,
+                                                                    const WriteHistory& history) const;
   /// Counts an acknowledged write that its read-back does not show. Returns how many writes of the shard were lost in a
   /// row, and warns if they are many. Writes that overlap count once, because they may have collided.
-  [[nodiscard]] std::uint32_t count_loss(std::uint32_t shard, const std::string& node, TimePoint sent, TimePoint now);
+  [[nodiscard]] std::uint32_t count_loss(const Request& request, const std::string& node, TimePoint sent,
+                                         TimePoint now);
   /// Warns that a shard drops writes: once, until it has stored one again.
   void warn_dropped(std::uint32_t shard, const std::string& node);
 
@@ -133,6 +136,7 @@ class Confirmer {
                          const CollisionDetector::Write& other);
 
   Environment& env_;
+  const ShardNumber& shards_;
   std::vector<Node> nodes_;
   EntryOwners owners_;
   IndexOffsets offsets_;

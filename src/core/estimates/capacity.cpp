@@ -85,7 +85,7 @@ void Capacity::release(const Demand& demand, const Usage& usage, TimePoint now) 
 }
 
 Capacity::Limit& Capacity::limit_of(const Demand& demand) {
-  return shards_[demand.shard].limits[index_of(demand.effect)];
+  return shards_[demand.lane.value_or(demand.shard)].limits[index_of(demand.effect)];
 }
 
 Capacity::Link& Capacity::link_of(const Demand& demand) {

@@ -43,6 +43,8 @@ class Capacity {
     Duration timeout{};
     /// The index of the node that leads the shard. Shards without a known leader have the link -1 in common.
     std::int32_t node = -1;
+    /// While there are fewer write queues than shards: the one whose window stands in for that of the shard.
+    std::optional<std::uint32_t> lane{};
   };
   /// What a started operation occupies.
   struct Usage {

@@ -19,7 +19,7 @@ namespace norikv::core {
 ///
 /// - for everything, while the client itself is not running: its process is suspended, or its loop is blocked;
 /// - for a link and the shards that have requests on it, while a slow transfer moves bytes (`TransferDetector`);
-/// - for a shard, while it waits for a node that opens any shard and sends views, or its writes wait in `WriteSpacing`.
+/// - for a shard, while it waits for a node that opens any shard and sends views.
 ///
 /// The last two stop a shard's clock for at most `server::longest_opening` between two answers. The clock is
 /// represented by how long it has been stopped so far. It must be checked every `interval` while anything waits.

@@ -17,8 +17,7 @@ void Session::await_opening(Operation& op, TimePoint now) {
   // In doubt the opening request can have any shard, and another node's opening can end first.
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t each = 0; each < cluster.index_count(); ++each) {
-    if (cluster.shard_number().in_doubt())
-      openings_.wait(op.id(), each, cluster.may_open(each, op.shard(), op.request().key));
+    openings_.wait(op.id(), each, shard_number().may_open(each, op.shard(), op.request().key));
     if (openings_.is_full(each)) openings_.wait_for_room(op.id(), op.request().submitted, each);
   }
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
@@ -38,19 +37,25 @@ void Session::resume_opening_waiters(const std::set<OpId>& waiters) {
   }
 }
 
-/// A trusted number of shards has come into doubt, so a request for a shard that seemed open may be opening another
-/// one.
-void Session::find_further_openings(TimePoint now) {
+/// The possible numbers of shards have changed. So an opening request may stand for other shards than before, and a
+/// request for a shard that seemed open may be opening another one.
+void Session::review_openings(TimePoint now) {
   for (const CallId id : calls_.ids()) {
     CallRecord& call = calls_.at(id);
-    if (call.opens || call.cancelled || !is_of_key(call.method)) continue;
-    Openings::Shards closed = topology_.cluster().may_open(call.node, call.shard, call.key);
-    if (closed.empty()) continue;
-    call.opens = true;
-    if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);
+    if (!is_of_key(call.method)) continue;
+    Openings::Shards closed = shard_number().may_open(call.node, call.shard, call.key);
+    if (!call.opens && (call.cancelled || closed.empty())) continue;
     openings_.set_shards(id, call.node, std::move(closed));
+    if (std::exchange(call.opens, true)) continue;
+    if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);
     openings_.watch(id, now);
   }
+  openings_.forget_waiters();
+  std::set<OpId> waiters;
+  operations_.for_each([&](const Operation& op) {
+    if (op.waits() == Waits::opening) waiters.insert(op.id());
+  });
+  resume_opening_waiters(waiters);
 }
 
 /// An opening request has had no answer for another `attempt_timeout`.
@@ -59,7 +64,8 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
   if (!call.runs_on()) return;
   if (stalls_.is_transferring(call.node, now)) return openings_.watch(id, now);
   const ClusterState& cluster = topology_.cluster();
-  const bool is_needed = cluster.present(call.node) && !cluster.may_open(call.node, call.shard, call.key).empty();
+  const bool is_needed =
+      cluster.present(call.node) && !shard_number().may_open(call.node, call.shard, call.key).empty();
   if (is_needed)
     openings_.watch(id, now);
   else

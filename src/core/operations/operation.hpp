@@ -91,10 +91,8 @@ class Operation {
   InFlight in_flight;
   AttemptLog failures;
   bool has_recovered = false;  ///< Its latest reply was a success.
-  /// A started write waits for its place in another shard. It may go on reading meanwhile.
+  /// A started write waits for its place in another lane. It may go on reading meanwhile.
   bool is_requeued = false;
-  enum class Spacing : std::uint8_t { none, queued, granted };
-  Spacing spacing = Spacing::none;  ///< The state of its next write request in `WriteSpacing`.
   RetryPolicy retries;
   WriteFsm write;
   struct Timers {

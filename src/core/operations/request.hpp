@@ -39,6 +39,9 @@ struct Request {
   bool user_idempotency_key = false;  ///< The user chose the key, so it may have been used before.
   bool may_apply_twice = false;       ///< The option `repeatable`. Never with a condition or a user's key.
   bool ordered_by_key = false;
+  /// While the number of shards is in doubt: the lane of a write, which is its shard under the smallest possible
+  /// number.
+  std::optional<std::uint32_t> lane;
   Ticket ticket;  ///< Its reserved capacity.
   TimePoint submitted{};
   TimePoint deadline{};
@@ -64,7 +67,9 @@ struct Request {
   [[nodiscard]] bool has_condition() const { return conditional || expected; }
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
-  [[nodiscard]] Place place() const { return {wire::is_vector(method) ? vector_lane : shard, key, ordered_by_key}; }
+  [[nodiscard]] Place place() const {
+    return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key};
+  }
   [[nodiscard]] QueuedWrite as_queued() const { return {id, place(), deadline, is_exclusive(), submitted, combined}; }
   /// Whether the option `repeatable` can apply.
   [[nodiscard]] bool is_plain_write() const {

@@ -36,7 +36,7 @@ class Router {
   /// shard, or as many others as the node may have.
   [[nodiscard]] bool is_opening(const Operation& op, std::size_t node) const {
     if (openings_.empty()) return false;
-    const Openings::Shards shards = cluster_.may_open(node, op.shard(), op.request().key);
+    const Openings::Shards shards = cluster_.shard_number().may_open(node, op.shard(), op.request().key);
     return openings_.has_any(node, shards) || (!shards.empty() && openings_.is_full(node));
   }
   /// The same for the operations that can open a shard at all.

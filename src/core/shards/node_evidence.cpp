@@ -1,56 +1,38 @@
 #include "core/shards/node_evidence.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <norikv/routing.hpp>
 
 #include "core/server_assumptions.hpp"
 
 namespace norikv::core {
-namespace {
-
-/// Visits each shard that the key has under a possible number, with the largest such number.
-template <class Visit>
-void for_possible_shards(std::uint64_t key, ShardRange possible, Visit visit) {
-  for (std::uint32_t shards = possible.most; shards >= possible.least;) {
-    const std::uint32_t shard = jump_hash(key, shards);
-    visit(shard, shards);
-    shards = shard;
-  }
-}
-
-}  // namespace
 
 // --- open shards ---
 
-void NodeEvidence::on_answer(std::uint64_t key, ShardRange possible, TimePoint asked) {
-  if (asked < since_) return;
-  if (open_until_.size() >= most_answered) forget_answers();
-  for_possible_shards(key, possible, [this](std::uint32_t shard, std::uint32_t shards) {
-    if (lists(shard)) return;
-    std::uint32_t& until = open_until_[shard];
-    until = std::max(until, shards);
-  });
+void NodeEvidence::on_answer(std::uint32_t shard, std::uint32_t number, TimePoint asked) {
+  if (asked < since_ || lists(shard)) return;
+  if (open_with_up_to_.size() >= most_answered) forget_answers();
+  std::uint32_t& largest = open_with_up_to_[shard];
+  largest = std::max(largest, number);
 }
 
-std::vector<std::uint32_t> NodeEvidence::may_open(std::uint64_t key, ShardRange possible) const {
-  std::vector<std::uint32_t> closed;
-  for_possible_shards(key, possible, [&](std::uint32_t shard, std::uint32_t shards) {
-    if (!server::opens_on_request(shard) || lists(shard)) return;
-    const auto until = open_until_.find(shard);
-    if (until == open_until_.end() || until->second < shards) closed.push_back(shard);
-  });
-  return closed;
+bool NodeEvidence::is_open(std::uint32_t shard, std::uint32_t number) const {
+  if (lists(shard) || !server::opens_on_request(shard)) return true;
+  const auto largest = open_with_up_to_.find(shard);
+  return largest != open_with_up_to_.end() && number <= largest->second;
 }
 
 // --- the number of shards ---
 
 void NodeEvidence::on_served(std::uint64_t key, TimePoint asked, TimePoint now) {
-  if (asked >= since_ && is_one_node_) served_.try_emplace(key, Served{asked, now});
+  if (asked >= since_) served_.try_emplace(key, Served{asked, now});
 }
 
 std::vector<std::uint64_t> NodeEvidence::on_view(const wire::LeaderView& view, bool is_one_node, TimePoint now) {
-  if (view.shards.empty() || (highest_ && view.epoch <= epoch_)) return {};
+  if (view.shards.empty()) return {};
+  const bool is_later = !highest_ || view.epoch > epoch_;
   if (!highest_) begin(now);
   epoch_ = view.epoch;
   for (const wire::LeaderView::Shard& shard : view.shards) {
@@ -59,14 +41,15 @@ std::vector<std::uint64_t> NodeEvidence::on_view(const wire::LeaderView& view, b
     listed_[id] = true;
   }
   highest_ = static_cast<std::uint32_t>(listed_.size() - 1);
-  is_one_node_ = is_one_node;
-  if (!is_one_node) served_.clear();
-  if (!is_one_node || most_ <= highest_) most_.reset();
+  const bool may_have_been_balancer = !std::exchange(is_one_node_, is_one_node) && is_one_node;
+  if (may_have_been_balancer) served_.clear();
+  if (may_have_been_balancer || most_ <= highest_) most_.reset();
+  if (!is_later) return {};
 
   std::vector<std::uint64_t> proven;
   for (auto next = served_.begin(); next != served_.end();) {
     auto& [key, served] = *next;
-    if (++served.later_views < views_for_proof || now < served.answered + time_for_proof) {
+    if (++served.later_views < server::views_for_proof || now < served.answered + server::time_for_proof) {
       ++next;
       continue;
     }

@@ -19,41 +19,47 @@ struct ShardRange {
   std::uint32_t most = ShardSearch::max_shards;
 
   [[nodiscard]] bool contains(std::uint32_t shards) const { return least <= shards && shards <= most; }
+  [[nodiscard]] bool is_only(std::uint32_t shards) const { return least == shards && most == shards; }
   friend bool operator==(const ShardRange&, const ShardRange&) = default;
 };
 
 /// What one server process has shown of its number of shards, and of the shards that it has opened. Pure.
 ///
-/// A key is in the last shard of its jump sequence that exists. So a view that lists shard h rules out every number up
-/// to h. And if the process has served a key, and h is the highest shard of a later view, then the next element of the
-/// key's sequence after h does not exist. Keys are given by their hash.
+/// As the number of shards grows, jump hash moves a key through an ascending sequence of shards, and the key is in the
+/// last one that exists. So a view that lists shard h rules out every number up to h. And if the process has served a
+/// key, and h is the highest shard of a later view, then the next element of the key's sequence after h does not exist.
+/// Keys are given by their hash.
 class NodeEvidence {
  public:
+  NodeEvidence() = default;
   /// `since`: answers to earlier requests may be from another process.
-  explicit NodeEvidence(TimePoint since = {}) : since_(since) {}
+  explicit NodeEvidence(TimePoint since) : since_(since) {}
 
-  /// The key's shard has answered, with any status, so it is open.
-  void on_answer(std::uint64_t key, ShardRange possible, TimePoint asked);
-  /// Forgets those answers.
-  void forget_answers() { open_until_.clear(); }
-  /// The request was served. A refusal does not count, because a node that can't create the shard refuses too.
+  // Open shards.
+  /// A key has been answered, with any status, which is in `shard` if the server has that shard and at most `number`.
+  void on_answer(std::uint32_t shard, std::uint32_t number, TimePoint asked);
+  void forget_answer(std::uint32_t shard) { open_with_up_to_.erase(shard); }
+  void forget_answers() { open_with_up_to_.clear(); }
+  /// Whether the shard is known to be open, provided that the server has it and at most `number` shards.
+  [[nodiscard]] bool is_open(std::uint32_t shard, std::uint32_t number) const;
+  [[nodiscard]] bool lists(std::uint32_t shard) const { return shard < listed_.size() && listed_[shard]; }
+
+  // The number of shards.
+  /// The process has the key's shard.
   void on_served(std::uint64_t key, TimePoint asked, TimePoint now);
-  /// Returns the served keys for which this view is proof. Without `is_one_node` it proves no upper bound, because
-  /// another node may have served them.
+  /// Returns the served keys for which this view is proof. `is_one_node`: the address is not that of a balancer.
   std::vector<std::uint64_t> on_view(const wire::LeaderView& view, bool is_one_node, TimePoint now);
-
   /// None until a view has listed a shard.
   [[nodiscard]] std::optional<std::uint32_t> highest() const { return highest_; }
-  /// The upper bound on the number of shards, once a served key has given one.
+  /// The upper bound on the number of shards, once a served key has given one. It can be wrong without `is_one_node`,
+  /// because another node may have served the key.
   [[nodiscard]] std::optional<std::uint32_t> most() const { return most_; }
   /// Of the latest view; true before the first one.
   [[nodiscard]] bool is_one_node() const { return is_one_node_; }
   /// Whether the key was served, and no view is proof of it yet.
   [[nodiscard]] bool awaits_proof(std::uint64_t key) const { return served_.contains(key); }
+  [[nodiscard]] bool awaits_any_proof() const { return highest_ && !served_.empty(); }
   [[nodiscard]] bool is_full() const { return served_.size() >= most_served; }
-  /// The shards that a request for the key opens under any of the `possible` numbers. Two requests can open the same
-  /// shard exactly if these lists have a shard in common.
-  [[nodiscard]] std::vector<std::uint32_t> may_open(std::uint64_t key, ShardRange possible) const;
 
  private:
   // One key in n + 1 proves the number n, so these keys usually prove a number of up to a few hundred without a search.
@@ -69,16 +75,16 @@ class NodeEvidence {
 
   void begin(TimePoint now);
   [[nodiscard]] bool try_prove(std::uint64_t key);
-  [[nodiscard]] bool lists(std::uint32_t shard) const { return shard < listed_.size() && listed_[shard]; }
 
-  TimePoint since_;
+  TimePoint since_{};
   std::uint64_t epoch_ = 0;
   bool is_one_node_ = true;
   std::optional<std::uint32_t> highest_;
   std::optional<std::uint32_t> most_;
   std::vector<bool> listed_;
-  std::unordered_map<std::uint32_t, std::uint32_t> open_until_;  // by shard: it is open unless there are more shards
-  std::unordered_map<std::uint64_t, Served> served_;             // by key
+  // For each shard that no view lists: the largest number of shards under which an answered key is in that shard.
+  std::unordered_map<std::uint32_t, std::uint32_t> open_with_up_to_;
+  std::unordered_map<std::uint64_t, Served> served_;  // by key
 };
 
 }  // namespace norikv::core

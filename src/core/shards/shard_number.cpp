@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include <norikv/routing.hpp>
 
@@ -16,6 +17,16 @@ bool begins_in_doubt(std::uint32_t configured, ShardCount mode) {
   return mode == ShardCount::unknown || (mode == ShardCount::automatic && configured == ClientOptions{}.total_shards);
 }
 
+/// Visits each shard that the key has under one of the `numbers`, with the largest such number.
+template <class Visit>
+void for_shards_of(std::uint64_t key, ShardRange numbers, Visit visit) {
+  for (std::uint32_t number = numbers.most; number >= numbers.least;) {
+    const std::uint32_t shard = jump_hash(key, number);
+    visit(shard, number);
+    number = shard;
+  }
+}
+
 }  // namespace
 
 ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
@@ -23,68 +34,148 @@ ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
       limit_(mode == ShardCount::unknown ? ShardSearch::max_shards : configured),
       total_(configured),
       in_doubt_(begins_in_doubt(configured, mode)),
+      last_trusted_(in_doubt_ ? std::nullopt : std::optional{configured}),
       proven_{1, limit_} {}
 
 // --- evidence ---
 
-void ShardNumber::on_view(std::size_t node, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
-  if (mode_ == ShardCount::pinned) return;
-  const std::vector<std::uint64_t> keys = evidence_of(node).on_view(view, is_one_node, now);
+void ShardNumber::on_view(std::size_t index, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
+  if (in_doubt_ || has_uncertain_openings()) ++revision_;
+  lacks_stream_ = false;
+  has_peers_ = view.nodes.size() > 1;
+  has_leaders_ = has_leaders_ || !view.leaders.empty();
+  Node& node = node_at(index);
+  const std::vector<std::uint64_t> keys = node.evidence.on_view(view, is_one_node || is_counting_, now);
   if (search_ && std::ranges::count(keys, search_->key) > 0) search_->is_proven = true;
   combine_evidence();
-  in_doubt_ = in_doubt_ || is_disproved();
-  if (!in_doubt_) return;
-  ++revision_;
+  // A number that is too small stays, because it is also the limit.
+  if (!in_doubt_ && is_disproved() && may_change() && (proven_.most < total_ || total_ < limit_)) {
+    in_doubt_ = true;
+    ++revision_;
+  }
+  if (in_doubt_ && may_change()) adopt();
+  if (!in_doubt_ && proven_.is_only(total_) && has_view(index)) node.has_total = true;
+}
+
+/// Takes the number if it is proven, and otherwise at least as many shards as views list.
+void ShardNumber::adopt() {
   const bool is_proven = proven_.least == proven_.most;
-  if (may_change() && (is_proven || total_ < proven_.least)) total_ = proven_.least;
-  if (!is_proven || is_disproved()) return;
+  if (is_proven || total_ < proven_.least) total_ = std::min(proven_.least, limit_);
+  if (!is_proven) return;
   in_doubt_ = false;
+  is_found_ = true;
+  last_trusted_ = total_;
   search_.reset();
-  for (NodeEvidence& evidence : nodes_) evidence.forget_answers();
+  for (Node& node : nodes_) node.has_total = node.evidence.highest().has_value();
 }
 
-void ShardNumber::on_answer(std::size_t node, std::uint64_t key, TimePoint asked) {
-  if (in_doubt_) evidence_of(node).on_answer(key, proven_, asked);
+void ShardNumber::on_no_stream() {
+  if (!std::exchange(lacks_stream_, true) && in_doubt_) ++revision_;
 }
 
-void ShardNumber::on_served(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now) {
-  if (mode_ == ShardCount::pinned) return;
-  NodeEvidence& evidence = evidence_of(node);
+void ShardNumber::on_answer(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint asked) {
+  Node& node = node_at(index);
+  const ShardRange numbers = numbers_for_openings(node);
+  if (numbers.is_only(total_)) return node.evidence.on_answer(shard, total_, asked);
+  for_shards_of(key, numbers,
+                [&](std::uint32_t each, std::uint32_t number) { node.evidence.on_answer(each, number, asked); });
+}
+
+void ShardNumber::on_served(std::size_t index, std::uint64_t key, TimePoint asked, TimePoint now) {
+  Node& node = node_at(index);
   // A key tells nothing if it is in a listed shard even under the largest number. That is the usual case.
-  const std::uint32_t highest = evidence.highest().value_or(0);
-  const std::uint32_t most = possible().most;
-  const bool may_tell = most > highest + 1 && !evidence.is_full() && jump_hash(key, most) > highest;
-  if (may_tell || (search_ && key == search_->key)) evidence.on_served(key, asked, now);
+  const std::uint32_t highest = node.evidence.highest().value_or(0);
+  const std::uint32_t most = std::min(proven_.most, numbers_for_openings(node).most);
+  const bool may_tell = most > highest + 1 && !node.evidence.is_full() && jump_hash(key, most) > highest;
+  if (may_tell || (search_ && key == search_->key)) node.evidence.on_served(key, asked, now);
+}
+
+/// A node also refuses if it can't create the shard. So a refusal shows that the shard exists only in a cluster that
+/// elects no leaders, where there is no other answer, and where only a count is of any use.
+void ShardNumber::on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now) {
+  if (is_counting_ && has_peers_ && !has_leaders_) on_served(node, key, asked, now);
+}
+
+void ShardNumber::on_timeout(std::size_t index, std::uint32_t shard) {
+  Node& node = node_at(index);
+  numbers_for_openings(node).is_only(total_) ? node.evidence.forget_answer(shard) : node.evidence.forget_answers();
 }
 
 void ShardNumber::on_possible_restart(std::size_t node, TimePoint now) {
   if (has_view(node)) search_.reset();
-  evidence_of(node) = NodeEvidence{now};
+  node_at(node) = {NodeEvidence{now}};
   combine_evidence();
-  if (in_doubt_) ++revision_;
+  if (has_uncertain_openings()) ++revision_;
 }
 
 void ShardNumber::combine_evidence() {
   proven_ = {1, limit_};
-  for (const NodeEvidence& evidence : nodes_)
-    proven_.least = std::clamp(evidence.highest().value_or(0) + 1, proven_.least, limit_);
-  // If nodes contradict each other, the listed shards count: they exist.
-  for (const NodeEvidence& evidence : nodes_) {
-    if (evidence.most() >= proven_.least) proven_.most = std::min(proven_.most, *evidence.most());
+  for (const Node& node : nodes_) proven_.least = std::max(proven_.least, node.evidence.highest().value_or(0) + 1);
+  proven_.most = std::max(proven_.most, proven_.least);
+  for (const Node& node : nodes_) {
+    // The bound of a balancer may be wrong. It may raise a warning about a configured number, but must change nothing.
+    const bool counts = node.evidence.is_one_node() || (!in_doubt_ && !is_found_);
+    // If nodes contradict each other, the listed shards count: they exist.
+    if (counts && node.evidence.most() >= proven_.least) proven_.most = std::min(proven_.most, *node.evidence.most());
   }
 }
 
-NodeEvidence& ShardNumber::evidence_of(std::size_t node) {
+ShardNumber::Node& ShardNumber::node_at(std::size_t node) {
   if (node >= nodes_.size()) nodes_.resize(node + 1);
   return nodes_[node];
 }
 
-bool ShardNumber::may_change() const {
-  return mode_ != ShardCount::pinned && std::ranges::all_of(nodes_, &NodeEvidence::is_one_node);
+// --- the number of shards ---
+
+ShardRange ShardNumber::possible() const {
+  if (proven_.least > limit_) return {proven_.least, ShardSearch::max_shards};
+  if (in_doubt_ || is_disproved()) return proven_;
+  // A key has been served whose shard no view lists yet. Either the next views list it, or they disprove `total`.
+  const bool is_suspect = any_evidence([](const NodeEvidence& each) { return each.awaits_any_proof(); });
+  return {is_suspect ? proven_.least : total_, total_};
 }
 
-std::vector<std::uint32_t> ShardNumber::may_open(std::size_t node, std::uint64_t key) const {
-  return node < nodes_.size() ? nodes_[node].may_open(key, possible()) : NodeEvidence{}.may_open(key, possible());
+bool ShardNumber::is_certain(std::uint64_t key) const {
+  if (!in_doubt_) return possible().is_only(total_);
+  return !is_disproved() && jump_hash(key, proven_.most) < proven_.least;
+}
+
+bool ShardNumber::may_change() const {
+  return mode_ != ShardCount::pinned && !any_evidence([](const NodeEvidence& each) { return !each.is_one_node(); });
+}
+
+/// Without views the smallest possible number would stay 1 for ever.
+std::optional<ShardRange> ShardNumber::queueing_range() const {
+  const bool has_views = any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
+  if (!in_doubt_ || (lacks_stream_ && !has_views)) return std::nullopt;
+  return ShardRange{proven_.least, std::max(proven_.most, total_)};
+}
+
+// --- open shards ---
+
+/// A node that may have restarted can have another number of shards than the one that was found.
+ShardRange ShardNumber::numbers_for_openings(const Node& node) const {
+  return in_doubt_ || (is_found_ && !node.has_total) ? proven_ : ShardRange{total_, total_};
+}
+
+bool ShardNumber::has_uncertain_openings() const {
+  return in_doubt_ ||
+         std::ranges::any_of(nodes_, [this](const Node& each) { return !numbers_for_openings(each).is_only(total_); });
+}
+
+std::vector<std::uint32_t> ShardNumber::may_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
+  const Node& node = node_at(index);
+  std::vector<std::uint32_t> closed;
+  const auto add_if_closed = [&](std::uint32_t each, std::uint32_t number) {
+    if (!node.evidence.is_open(each, number)) closed.push_back(each);
+  };
+  const ShardRange numbers = numbers_for_openings(node);
+  numbers.is_only(total_) ? add_if_closed(shard, total_) : for_shards_of(key, numbers, add_if_closed);
+  return closed;
+}
+
+bool ShardNumber::omits(std::size_t node, std::uint64_t key) const {
+  return last_trusted_ && has_view(node) && !node_at(node).evidence.lists(jump_hash(key, *last_trusted_));
 }
 
 // --- the search ---
@@ -92,16 +183,18 @@ std::vector<std::uint32_t> ShardNumber::may_open(std::size_t node, std::uint64_t
 /// A search can create shards. So it waits for what the client's own requests prove, and a configured number that may
 /// be right needs none.
 bool ShardNumber::needs_search() const {
-  const bool has_bound = std::ranges::any_of(nodes_, [](const NodeEvidence& each) { return each.most().has_value(); });
+  if (!in_doubt_ || !may_change()) return false;
+  if (is_counting_) return any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
+  const bool has_bound = any_evidence([](const NodeEvidence& each) { return each.most().has_value(); });
   const bool is_configured = mode_ != ShardCount::unknown && total_ == limit_;
-  return in_doubt_ && has_bound && may_change() && (!is_configured || is_disproved());
+  return has_bound && (!is_configured || is_disproved());
 }
 
 std::optional<std::string> ShardNumber::take_search_key(TimePoint now) {
   if (!needs_search()) return std::nullopt;
   const std::uint32_t highest = proven_.least - 1;
   const auto is_served = [this] {
-    return std::ranges::any_of(nodes_, [this](const NodeEvidence& each) { return each.awaits_proof(search_->key); });
+    return any_evidence([this](const NodeEvidence& each) { return each.awaits_proof(search_->key); });
   };
   if (!search_) {
     search_ = Search{ShardSearch{highest, proven_.most}};

@@ -8,57 +8,87 @@
 #include <vector>
 
 #include <norikv/options.hpp>
+#include <norikv/routing.hpp>
 
 #include "core/shards/node_evidence.hpp"
 #include "core/shards/shard_search.hpp"
 
 namespace norikv::core {
 
-/// Decides which number of shards the client works with, from the `NodeEvidence` of all nodes. Pure.
+/// All that the client knows about shards: which numbers of them are possible, and which are open on each node. It
+/// combines the `NodeEvidence` of all nodes. Pure. Nodes are given by their index, and keys by their hash.
 ///
-/// The number is either trusted or in doubt. It comes into doubt when the evidence rules it out; 1,024 and
-/// `ShardCount::unknown` begin in doubt. The doubt ends when the evidence leaves one number, which is then adopted.
-/// Before that the number only rises to cover the shards that views list, because their keys would otherwise go to the
-/// leaders of other shards. So it never changes on a guess, and a restart alone raises no doubt.
+/// Requests are routed with `total`, which is either trusted or in doubt. 1,024 and `ShardCount::unknown` begin in
+/// doubt; any other number that may change comes into doubt when the evidence rules it out. The doubt ends when the
+/// evidence leaves one number: that number is *found*, and becomes `total`. Before that `total` only rises to cover the
+/// shards that views list, because their keys would otherwise go to the leaders of other shards.
+///
+/// | state                                    | routing, watches | write queues      | openings                |
+/// |------------------------------------------|------------------|-------------------|-------------------------|
+/// | trusted: configured, or found            | `total`          | `total`           | `total`                 |
+/// | found, and the node may have restarted   | `total`          | `total`           | every possible number   |
+/// | in doubt                                 | `total`          | smallest possible | every possible number   |
+/// | in doubt, and no views come              | `total`          | `total`           | every possible number   |
 class ShardNumber {
  public:
   ShardNumber(std::uint32_t configured, ShardCount mode);
 
-  // Inputs. Nodes are given by their index, and keys by their hash.
-  /// `is_one_node`: the view lists no peer that the client does not dial, so the address is not that of a balancer.
+  /// For `find_total_shards`: searches without waiting for other requests, and takes each address for one node.
+  void start_counting() { is_counting_ = true; }
+
+  // Evidence. `shard` is the key's shard under `total`.
+  /// `is_one_node`: the client dials all live nodes of the view, so the address is not that of a balancer.
   void on_view(std::size_t node, const wire::LeaderView& view, bool is_one_node, TimePoint now);
-  void on_answer(std::size_t node, std::uint64_t key, TimePoint asked);
+  /// A topology stream was refused, or has stayed silent.
+  void on_no_stream();
+  /// The key's shard has answered, with any status, so it is open.
+  void on_answer(std::size_t node, std::uint32_t shard, std::uint64_t key, TimePoint asked);
   void on_served(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now);
+  /// The node has answered NOT_LEADER.
+  void on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now);
   /// Without a topology stream, a timeout may be the only sign of a restart.
-  void on_timeout(std::size_t node) { evidence_of(node).forget_answers(); }
+  void on_timeout(std::size_t node, std::uint32_t shard);
   void on_possible_restart(std::size_t node, TimePoint now);
   /// The key to read now, if the client's own requests have not proven the number. Call it after a view.
   [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now);
 
+  // The number of shards.
   [[nodiscard]] std::uint32_t total() const { return total_; }
-  [[nodiscard]] ShardCount mode() const { return mode_; }
   [[nodiscard]] bool in_doubt() const { return in_doubt_; }
-  /// The numbers that the client reckons with.
-  [[nodiscard]] ShardRange possible() const { return in_doubt_ ? proven_ : ShardRange{total_, total_}; }
-  /// The same, extended to `total`. Only a key that has one shard in this range is certainly in the right lane.
-  [[nodiscard]] ShardRange possible_or_assumed() const { return {possible().least, std::max(possible().most, total_)}; }
+  /// Whether the evidence rules `total` out. That can last, if the number may not change.
   [[nodiscard]] bool is_disproved() const { return !proven_.contains(total_); }
-  /// Whether views list only lower shards. The keys of this shard may then be in several shards of the server.
-  [[nodiscard]] bool may_not_exist(std::uint32_t shard) const {
-    return shard >= proven_.least &&
-           std::ranges::any_of(nodes_, [](const NodeEvidence& each) { return each.highest().has_value(); });
-  }
-  /// Whether a number that is proven now would be adopted.
-  [[nodiscard]] bool may_change() const;
-  /// The number never exceeds this.
-  [[nodiscard]] std::uint32_t limit() const { return limit_; }
-  /// Changes whenever `total`, `possible` or `may_open` may have changed for another reason than an answer.
+  /// The numbers that the server may have. For a trusted number that is only itself, unless the evidence disproves it
+  /// or is about to.
+  [[nodiscard]] ShardRange possible() const;
+  /// Whether `total` certainly gives the key its shard of the server, and all keys of that shard the same write queue.
+  [[nodiscard]] bool is_certain(std::uint64_t key) const;
+  /// Whether no view has listed this shard or a higher one, although the number is not beyond question.
+  [[nodiscard]] bool may_not_exist(std::uint32_t shard) const { return shard >= possible().least; }
+  /// Whether `total` is disproved, and only the user can correct it.
+  [[nodiscard]] bool needs_correction() const { return is_disproved() && !(in_doubt_ && may_change()); }
+  /// While writes are not queued by `total`: the numbers from the smallest possible one, by which they are queued, to
+  /// the largest one that can give a key another shard.
+  [[nodiscard]] std::optional<ShardRange> queueing_range() const;
+  /// Changes whenever `total`, `queueing_range` or `may_open` may have changed for another reason than an answer.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
-  [[nodiscard]] bool has_view(std::size_t node) const { return node < nodes_.size() && nodes_[node].highest(); }
-  /// See `NodeEvidence::may_open`.
-  [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint64_t key) const;
+
+  // Open shards.
+  /// The shards that a request for the key may open on the node. Two requests can open the same shard exactly if their
+  /// lists have a shard in common.
+  [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
+  /// Whether `may_open` allows for other numbers than `total` on any node.
+  [[nodiscard]] bool has_uncertain_openings() const;
+  /// Whether the node's current process has sent a view.
+  [[nodiscard]] bool has_view(std::size_t node) const { return node_at(node).evidence.highest().has_value(); }
+  /// Whether the node's current process sends views, and they do not list the key's shard under the last number that
+  /// was trusted. False if there has been none.
+  [[nodiscard]] bool omits(std::size_t node, std::uint64_t key) const;
 
  private:
+  struct Node {
+    NodeEvidence evidence;
+    bool has_total = false;  // `total` has been proven since its current process began to send views
+  };
   struct Search {
     ShardSearch keys;
     std::uint64_t key = 0;  // the hash of `keys.key()`
@@ -66,17 +96,33 @@ class ShardNumber {
     TimePoint read_at{};  // when it may be read, or read again after a failure
   };
 
-  [[nodiscard]] NodeEvidence& evidence_of(std::size_t node);
+  [[nodiscard]] Node& node_at(std::size_t node);
+  [[nodiscard]] const Node& node_at(std::size_t node) const { return node < nodes_.size() ? nodes_[node] : new_node_; }
+  template <class Test>
+  [[nodiscard]] bool any_evidence(Test test) const {
+    return std::ranges::any_of(nodes_, [&](const Node& each) { return test(each.evidence); });
+  }
+  /// Whether a number that is proven now would be adopted.
+  [[nodiscard]] bool may_change() const;
   void combine_evidence();
+  void adopt();
+  [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
   [[nodiscard]] bool needs_search() const;
 
   const ShardCount mode_;
-  const std::uint32_t limit_;
+  const std::uint32_t limit_;  // `total` never exceeds it
   std::uint32_t total_;
   bool in_doubt_;
+  std::optional<std::uint32_t> last_trusted_;  // the value of `total` when it was last not in doubt
+  bool is_found_ = false;                      // a doubt has ended, so `total` no longer rests on the configuration
+  bool lacks_stream_ = false;                  // `on_no_stream` has come since the last view
+  bool is_counting_ = false;
+  bool has_peers_ = false;    // the last view has listed several nodes
+  bool has_leaders_ = false;  // any view has named a leader
   ShardRange proven_;
   std::uint64_t revision_ = 0;
-  std::vector<NodeEvidence> nodes_;  // by index
+  std::vector<Node> nodes_;  // by index
+  const Node new_node_{};
   std::optional<Search> search_;
 };
 

@@ -1,19 +1,11 @@
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 
-#include <norikv/types.hpp>
-
 namespace norikv::core {
-
-/// When a view was certainly made after an answer. The first one may have been on its way, and after a stall several
-/// old ones arrive together.
-inline constexpr std::uint32_t views_for_proof = 2;
-inline constexpr Duration time_for_proof = std::chrono::milliseconds{250};
 
 /// Chooses the keys whose reads reveal the server's number of shards. Pure.
 ///

@@ -45,8 +45,7 @@ WriteStep WriteFsm::start(const WriteContext& context) {
 /// With a wrong number of shards, the keys of one shard of the client have the offsets of several of the server.
 bool WriteFsm::try_skip_first_read(const WriteContext& context) {
   history_.offset = context.confirmer.offset_for(request_, context.now);
-  const bool is_shard_in_doubt = request_.shard >= context.cluster.shard_number().possible().least;
-  if (history_.offset && (is_shard_in_doubt || context.cluster.has_wrong_shard_count())) history_.offset.reset();
+  if (history_.offset && !context.cluster.shard_number().is_certain(request_.key)) history_.offset.reset();
   return history_.offset.has_value();
 }
 
@@ -145,7 +144,7 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
   if (context.confirmer.proves_reliable(call.node, version)) context.pipeline.on_reliable_server();
   if (unreadable_ || context.confirmer.trusts(call.node)) {
     context.confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,
-                                       context.pipeline.taken(request_.shard), context.now);
+                                       context.pipeline.taken(request_.place().lane), context.now);
     return succeed(version);
   }
   history_.acknowledged = context.confirmer.acknowledgement(call, version, stream, context.now);
@@ -211,7 +210,7 @@ void WriteFsm::discard_acknowledgement(const WriteContext& context) {
 /// The write was acknowledged and had no effect, so it starts over.
 WriteStep WriteFsm::on_lost(const WriteContext& context, const std::optional<Entry>& found) {
   const std::string& node = context.cluster.address(history_.acknowledged->node);
-  losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
+  losses_ = context.confirmer.count_loss(request_, node, history_.sent, context.now);
   discard_acknowledgement(context);
   context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
   if (lost_by_) replaced_.reset();  // another node may still apply this repetition
@@ -255,7 +254,7 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
     // A shard that drops writes answers too slowly to prove the loss of a new key. A still later read is not even a
     // sign of a loss, because another client may have removed the key.
     const std::string& node = context.cluster.address(history_.acknowledged->node);
-    losses_ = context.confirmer.count_loss(request_.shard, node, history_.sent, context.now);
+    losses_ = context.confirmer.count_loss(request_, node, history_.sent, context.now);
   }
   if (request_.may_apply_twice) return repeat(context);
   unproven_ = std::make_unique<step::Fail>(std::move(failure));
@@ -266,18 +265,18 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
 /// write, or once the number of shards is certain. With several nodes, a follower may have the write all the same.
 WriteStep WriteFsm::look_for_proof(const WriteContext& context) {
   using Collision = StoredWrites::Collision;
-  const ShardNumber& number = context.cluster.shard_number();
-  const ShardFit fit = number.in_doubt() ? ShardFit::plausible : context.env.shard_fit;  // `possible` covers a doubt
-  const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_, number.possible());
-  if (!collision || fit == ShardFit::wrong || context.cluster.node_count() > 1) return *unproven_;
-  if (collision == Collision::certain && fit == ShardFit::plausible) {
+  const ShardRange possible = context.cluster.shard_number().possible();
+  const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_);
+  if (!collision || context.cluster.node_count() > 1) return *unproven_;
+  if (collision == Collision::certain) {
     unproven_.reset();
     return on_lost(context, std::nullopt);
   }
 
   Duration longest_wait{0};
   // In doubt, the other writes of the server's shard can be in any lane.
-  if (context.pipeline.taken(request_.shard) > 1 || number.in_doubt()) longest_wait = 2 * server::slowest_prompt_answer;
+  if (context.pipeline.taken(request_.place().lane) > 1 || possible.least < possible.most)
+    longest_wait = 2 * server::slowest_prompt_answer;
   if (collision != Collision::none) longest_wait = server::longest_doubt;
   const TimePoint looks_again = context.now + server::read_back_window;
   const TimePoint last_start = std::min(request_.deadline, context.closes) - 2 * server::slowest_prompt_answer;

@@ -5,7 +5,7 @@
 
 namespace norikv::core {
 
-WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
+WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now, Limits limits) {
   const Place& place = write.place;
   Lane& lane = lanes_[place.lane];
   lane.pipelined = lane.pipelined || place.by_key;
@@ -13,7 +13,7 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now) {
   const bool is_free = !places_.contains(key_place(place)) && !places_.contains(widest_place(place));
   const bool starts = is_free && lane.ready.empty() && may_start(lane, write, now);
   const bool full = !starts && is_full(lane, place, is_free);
-  if (full || misses_deadline(lane, write, now)) {
+  if (limits == Limits::apply && (full || misses_deadline(lane, write, now))) {
     drop_if_idle(place.lane, now);
     return full ? Entry::full : Entry::misses_deadline;
   }

@@ -51,8 +51,9 @@ class WritePipeline {
   using Write = QueuedWrite;
 
   enum class Entry : std::uint8_t { started, queued, full, misses_deadline };
+  enum class Limits : std::uint8_t { apply, waived };
   /// Starts, queues or rejects a write. `misses_deadline`: it would time out in the queue.
-  Entry enter(const Write& write, TimePoint now);
+  Entry enter(const Write& write, TimePoint now, Limits limits = Limits::apply);
 
   /// Removes a queued write.
   void abandon(const Place& place, OpId write, TimePoint now);
@@ -61,9 +62,9 @@ class WritePipeline {
   enum class Leave : std::uint8_t { at_once, settle };
   void leave(const Place& place, Leave how, TimePoint now);
 
-  // After a change of the number of shards, for writes that have left their former places. None is rejected.
+  // After a change of the number of lanes, for writes that have left their former places. None is rejected.
   /// Moves the places that are settling to their new lanes.
-  void move_settling(std::uint32_t total_shards);
+  void move_settling(std::uint32_t lanes);
   /// For a write that may be at the server. Its place must be ordered by key, and free.
   void enter_started(const Place& place, OpId write);
   void enter_queued(const Write& write);

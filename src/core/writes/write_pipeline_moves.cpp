@@ -5,14 +5,14 @@
 
 #include "core/writes/write_pipeline.hpp"
 
-// How writes enter their new lanes after a change of the number of shards.
+// How writes enter their new lanes after a change of the number of lanes.
 namespace norikv::core {
 
-void WritePipeline::move_settling(std::uint32_t total_shards) {
+void WritePipeline::move_settling(std::uint32_t lanes) {
   std::vector<std::pair<Place, TimePoint>> moved;
   for (auto& [id, lane] : lanes_) {
     for (auto place = lane.settling.begin(); place != lane.settling.end();) {
-      const std::uint32_t shard = jump_hash(place->key, total_shards);
+      const std::uint32_t shard = jump_hash(place->key, lanes);
       if (id == vector_lane || place->key == 0 || shard == id) {  // administration has no key
         ++place;
         continue;

@@ -288,14 +288,13 @@ TEST_CASE("The latest of view, hint and answer wins") {
   CHECK(cluster.state.snapshot()->shards[1].source == LeaderSource::view);
 }
 
-TEST_CASE("A shard beyond the configured number is reported once per stream, and harms no other shard") {
+TEST_CASE("A shard beyond the configured number disproves it until the next stream, and harms no other shard") {
   Cluster cluster;
-  const auto change = cluster.show(0, {{1, "node0"}, {4, "node0"}, {4'000'000'000u, "node0"}});
-  CHECK(change.shard_out_of_range == 4u);
+  cluster.show(0, {{1, "node0"}, {4, "node0"}, {4'000'000'000u, "node0"}});
+  CHECK(cluster.state.shard_number().is_disproved());
   CHECK(cluster.leader(1) == 0);
-  CHECK_FALSE(cluster.show(0, {{1, "node0"}, {4, "node0"}}).shard_out_of_range);
   cluster.open(0);
-  CHECK(cluster.show(0, {{4, "node0"}}).shard_out_of_range);
+  CHECK_FALSE(cluster.state.shard_number().is_disproved());
 }
 
 TEST_CASE("A node recognises itself by the address that was dialled") {

@@ -15,7 +15,8 @@ struct Part : test::CoreParts {
     return record;
   }
 
-  Confirmer confirmer{env, 3};
+  ShardNumber shards{4, ShardCount::pinned};
+  Confirmer confirmer{env, shards, 3};
   core::Operation& put = add(wire::Method::put);
 };
 
@@ -75,20 +76,18 @@ TEST_CASE_METHOD(Part, "A write whose read-back shows that the shard stores writ
   history.sent = start;
   history.acknowledged = confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms);
   static_cast<void>(confirmer.judge(put.request(), history, std::nullopt, start + 21ms));
-  const std::uint32_t shard = put.request().shard;
-  CHECK(confirmer.count_loss(shard, "a:1", start, start + 21ms) == 0);
-  CHECK(confirmer.count_loss(shard, "a:1", start + 30ms, start + 50ms) == 1);
+  CHECK(confirmer.count_loss(put.request(), "a:1", start, start + 21ms) == 0);
+  CHECK(confirmer.count_loss(put.request(), "a:1", start + 30ms, start + 50ms) == 1);
 }
 
 // Without the fix the last count is 2, because only a comparison with the first read ended a series.
 TEST_CASE_METHOD(Part, "A stored write ends a series of losses, also if its first read has failed") {
-  const std::uint32_t shard = put.request().shard;
-  CHECK(confirmer.count_loss(shard, "a:1", start, start + 20ms) == 1);
+  CHECK(confirmer.count_loss(put.request(), "a:1", start, start + 20ms) == 1);
   WriteHistory history;
   history.sent = start + 30ms;
   history.acknowledged = confirmer.acknowledgement(call(history.sent), {0, 5}, {}, start + 50ms);
   REQUIRE(confirmer.judge(put.request(), history, Entry{"new", {0, 5}}, start + 51ms).fate == Fate::kept);
-  CHECK(confirmer.count_loss(shard, "a:1", start + 60ms, start + 80ms) == 1);
+  CHECK(confirmer.count_loss(put.request(), "a:1", start + 60ms, start + 80ms) == 1);
 }
 
 }  // namespace norikv::core_confirmer_test

@@ -6,7 +6,6 @@
 
 #include <norikv/routing.hpp>
 
-#include "core/shards/write_spacing.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::shard_number_test {
@@ -25,7 +24,7 @@ struct World {
 
   void serve(std::uint64_t key) {
     open.insert(jump_hash(key, shards));
-    number.on_answer(0, key, now);
+    number.on_answer(0, jump_hash(key, number.total()), key, now);
     number.on_served(0, key, now, now);
   }
   /// Each view was made before the previous one arrived, which is the oldest that the proof permits.
@@ -45,6 +44,9 @@ struct World {
   }
   void use(int keys) {
     for (int i = 0; i < keys; ++i) serve(random());
+  }
+  [[nodiscard]] std::vector<std::uint32_t> may_open(std::uint64_t key) const {
+    return number.may_open(0, jump_hash(key, number.total()), key);
   }
   void restart(std::uint32_t new_shards) {
     shards = new_shards;
@@ -100,7 +102,7 @@ TEST_CASE("A request may open exactly the shards that it opens under some possib
           const auto is_there = [&](std::uint64_t other) { return jump_hash(other, n) == shard; };
           if (!listed.contains(shard) && std::ranges::none_of(answered, is_there)) expected.insert(shard);
         }
-        const std::vector<std::uint32_t> found = world.number.may_open(0, key);
+        const std::vector<std::uint32_t> found = world.may_open(key);
         REQUIRE(std::set<std::uint32_t>{found.begin(), found.end()} == expected);
         world.serve(key);
         answered.push_back(key);
@@ -178,22 +180,82 @@ TEST_CASE("An answer of an earlier process proves nothing") {
   CHECK(world.number.possible() == ShardRange{1, 1024});
 }
 
-TEST_CASE("Writes that may be in one shard are sent apart, and those with a certain shard at once") {
-  using core::OpId;
-  core::TimerQueue timers;
-  core::WriteSpacing spacing{timers, {1, 1024}};
-  const TimePoint now = TimePoint{} + 1h;
-  const auto try_send = [&](std::uint64_t write) { return spacing.try_send(OpId{write}, write, now); };
-  CHECK(try_send(1));
-  for (const std::uint64_t write : {2U, 3U, 4U}) CHECK_FALSE(try_send(write));
-  CHECK(timers.next_deadline() == now + 10ms);
-  // A late timer does not shorten the next interval, and a write that has ended uses none.
-  REQUIRE(timers.take_due(now + 50ms));
-  CHECK(spacing.take_next(0, now + 50ms, [](OpId write) { return write != OpId{2}; }) == OpId{3});
-  CHECK(timers.next_deadline() == now + 60ms);
-  CHECK(spacing.set_possible({4, 4}) == std::vector{OpId{4}});
-  for (const std::uint64_t write : {4U, 5U, 6U}) CHECK(try_send(write));
-  CHECK(timers.size() == 0);
+TEST_CASE("After a restart a found number stays, but openings allow for every number until it is proven again") {
+  const std::uint32_t shards = GENERATE(3U, 13U, 2U);
+  World world{3, 1024, GENERATE(ShardCount::automatic, ShardCount::unknown)};
+  world.use(50);
+  world.show(3);
+  REQUIRE(world.number.total() == 3);
+  world.restart(shards);
+  CHECK(world.number.total() == 3);
+  CHECK_FALSE(world.number.queueing_range());
+  for (int i = 0; i < 200; ++i) {
+    const std::uint64_t key = world.random();
+    const std::uint32_t shard = jump_hash(key, shards);
+    if (shard != 0) REQUIRE(std::ranges::count(world.may_open(key), shard) == 1);
+  }
+  world.use(200);
+  world.show(3);
+  CHECK(world.number.total() == shards);
+  CHECK_FALSE(world.number.has_uncertain_openings());
+}
+
+TEST_CASE("After a restart a configured number still decides the openings, and a found one starts no search") {
+  World configured{3, 3, GENERATE(ShardCount::automatic, ShardCount::pinned, ShardCount::trusted)};
+  configured.restart(3);
+  CHECK_FALSE(configured.number.has_uncertain_openings());
+
+  World found{3, 1024, ShardCount::unknown};
+  found.use(50);
+  found.show(3);
+  found.restart(3);
+  found.searches = 0;
+  found.use(1);
+  found.show(10);
+  CHECK(found.searches == 0);
+}
+
+TEST_CASE("In doubt writes are queued by the smallest possible number, unless no views come") {
+  World world{16, 1024, ShardCount::unknown};
+  CHECK(world.number.queueing_range() == ShardRange{});
+  world.open = {0, 5};
+  world.show(2);
+  CHECK(world.number.queueing_range() == ShardRange{6});
+
+  ShardNumber without_views{1024, ShardCount::unknown};
+  CHECK(without_views.queueing_range() == ShardRange{});
+  without_views.on_no_stream();
+  CHECK_FALSE(without_views.queueing_range());
+}
+
+TEST_CASE("A pinned number is judged by the same evidence, and never changes") {
+  const std::uint32_t shards = GENERATE(4U, 16U, 40U);
+  World world{shards, 16, ShardCount::pinned};
+  world.is_one_node = GENERATE(true, false);
+  world.use(200);
+  CHECK_FALSE(world.number.is_certain(1));
+  world.show(3);
+  CHECK(world.number.is_disproved() == (shards != 16));
+  CHECK(world.number.is_certain(1) == (shards == 16));
+  CHECK(world.number.possible().contains(shards));
+  CHECK(world.number.total() == 16);
+  CHECK_FALSE(world.number.in_doubt());
+}
+
+TEST_CASE("Views omit a key's shard only under a number that has been trusted") {
+  World world{4, 1024, ShardCount::unknown};
+  std::uint64_t key = 1;
+  while (jump_hash(key, 4) != 2) ++key;
+  CHECK_FALSE(world.number.omits(0, key));
+  world.use(50);
+  world.show(3);
+  world.number.on_possible_restart(0, world.now);
+  CHECK_FALSE(world.number.omits(0, key));
+  world.restart(4);
+  CHECK(world.number.omits(0, key));
+  world.serve(key);
+  world.show(2);
+  CHECK_FALSE(world.number.omits(0, key));
 }
 
 }  // namespace norikv::shard_number_test

@@ -37,7 +37,9 @@ void Policy::timers_run(const core::ClusterState& state) {
     call.overdue = agenda_.now() + scenario_.options.retry.attempt_timeout;
     if (call.operation == nullptr) continue;
     if (members_ == std::set{call.node} &&
-        !state.has_opened(static_cast<std::size_t>(state.find(address_of_node(call.node))), call.shard))
+        !state.shard_number()
+             .may_open(static_cast<std::size_t>(state.find(address_of_node(call.node))), call.shard, call.key)
+             .empty())
       continue;
     AttemptRecord& attempt = call.operation->attempts[call.attempt];
     if (call.operation->deadline <= agenda_.now() || call.operation->cancelled || closes_at_) attempt.given_up = true;

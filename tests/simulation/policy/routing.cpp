@@ -177,7 +177,7 @@ void Policy::check_moved(const core::ClusterState& state) {
     // opening the shard there.
     const auto may_open = [&state, &entry = entry](const auto& other) {
       return static_cast<std::int32_t>(other.second.node) == entry.leader && other.second.shard == entry.shard &&
-             !state.has_opened(*state.known_leader(entry.shard), entry.shard);
+             !state.shard_number().may_open(*state.known_leader(entry.shard), entry.shard, entry.key).empty();
     };
     // A write is not cancelled until a view has shown that its shard exists.
     const bool doubted = (writes(entry.method) && state.shard_number().may_not_exist(entry.shard)) ||
