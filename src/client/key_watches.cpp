@@ -1,9 +1,6 @@
 #include "client/key_watches.hpp"
 
-#include <algorithm>
 #include <utility>
-
-#include <norikv/routing.hpp>
 
 #include "client/client_core.hpp"
 #include "client/validation.hpp"
@@ -70,19 +67,25 @@ void KeyWatches::run(TimePoint now) {
 }
 
 void KeyWatches::poll(watch::Poller::Key& key, TimePoint now) {
-  client::Draft draft = client::Drafts{options_, now}.get(key.name(), {});
-  const core::OpId id{next_operation_.fetch_add(1, std::memory_order_relaxed)};
-  draft.request.id = id;
-  draft.request.origin = core::Request::Origin::poll;
-  draft.request.payload = std::make_shared<const std::string>(draft.encode());
-  polls_.insert(id);
-  GetCallback on_result = [this, id, &key](Result<std::optional<Entry>> result) {
-    polls_.erase(id);
+  GetCallback on_result = [this, &key](Result<std::optional<Entry>> result) {
+    polls_.erase(&key);
     if (session_.is_closing()) return;
     poller_.on_result(key, std::move(result), detail::now());
     queue_events();
   };
-  session_.submit(std::move(draft.request), std::move(on_result), now);
+  const core::OpId id = submit(client::Drafts{options_, now}.get(key.name(), {}), std::move(on_result), now);
+  polls_.emplace(&key, id);
+  // After a failed connection the poller decides again whether the key has to wait.
+  if (key.has_been_read()) session_.end_at_outage(id);
+}
+
+core::OpId KeyWatches::submit(client::Draft draft, GetCallback callback, TimePoint now) {
+  const core::OpId id{next_operation_.fetch_add(1, std::memory_order_relaxed)};
+  draft.request.id = id;
+  draft.request.origin = core::Request::Origin::poll;
+  draft.request.payload = std::make_shared<const std::string>(draft.encode());
+  session_.submit(std::move(draft.request), std::move(callback), now);
+  return id;
 }
 
 std::optional<TimePoint> KeyWatches::next_deadline() const {
@@ -90,22 +93,32 @@ std::optional<TimePoint> KeyWatches::next_deadline() const {
 }
 
 void KeyWatches::close(TimePoint now) {
-  for (const core::OpId id : polls_) session_.cancel(id, now);
+  for (const auto& [key, id] : polls_) session_.cancel(id, now);
+  session_.cancel(test_, now);
 }
 
 // --- what the poller knows of the server ---
 
-bool KeyWatches::is_open(std::uint64_t hash) const {
-  const core::ClusterState& cluster = session_.cluster_state();
-  const std::uint32_t shard = jump_hash(hash, session_.cluster()->total_shards);
-  const std::optional<std::size_t> leader = cluster.known_leader(shard);
-  return leader && cluster.shard_number().may_open(*leader, shard, hash).empty();
+bool KeyWatches::awaits_listing(std::uint64_t hash) const {
+  return options_.connection.watch_topology && session_.shard_number().awaits_listing(hash);
 }
 
-bool KeyWatches::is_silent() const {
-  const std::vector<ConnectionEvent> streams = session_.connection_states();
-  return !streams.empty() &&
-         std::ranges::all_of(streams, [](const auto& stream) { return stream.state == ConnectionState::silent; });
+std::optional<Error> KeyWatches::failure_of(const watch::Poller::Key& key) const {
+  std::optional<Error> error = session_.error_so_far(polls_.at(&key), ErrorCode::deadline_exceeded, {});
+  // An election is part of the first use of a shard, and no outage.
+  const bool is_failing = error && !error->attempts.empty() && error->attempts.back().outcome != ErrorCode::not_leader;
+  return is_failing ? error : std::nullopt;
+}
+
+void KeyWatches::test(Duration timeout, TimePoint now) {
+  const ClientOptions without_prefix{.total_shards = options_.total_shards};
+  GetCallback on_result = [this](Result<std::optional<Entry>> result) {
+    if (session_.is_closing()) return;
+    poller_.on_test_result(result ? std::nullopt : std::optional{std::move(result.error())}, detail::now());
+    queue_events();
+  };
+  test_ = submit(client::Drafts{without_prefix, now}.get(core::key_of_shard_0, {.timeout = timeout}),
+                 std::move(on_result), now);
 }
 
 std::uint64_t KeyWatches::progress() const {

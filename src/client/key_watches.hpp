@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
-#include <unordered_set>
 
 #include <norikv/watch.hpp>
 
+#include "client/draft.hpp"
 #include "client/publisher.hpp"
 #include "core/session.hpp"
 #include "flow/admission.hpp"
@@ -43,12 +43,14 @@ class KeyWatches final : private watch::Server {
   void end();
 
  private:
-  [[nodiscard]] bool is_open(std::uint64_t hash) const override;
-  [[nodiscard]] bool is_silent() const override;
+  [[nodiscard]] bool awaits_listing(std::uint64_t hash) const override;
   [[nodiscard]] std::uint64_t progress() const override;
+  [[nodiscard]] std::optional<Error> failure_of(const watch::Poller::Key& key) const override;
+  void test(Duration timeout, TimePoint now) override;
 
   [[nodiscard]] std::size_t limit() const { return watch::poll_limit(options_.limits, admission_.operations()); }
   void poll(watch::Poller::Key& key, TimePoint now);
+  core::OpId submit(client::Draft draft, GetCallback callback, TimePoint now);
   void queue_events();
   void reject(const KeySlot& slot, const std::string& key, Error error);
 
@@ -59,7 +61,8 @@ class KeyWatches final : private watch::Server {
   watch::Poller poller_;
   std::map<watch::SubscriberId, KeySlot> slots_;
   std::unordered_map<const Slot*, watch::SubscriberId> ids_;
-  std::unordered_set<core::OpId> polls_;
+  std::unordered_map<const watch::Poller::Key*, core::OpId> polls_;
+  core::OpId test_{};
 };
 
 }  // namespace norikv::detail

@@ -162,6 +162,13 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (!call) return;
   stalls_.link(call->node).on_reply(call->bytes + (reply.body ? reply.body->size() : 0), now - call->started);
   if (reply.status == 0) stalls_.on_answer(call->shard);
+  Operation* op = call->operation ? operations_.find(*call->operation) : nullptr;
+  if (op != nullptr) {
+    util::prefetch(op, sizeof *op);  // with many operations in flight it has left the processor's cache
+    const bool is_late = op->in_flight.late() == reply.id;
+    op->in_flight.remove(reply.id);
+    if (is_late && !takes_late_reply(*op, *call, reply, now)) op = nullptr;
+  }
   if (call->opens) resume_opening_waiters(call->shard, openings_.end(reply.id));
   // A node that sends views has accepted a token, and may never be asked with the renewed one.
   if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
@@ -169,9 +176,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness();
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
-  if (Operation* const op = call->operation ? operations_.find(*call->operation) : nullptr) {
-    util::prefetch(op, sizeof *op);  // with many operations in flight it has left the processor's cache
-    op->in_flight.remove(reply.id);
+  if (op != nullptr) {
     postpone_deadline(op->request(), now);
     handle_reply(*op, *call, reply, now);
   } else {
@@ -198,6 +203,8 @@ void Session::apply_decision(Operation& op, const CallRecord& call, const Decisi
     case Decision::Kind::start_over:
       return execute(op, op.write.start(write_context(now)), now);
     case Decision::Kind::finish:
+      if (try_await_late_read(op)) return;
+      drop_late_read(op, now);  // a write can go on to its next stage
       if (op.writes())
         return execute(op, op.write.on_no_retry(write_context(now), op.retries.last_verdict(), call.node), now);
       return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);

@@ -48,6 +48,8 @@ class Session {
   void start(TimePoint now);
   void submit(Request&& request, Callback&& callback, TimePoint now);
   void cancel(OpId id, TimePoint now);
+  /// See `RetryPolicy::end_at_outage`.
+  void end_at_outage(OpId id);
   /// Returns an id for `cancel_wait`.
   std::uint64_t wait_ready(Need need, TimePoint deadline, ReadyCallback callback);
   void cancel_wait(std::uint64_t id) { readiness_.fail(id, ErrorCode::cancelled, "cancelled"); }
@@ -155,6 +157,7 @@ class Session {
   void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);
+  void leave_queues(Operation& op);
   void leave_queue(Operation& op);
   void abandon_calls(Operation& op, ErrorCode why, TimePoint now);
 
@@ -162,9 +165,15 @@ class Session {
   void on_timer(const TimerToken& token, TimePoint now);
   void fail_all(TimePoint now);
 
-  // session_requests.cpp: second requests
+  // session_requests.cpp: what happens beside a request that is slow
   void schedule_second(Operation& op, TimePoint now);
   void send_second(Operation& op, TimePoint now);
+  [[nodiscard]] bool try_leave_running(CallId id, const Request& request, TimePoint now);
+  void on_slow_read(CallId id, TimePoint now);
+  [[nodiscard]] bool try_await_late_read(Operation& op);
+  void drop_late_read(Operation& op, TimePoint now);
+  [[nodiscard]] bool takes_late_reply(Operation& op, const CallRecord& call, const Reply& reply, TimePoint now);
+  void end_without_answer(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
 
   // session_tokens.cpp: operations that wait for a token
   [[nodiscard]] bool may_send(const Operation& op, TimePoint now);
@@ -178,6 +187,9 @@ class Session {
   void handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now);
   void on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now);
   void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
+  void end_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
+  [[nodiscard]] Decision decide_retry(Operation& op, const CallRecord& call, const Verdict& verdict,
+                                      std::optional<std::size_t> hint, TimePoint now);
   void record_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_final, TimePoint now);

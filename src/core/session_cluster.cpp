@@ -64,6 +64,8 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
     on_no_views(*node);
+  } else {
+    topology_.shard_number().on_stream_end(*node);
   }
   streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
@@ -72,7 +74,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
 /// The node's topology stream was refused, or has stayed silent.
 void Session::on_no_views(std::size_t node) {
   openings_.on_no_stream(node);
-  topology_.shard_number().on_no_stream();
+  topology_.shard_number().on_no_stream(node);
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {

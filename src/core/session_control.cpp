@@ -34,6 +34,10 @@ void Session::cancel(OpId id, TimePoint now) {
   run(now);
 }
 
+void Session::end_at_outage(OpId id) {
+  if (Operation* const op = operations_.find(id)) op->retries.end_at_outage();
+}
+
 void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoint now) {
   observer_.on_refusal(kind, error.code, now);
   env_.out.deliveries.emplace_back(
@@ -65,6 +69,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::operation_second:
       if (Operation* op = operations_.find(OpId{token.subject})) send_second(*op, now);
       return;
+    case TimerKind::slow_read:
+      return on_slow_read(CallId{token.subject}, now);
     case TimerKind::loop_check:
       return confirmer_.check_loop(now);
     case TimerKind::lane:

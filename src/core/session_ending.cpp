@@ -13,12 +13,16 @@ Ending ending_of(ErrorCode code) {
 
 }  // namespace
 
-/// Removes the operation from the leader search, the token waiters and its node's queue.
+/// Ends the operation's own leader search, and its wait for anything else.
 void Session::stop_waiting(Operation& op) {
-  const OpId id = op.id();
   if (op.route.searching()) stop_searching(op);
-  if (op.waits() == Waits::leader) search_.leave(op.shard(), id);
-  if (op.waits() == Waits::token) token_waiters_.operations.erase(id);
+  leave_queues(op);
+}
+
+/// Removes the operation from the waiters for a leader, for a token and for a slot.
+void Session::leave_queues(Operation& op) {
+  if (op.waits() == Waits::leader) search_.leave(op.shard(), op.id());
+  if (op.waits() == Waits::token) token_waiters_.operations.erase(op.id());
   leave_queue(op);
 }
 
@@ -33,15 +37,15 @@ void Session::leave_queue(Operation& op) {
 
 /// Abandons the operation's requests, which stay in `Calls` until they complete. A write keeps its place until then.
 void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
-  while (op.in_flight.any()) {
-    const CallId id = op.in_flight.first();
+  for (const CallId id : {op.in_flight.late(), op.in_flight.first(), op.in_flight.second()}) {
+    if (id == CallId{}) continue;
     const CallRecord& call = calls_.at(id);
     observer_.on_attempt_end(op, call, why, now);
     calls_.counters(call.node)->failures.add();
     const bool holds_place = effect_of(call.method) == Effect::write && op.write.has_place();
     calls_.abandon(id, holds_place ? std::optional{op.request().place()} : std::nullopt);
-    op.in_flight.remove(id);
   }
+  op.in_flight.clear();
 }
 
 /// Collects the facts from all parts. `noticed_late`: the time since the deadline, if that ends the operation.
@@ -81,11 +85,13 @@ void Session::fail(const Operation& op, Ending ending, const Verdict& verdict, T
 void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now) {
   if (std::optional<Success> result = op.write.try_give_up(write_context(now)))
     return finish(op.id(), std::move(*result), now);
+  const Verdict no_answer = verdict_of(verdict.code, "no answer yet");
+  if (op.in_flight.has_late()) record_attempt(op, calls_.at(op.in_flight.late()), no_answer, now);
   std::vector<CallRecord> unanswered;
   for (const CallId call : {op.in_flight.first(), op.in_flight.second()}) {
     if (call == CallId{}) continue;
     unanswered.push_back(calls_.at(call));
-    record_attempt(op, unanswered.back(), verdict_of(verdict.code, "no answer yet"), now);
+    record_attempt(op, unanswered.back(), no_answer, now);
   }
   const bool out_of_time = ending == Ending::out_of_time;
   // The user's deadline can lie any time before the call, so the plain difference could overflow.

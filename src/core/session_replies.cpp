@@ -76,6 +76,7 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   const std::uint32_t shard = op.shard();
   calls_.counters(call.node)->latency.record(now - call.started);
   observer_.on_attempt_end(op, call, std::nullopt, now);
+  if (op.in_flight.has_late()) drop_late_read(op, now);
   op.has_recovered = true;
   stop_waiting(op);  // a second request of it may have waited for a slot
   // A node that knows the user's idempotency key, perhaps from another key, answers without looking at the shard.
@@ -94,22 +95,11 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
 
 void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
   using Kind = Decision::Kind;
-  NodeCounters& counters = *calls_.counters(call.node);
-  counters.failures.add();
-  if (verdict.node_answered) counters.latency.record(now - call.started);
-  observer_.on_attempt_end(op, call, verdict.code, now);
-  record_attempt(op, call, verdict, now);
+  end_attempt(op, call, verdict, now);
   op.has_recovered = false;
 
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict);
-  FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.stage_effect(),
-                        call.node, hint,         call.token};
-  attempt.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
-                  router_.has_moved(op.shard(), call.node);
-  attempt.now = now;
-  attempt.fraction = env_.random.unit();
-  Decision decision = op.retries.after(attempt, op.route);
-  decision.reason = hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry;
+  Decision decision = decide_retry(op, call, verdict, hint, now);
   if (op.writes()) decision = op.write.on_failure(write_context(now), verdict, op.failures.count(), decision);
   // With another request in flight there is no retry: the operation waits for that one.
   if (decision.kind != Kind::finish && (op.route.searching() || !op.in_flight.any())) {
@@ -123,6 +113,27 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   if (op.route.searching() && !op.only_finds_leader() && topology_.cluster().leader_is_confirmed(op.shard()))
     stop_searching(op);
   apply_decision(op, call, decision, now);
+}
+
+void Session::end_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
+  NodeCounters& counters = *calls_.counters(call.node);
+  counters.failures.add();
+  if (verdict.node_answered) counters.latency.record(now - call.started);
+  observer_.on_attempt_end(op, call, verdict.code, now);
+  record_attempt(op, call, verdict, now);
+}
+
+Decision Session::decide_retry(Operation& op, const CallRecord& call, const Verdict& verdict,
+                               std::optional<std::size_t> hint, TimePoint now) {
+  FailedAttempt attempt{verdict,   op.request(), env_.options.retry, router_.rounds(), op.stage_effect(),
+                        call.node, hint,         call.token};
+  attempt.moved = (call.cancelled || verdict.code == ErrorCode::deadline_exceeded) && !verdict.node_answered &&
+                  router_.has_moved(op.shard(), call.node);
+  attempt.now = now;
+  attempt.fraction = env_.random.unit();
+  Decision decision = op.retries.after(attempt, op.route);
+  decision.reason = hint ? AttemptReason::hint : call.cancelled ? AttemptReason::moved : AttemptReason::retry;
+  return decision;
 }
 
 void Session::record_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
@@ -202,7 +213,7 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
 
 void Session::on_request_timeout(const CallRecord& call, TimePoint now) {
   topology_.shard_number().on_timeout(call.node, call.shard);
-  if (calls_.on_timeout(call.node)) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
+  if (calls_.on_timeout(call.node)) topology_.on_no_answer(call.shard, call.node, call.started, now);
 }
 
 void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
@@ -215,6 +226,7 @@ void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
   const TimePoint deadline = op.request().deadline;
   const Duration max_delay = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
   const TimePoint allowed = budget_.take(wanted, std::min(now + max_delay, deadline), now);
+  if (allowed >= deadline && try_await_late_read(op)) return;
   if (allowed >= deadline) return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);
   if (allowed > wanted) env_.counters.requests.budget_waits.add();
   pause(op, allowed, Waits::pause);

@@ -1,7 +1,24 @@
+#include <algorithm>
+
+#include "core/grpc_status.hpp"
+#include "core/server_assumptions.hpp"
 #include "core/session.hpp"
 
-// Second requests, for a first one that is slow.
+// What happens beside a request that is slow. A read is left running beside at most one further attempt, and the first
+// answer counts. That attempt starts after `attempt_timeout`, or earlier if another node is more likely to answer.
 namespace norikv::core {
+namespace {
+
+Verdict no_answer_in_time(const CallRecord& read) {
+  Reply timeout;
+  timeout.status = grpc_status::deadline_exceeded;
+  timeout.message = "No answer in time";
+  return classify(timeout, read.method, read.role);
+}
+
+}  // namespace
+
+// --- a second request to another node, before `attempt_timeout` ---
 
 void Session::schedule_second(Operation& op, TimePoint now) {
   env_.timers.cancel(op.timers.second);
@@ -14,6 +31,7 @@ void Session::schedule_second(Operation& op, TimePoint now) {
 /// never in flight twice: its request is cancelled, which leads to a retry.
 void Session::send_second(Operation& op, TimePoint now) {
   postpone_deadline(op.request(), now);
+  if (op.in_flight.has_late() && router_.hangs_at_old_leader(op)) drop_late_read(op, now);
   if (!op.in_flight.any() || op.in_flight.two() || op.request().deadline <= now) return;
   if (!may_send(op, now)) return schedule_second(op, now);
   Counters& counters = env_.counters;
@@ -38,6 +56,82 @@ void Session::send_second(Operation& op, TimePoint now) {
   if (!node || !router_.can_send_to(op, *node, now) || !budget_.try_take(now)) return;
   counters.requests.hedges.add();
   launch(op, *node, AttemptReason::hedge, now);
+}
+
+// --- a read that has passed `attempt_timeout` ---
+
+/// Gives a read the rest of its operation's time, once. `on_slow_read` follows as an input of its own, because the
+/// transport is asking from inside its timer.
+bool Session::try_leave_running(CallId id, const Request& request, TimePoint now) {
+  CallRecord& call = calls_.at(id);
+  if (effect_of(call.method) != Effect::read || call.is_slow || call.opens) return false;
+  if (std::min(call.latest, request.deadline) <= now) return false;
+  call.is_slow = true;
+  // The probe of a leader search has no deadline.
+  call.deadline = call.latest == TimePoint::max() ? now + server::longest_opening : call.latest;
+  env_.timers.schedule(now, {TimerKind::slow_read, static_cast<std::uint64_t>(id)});
+  return true;
+}
+
+/// The node may be frozen, or the request lost, so the operation goes on as after a timeout.
+void Session::on_slow_read(CallId id, TimePoint now) {
+  const CallRecord* const found = calls_.find(id);
+  if (found == nullptr || !found->operation) return;
+  const CallRecord call = *found;
+  Operation& op = *operations_.find(*call.operation);
+  if (op.in_flight.late() == id) return;
+  const Verdict timeout = no_answer_in_time(call);
+  op.wait_for(Waits::answer);
+  // Of two slow reads the older one stays, because a slow server answers it first.
+  if (op.in_flight.has_late() && !router_.is_likelier_to_answer(call, calls_.at(op.in_flight.late()))) {
+    op.in_flight.remove(id);
+    on_failure(op, call, timeout, now);
+    return calls_.abandon(id, std::nullopt);
+  }
+  drop_late_read(op, now);
+  op.in_flight.make_late(id);
+  op.has_recovered = false;
+  const Decision decision = decide_retry(op, call, timeout, std::nullopt, now);
+  op.set_reason(decision.reason);
+  learn_from_failure(op, call, timeout, std::nullopt, decision.kind == Decision::Kind::finish, now);
+  calls_.end_trial(id);
+  apply_decision(op, call, decision, now);
+}
+
+/// For an operation that has no time for another attempt. Only a node's own answer makes its late read pointless.
+bool Session::try_await_late_read(Operation& op) {
+  if (!op.in_flight.has_late() || op.retries.last_verdict().node_answered) return false;
+  op.in_flight.await_late();
+  op.wait_for(Waits::answer);
+  return true;
+}
+
+void Session::drop_late_read(Operation& op, TimePoint now) {
+  if (!op.in_flight.has_late()) return;
+  const CallId id = op.in_flight.late();
+  op.in_flight.remove(id);
+  end_without_answer(op, calls_.at(id), no_answer_in_time(calls_.at(id)), now);
+  calls_.abandon(id, std::nullopt);
+}
+
+/// If the node has answered the late read, the operation stops whatever it was doing instead, to handle that answer.
+/// Any other reply changes nothing, because the operation has already gone on as after a failure.
+bool Session::takes_late_reply(Operation& op, const CallRecord& call, const Reply& reply, TimePoint now) {
+  if (reply.status != 0) {
+    Verdict verdict = classify(reply, call.method, call.role);
+    tokens_.redact(verdict.detail);
+    if (!verdict.node_answered) return end_without_answer(op, call, verdict, now), false;
+  }
+  leave_queues(op);
+  env_.timers.cancel(op.timers.wake);
+  op.wait_for(Waits::answer);
+  return true;
+}
+
+/// A write learns only now that its late read has failed, because an answer to that read would have been valid.
+void Session::end_without_answer(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
+  end_attempt(op, call, verdict, now);
+  if (op.writes()) static_cast<void>(op.write.on_failure(write_context(now), verdict, op.failures.count(), {}));
 }
 
 }  // namespace norikv::core

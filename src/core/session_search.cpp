@@ -8,13 +8,6 @@
 
 // The search for a shard's leader: one operation tries the nodes, and the others wait for its result.
 namespace norikv::core {
-namespace {
-
-// Vectors have no key but are stored in shard 0, so the search for their leader reads this key. It is in shard 0 for
-// any number of shards up to 2^20, because jump hash moves keys only to new shards.
-constexpr std::string_view key_of_shard_0 = "vectors 266448";
-
-}  // namespace
 
 void Session::await_leader(Operation& op, TimePoint now) {
   if (op.in_flight.any()) return;  // the pending reply continues the operation
@@ -65,6 +58,7 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
   const auto of_key = std::ranges::find_if(search.waiters, [this](const LeaderSearch::Waiter& waiter) {
     return !wire::is_vector(operations_.find(waiter.id)->request().method);
   });
+  // Vectors have no key, but are stored in shard 0.
   request.payload = std::make_shared<const std::string>(
       of_key != search.waiters.end() ? wire::encode_get_of(*operations_.find(of_key->id)->payload())
                                      : wire::encode_get(key_of_shard_0));

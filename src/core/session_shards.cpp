@@ -35,6 +35,7 @@ void Session::search_shard_number(TimePoint now) {
   request.deadline = now + env_.options.timeout;
   Operation& op = add_own_read(std::move(request), now);
   search_read_ = op.id();
+  op.retries.end_at_outage();
   set_deadline_timer(op);
   operations_.resume(op);
 }

@@ -58,6 +58,7 @@ std::optional<TimePoint> Session::postpone_timeout(CallId id, TimePoint now) {
   postpone_deadline(request, now);
   const Duration stopped = stalls_.stopped_for_link(call.node, now);
   call.deadline += stopped - std::exchange(call.clock_stopped, stopped);
+  if (call.deadline <= now && !try_leave_running(id, request, now)) return std::nullopt;
   const TimePoint until = std::min({call.deadline, call.latest, request.deadline});
   return until > now ? std::optional{until} : std::nullopt;
 }

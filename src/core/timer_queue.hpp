@@ -13,6 +13,7 @@ enum class TimerKind : std::uint8_t {
   operation_deadline,
   operation_wake,
   operation_second,  // sends a second request
+  slow_read,         // a read has passed `attempt_timeout`
   loop_check,        // detects a blocked loop
   lane,
   node_slot,

@@ -15,8 +15,9 @@ constexpr std::size_t most_polls = 128;
 constexpr Duration batch_interval = std::chrono::milliseconds{10};
 
 Error shard_not_open() {
-  return util::make_error(ErrorCode::unavailable,
-                          "the server is unreachable, or has not opened the key's shard since an outage");
+  Error error = util::make_error(ErrorCode::unavailable, "the server has not opened the key's shard since an outage");
+  error.cause = ErrorCause::shard_opening;
+  return error;
 }
 
 }  // namespace
@@ -55,8 +56,8 @@ void Poller::unsubscribe(SubscriberId id) {
   --watched_;
   if (key.place_ == Key::Place::schedule)
     schedule_.erase(key.in_schedule_);
-  else if (key.place_ == Key::Place::unopened)
-    remove_unopened(key);
+  else if (key.place_ == Key::Place::waiting)
+    stop_waiting(key);
   else
     return;  // `on_result` erases it
   erase(key);
@@ -91,96 +92,120 @@ TimePoint Poller::next_due(TimePoint polled, Duration interval) {
 }
 
 std::optional<TimePoint> Poller::next_deadline(std::size_t limit) const {
-  const auto check = unopened_.empty() ? std::nullopt : std::optional{next_check_};
-  return polls_ >= limit || schedule_.empty() ? check : util::earlier(check, std::optional{schedule_.begin()->first});
+  const auto check = waiting_.empty() && polls_.empty() ? std::nullopt : std::optional{next_check_};
+  if (schedule_.empty() || !has_room_for(*schedule_.begin()->second, limit)) return check;
+  return util::earlier(check, std::optional{schedule_.begin()->first});
 }
 
 // --- polls ---
 
-Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
-  if (!unopened_.empty() && now >= next_check_) check_unopened(now);
-  if (polls_ >= limit) return nullptr;
-  while (!schedule_.empty() && schedule_.begin()->first <= now) {
-    Key& key = *schedule_.extract(schedule_.begin()).mapped();
-    if (server_.is_open(key.hash_)) return start(key, Key::Place::poll, now);
-    add_unopened(key, now);
-    // The first poll of a key may open its shard, as a get would. Later the shard was open, so this is an outage.
-    if (!delay_ && key.polled_ && !server_.is_silent()) delay_openings(now);
-  }
-  // Openings take seconds, so they leave half of the room to the keys of other shards.
-  if (unopened_.empty() || delay_ || opening_polls_ >= (limit + 1) / 2) return nullptr;
-  Key& key = *unopened_.front();
-  remove_unopened(key);
-  return start(key, Key::Place::opening_poll, now);
+bool Poller::has_room_for(const Key& key, std::size_t limit) const {
+  return polls_.size() < limit && (bytes_ == 0 || bytes_ + expected_bytes(key) <= most_bytes);
 }
 
-Poller::Key* Poller::start(Key& key, Key::Place place, TimePoint now) {
-  ++polls_;
-  if (place == Key::Place::opening_poll) ++opening_polls_;
+Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
+  if (now >= next_check_) {
+    next_check_ = now + check_interval;
+    check_waiting(now);
+    check_polls(limit, now);
+  }
+  while (!schedule_.empty() && schedule_.begin()->first <= now && has_room_for(*schedule_.begin()->second, limit)) {
+    Key& key = *schedule_.extract(schedule_.begin()).mapped();
+    if (!std::exchange(key.may_open_, false) && key.has_been_read() && server_.awaits_listing(key.hash_)) {
+      move_to(waiting_, key, Key::Place::waiting, now);
+      if (!delay_) delay_.emplace(random_, server_.progress(), now);
+      continue;
+    }
+    move_to(polls_, key, Key::Place::poll, now);
+    key.polled_ = now;
+    key.polls_again_ = false;
+    bytes_ += key.counted_bytes_ = expected_bytes(key);
+    key.state_.on_poll_start();
+    return &key;
+  }
+  return nullptr;
+}
+
+/// From now on the key counts as unreadable, until a poll succeeds.
+void Poller::move_to(std::list<Key*>& list, Key& key, Key::Place place, TimePoint now) {
   key.place_ = place;
-  key.polled_ = now;
-  key.polls_again_ = false;
-  key.state_.on_poll_start();
-  return &key;
+  key.in_list_ = list.insert(list.end(), &key);
+  key.unreadable_since_ = key.unreadable_since_.value_or(now);
 }
 
 void Poller::on_result(Key& key, Result<std::optional<Entry>> result, TimePoint now) {
-  --polls_;
-  if (key.place_ == Key::Place::opening_poll) --opening_polls_;
+  polls_.erase(key.in_list_);
+  bytes_ -= key.counted_bytes_;
   if (!key.state_.has_subscribers()) return erase(key);
   if (result) {
     key.unreadable_since_.reset();
-    key.failure_.reset();
+    key.value_size_ = *result ? (*result)->value.size() : 0;
+    usual_size_ = (usual_size_ * 3 + *key.value_size_) / 4;
     key.state_.on_read(std::move(*result));
-    return schedule(key, key.polls_again_ ? now : std::max(now, next_due(*key.polled_, key.state_.interval())));
+    return schedule(key, key.polls_again_ ? now : std::max(now, next_due(key.polled_, key.state_.interval())));
   }
-  key.failure_ = std::make_unique<Error>(std::move(result.error()));
-  key.unreadable_since_ = key.unreadable_since_.value_or(*key.polled_);
-  report_if_lasting(key, now);
-  if (!server_.is_open(key.hash_)) {
-    add_unopened(key, now);
-    if (!delay_) delay_openings(now);
-    return;
-  }
+  if (is_due_for_report(key, now)) key.state_.on_outage(result.error());
   const Duration pause = std::min(key.state_.interval(), key.state_.is_interrupted() ? longest_retry : shortest_outage);
-  schedule(key, key.polls_again_ ? now : now + pause);
+  const bool will_wait = key.has_been_read() && server_.awaits_listing(key.hash_);
+  schedule(key, key.polls_again_ || will_wait ? now : now + pause);
 }
 
-void Poller::report_if_lasting(Key& key, TimePoint now) {
-  key.unreadable_since_ = key.unreadable_since_.value_or(now);
-  if (key.state_.is_interrupted() || now < *key.unreadable_since_ + shortest_outage) return;
-  key.state_.on_outage(key.failure_ ? *key.failure_ : shard_not_open());
+// --- interruptions ---
+
+bool Poller::is_due_for_report(const Key& key, TimePoint now) {
+  return !key.state_.is_interrupted() && now >= *key.unreadable_since_ + shortest_outage;
 }
 
-// --- keys whose shard is not open ---
-
-void Poller::add_unopened(Key& key, TimePoint now) {
-  if (unopened_.empty()) next_check_ = now + check_interval;
-  key.place_ = Key::Place::unopened;
-  key.in_unopened_ = unopened_.insert(unopened_.end(), &key);
-}
-
-void Poller::remove_unopened(Key& key) {
-  unopened_.erase(key.in_unopened_);
-  if (unopened_.empty()) delay_.reset();
-}
-
-void Poller::delay_openings(TimePoint now) { delay_.emplace(random_, server_.progress(), now); }
-
-void Poller::check_unopened(TimePoint now) {
-  next_check_ = now + check_interval;
-  for (auto next = unopened_.begin(); next != unopened_.end();) {
-    Key& key = **next++;
-    if (server_.is_open(key.hash_)) {
-      remove_unopened(key);
-      schedule(key, now);
-    } else if (delay_) {
-      report_if_lasting(key, now);
-    }
+/// A poll retries until its timeout, like any get, but its subscribers learn of the failure earlier.
+void Poller::check_polls(std::size_t limit, TimePoint now) {
+  std::optional<Error> failure;
+  std::size_t failing = 0;
+  for (Key* const key : polls_) {
+    if (now < key->polled_ + shortest_outage) break;
+    std::optional<Error> error = server_.failure_of(*key);
+    if (!error) continue;
+    ++failing;
+    bytes_ -= std::exchange(key->counted_bytes_, 0);  // it must not hold up the keys of other shards
+    key->state_.on_outage(*error);
+    failure = std::move(error);
   }
+  if (failing < limit) return;
+  // Failing polls take all the room, so the keys that are due can't be read either.
+  for (auto due = schedule_.begin(); due != schedule_.end() && due->first + shortest_outage <= now; ++due)
+    due->second->state_.on_outage(*failure);
+}
+
+// --- keys that wait for a view that lists their shard ---
+
+void Poller::stop_waiting(Key& key) {
+  waiting_.erase(key.in_list_);
+  if (waiting_.empty()) delay_.reset();
+}
+
+void Poller::check_waiting(TimePoint now) {
   if (!delay_) return;
   delay_->on_progress(server_.progress(), now);
-  if (delay_->is_over(now)) delay_.reset();
+  const bool is_over = delay_->is_over(now);
+  bool needs_cause = false;
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    Key& key = **next++;
+    if (is_over || !server_.awaits_listing(key.hash_)) {
+      stop_waiting(key);
+      key.may_open_ = is_over;
+      schedule(key, now);
+    } else if (tested_at_ < *key.unreadable_since_) {
+      needs_cause = needs_cause || !key.state_.is_interrupted();
+    } else if (is_due_for_report(key, now)) {
+      key.state_.on_outage(tested_);
+    }
+  }
+  if (needs_cause && !std::exchange(is_testing_, true)) server_.test(shortest_outage, now);
+}
+
+void Poller::on_test_result(std::optional<Error> error, TimePoint now) {
+  is_testing_ = false;
+  tested_ = error ? std::move(*error) : shard_not_open();
+  tested_at_ = now;
 }
 
 }  // namespace norikv::watch

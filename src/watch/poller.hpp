@@ -20,37 +20,32 @@
 
 namespace norikv::watch {
 
-/// What the client knows of the server now. Keys are given by their hashes, because the number of shards can change.
-class Server {
- public:
-  /// Whether the key's shard has a leader that is known to have it open.
-  [[nodiscard]] virtual bool is_open(std::uint64_t hash) const = 0;
-  /// Whether all topology streams are silent. Then shards stop being known as open although nothing has failed.
-  [[nodiscard]] virtual bool is_silent() const = 0;
-  /// A number that changes when a node starts, and when a view lists another shard.
-  [[nodiscard]] virtual std::uint64_t progress() const = 0;
-
- protected:
-  ~Server() = default;
-};
+class Server;
 
 /// How many polls may be in flight, while the program has `pending` operations.
 [[nodiscard]] std::size_t poll_limit(const LimitOptions& limits, std::size_t pending);
 
-/// Decides when each watched key is read. No clock, and it calls no user code. A key is in one of three places: in the
-/// schedule, among the keys whose shard is not open, or being polled.
+/// Decides when each watched key is read. No clock, and it calls no user code.
+///
+/// A poll is a get, with one exception: a key that has been read before waits while no view lists its shard. The server
+/// has then restarted, and the polls of all watching programs would open the shard at the same moment.
+///
+/// So a key is in one of three places: in the schedule, among the waiting keys, or being polled.
 class Poller {
  public:
   /// A key that is unreadable for less is not reported: a connection was replaced, for no server restarts that fast.
   static constexpr Duration shortest_outage = std::chrono::milliseconds{500};
-  /// The longest pause between polls of an open shard that keep failing.
+  /// The longest pause between polls that keep failing.
   static constexpr Duration longest_retry = std::chrono::seconds{5};
-  /// How often the keys whose shard is not open are checked.
+  /// How often the waiting keys and the polls in flight are checked.
   static constexpr Duration check_interval = std::chrono::milliseconds{100};
+  /// The values that polls in flight are expected to bring, unless there is only one poll. Other operations wait behind
+  /// so many bytes for 0.1 s at 10 Mbit/s.
+  static constexpr std::size_t most_bytes = std::size_t{128} * 1024;
 
   class Key;
 
-  Poller(const Server& server, std::uint64_t seed) : server_(server), random_(seed) {}
+  Poller(Server& server, std::uint64_t seed) : server_(server), random_(seed) {}
 
   /// None if that would exceed `max_watched_keys`. `hash`: of the key as it is sent.
   [[nodiscard]] std::optional<SubscriberId> try_subscribe(const std::string& name, std::uint64_t hash,
@@ -62,6 +57,8 @@ class Poller {
   /// The next key to read, or null. The key stays valid until the `on_result` that must follow.
   [[nodiscard]] Key* try_start(std::size_t limit, TimePoint now);
   void on_result(Key& key, Result<std::optional<Entry>> result, TimePoint now);
+  /// The result of `Server::test`.
+  void on_test_result(std::optional<Error> error, TimePoint now);
   /// When to call `try_start` again, if no poll ends before.
   [[nodiscard]] std::optional<TimePoint> next_deadline(std::size_t limit) const;
 
@@ -73,35 +70,39 @@ class Poller {
    public:
     Key(std::string name, std::uint64_t hash, std::vector<Notice>& out) : state_(std::move(name), out), hash_(hash) {}
     [[nodiscard]] const std::string& name() const { return state_.key(); }
+    [[nodiscard]] bool has_been_read() const { return value_size_.has_value(); }
 
    private:
     friend Poller;
-    enum class Place : std::uint8_t { schedule, unopened, poll, opening_poll };
+    enum class Place : std::uint8_t { schedule, waiting, poll };
 
     KeyState state_;
     const std::uint64_t hash_;
     Place place_ = Place::schedule;
     std::multimap<TimePoint, Key*>::iterator in_schedule_;
-    std::list<Key*>::iterator in_unopened_;
-    std::optional<TimePoint> polled_;  // the start of its latest poll
-    bool polls_again_ = false;         // the poll in flight is older than a write or a subscription
+    std::list<Key*>::iterator in_list_;      // `waiting_` or `polls_`
+    TimePoint polled_{};                     // the start of its latest poll
+    bool polls_again_ = false;               // the poll in flight is older than a write or a subscription
+    bool may_open_ = false;                  // it has waited in vain, so its next poll starts in any case
+    std::optional<std::size_t> value_size_;  // at its last read
+    std::size_t counted_bytes_ = 0;          // its part of `Poller::bytes_`
     std::optional<TimePoint> unreadable_since_;
-    std::unique_ptr<Error> failure_;  // of its latest poll
   };
 
  private:
   void schedule(Key& key, TimePoint due);
   void poll_soon(Key& key, TimePoint now);
   [[nodiscard]] TimePoint next_due(TimePoint polled, Duration interval);
-  Key* start(Key& key, Key::Place place, TimePoint now);
-  void add_unopened(Key& key, TimePoint now);
-  void remove_unopened(Key& key);
-  void delay_openings(TimePoint now);
-  void check_unopened(TimePoint now);
-  void report_if_lasting(Key& key, TimePoint now);
+  [[nodiscard]] std::size_t expected_bytes(const Key& key) const { return key.value_size_.value_or(usual_size_); }
+  [[nodiscard]] bool has_room_for(const Key& key, std::size_t limit) const;
+  void move_to(std::list<Key*>& list, Key& key, Key::Place place, TimePoint now);
+  void stop_waiting(Key& key);
+  void check_waiting(TimePoint now);
+  void check_polls(std::size_t limit, TimePoint now);
+  [[nodiscard]] static bool is_due_for_report(const Key& key, TimePoint now);
   void erase(Key& key);
 
-  const Server& server_;
+  Server& server_;
   util::Random random_;
   std::vector<Notice> notices_;
   std::unordered_multimap<std::uint64_t, Key> keys_;  // by hash
@@ -110,11 +111,32 @@ class Poller {
   std::size_t watched_ = 0;  // keys with subscribers
 
   std::multimap<TimePoint, Key*> schedule_;
-  std::list<Key*> unopened_;           // due; polled in this order unless there is a delay
-  std::optional<OpeningDelay> delay_;  // only while `unopened_` has keys
+  std::list<Key*> polls_;                     // oldest first
+  std::size_t bytes_ = 0;                     // that they are expected to bring
+  std::size_t usual_size_ = most_bytes / 16;  // a moving average of values; it stands in for one that is not known yet
+  std::list<Key*> waiting_;
+  std::optional<OpeningDelay> delay_;  // while `waiting_` has keys
+  bool is_testing_ = false;
+  Error tested_;  // what the last `Server::test` has given for the waiting keys
+  TimePoint tested_at_{};
   TimePoint next_check_{};
-  std::size_t polls_ = 0;
-  std::size_t opening_polls_ = 0;  // those of `polls_` whose shard was not open
+};
+
+/// The client, as far as the poller needs it. Keys are given by their hashes, because the number of shards can change.
+class Server {
+ public:
+  /// See `core::ShardNumber::awaits_listing`.
+  [[nodiscard]] virtual bool awaits_listing(std::uint64_t hash) const = 0;
+  /// A number that changes when a node starts, and when a view lists another shard.
+  [[nodiscard]] virtual std::uint64_t progress() const = 0;
+  /// The error that the key's poll would have if it ended now; none unless its last attempt has failed.
+  [[nodiscard]] virtual std::optional<Error> failure_of(const Poller::Key& key) const = 0;
+  /// Starts a get that opens no shard, to learn what a get of a waiting key would report. `Poller::on_test_result`
+  /// follows later, within `timeout`.
+  virtual void test(Duration timeout, TimePoint now) = 0;
+
+ protected:
+  ~Server() = default;
 };
 
 }  // namespace norikv::watch

@@ -310,6 +310,13 @@ void Script::refuse_token(std::string why) {
 
 // -- Time ------------------------------------------------------------------------------------------------------------
 
+void Script::reach_deadline(const OnWire& request) {
+  wait(request.deadline - now_);
+  if (!session_.postpone_timeout(request.id, now_)) return answer(request, timed_out());
+  session_.advance_to(now_);
+  settle();
+}
+
 void Script::wait(Duration time) {
   const TimePoint end = now_ + time;
   for (int turn = 0;; ++turn) {

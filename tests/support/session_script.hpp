@@ -245,6 +245,8 @@ class Script {
   /// Whether `expect` has taken all requests in flight.
   [[nodiscard]] bool quiet() const;
   void answer(const OnWire& request, Answer answer);
+  /// Waits until the request's deadline, and then does what a transport does: asks the session whether it times out.
+  void reach_deadline(const OnWire& request);
   [[nodiscard]] bool cancelled(const OnWire& request) const { return on_wire_.at(request.id).cancelled; }
   /// The requests that have no answer yet, oldest first.
   [[nodiscard]] std::vector<OnWire> unanswered() const;

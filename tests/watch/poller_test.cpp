@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "support/catch.hpp"
 
@@ -15,14 +16,20 @@ using watch::Poller;
 struct World final : watch::Server {
   explicit World(std::uint64_t seed = 1) : poller(*this, seed) {}
 
-  [[nodiscard]] bool is_open(std::uint64_t hash) const override { return !closed.contains(static_cast<char>(hash)); }
-  [[nodiscard]] bool is_silent() const override { return silent; }
+  [[nodiscard]] bool awaits_listing(std::uint64_t hash) const override {
+    return closed.contains(static_cast<char>(hash));
+  }
   [[nodiscard]] std::uint64_t progress() const override { return openings; }
+  [[nodiscard]] std::optional<Error> failure_of(const Poller::Key& /*key*/) const override { return failure; }
+  void test(Duration /*timeout*/, TimePoint /*now*/) override { ++tests; }
 
   watch::SubscriberId subscribe(const std::string& key, Duration interval = 1s) {
     return poller.try_subscribe(key, static_cast<std::uint64_t>(key[0]), interval, now).value();
   }
-  Poller::Key* start() { return poller.try_start(limit, now); }
+  Poller::Key* start() {
+    if (std::exchange(answered_tests, tests) < tests) poller.on_test_result(failure, now);
+    return poller.try_start(limit, now);
+  }
   /// Advances to the next poll, as a driver would. Null if there is none within `time`.
   Poller::Key* next(Duration time = 1h) {
     for (const TimePoint end = now + time;;) {
@@ -51,6 +58,7 @@ struct World final : watch::Server {
       text.append(event->before ? event->before->value : "-").append(">");
       text.append(event->after ? event->after->value : "-").append(";");
       CHECK(event->error.has_value() == (event->change == KeyChange::interrupted));
+      if (event->error) cause = event->error->cause;
     }
     return text;
   }
@@ -65,7 +73,9 @@ struct World final : watch::Server {
   TimePoint now = TimePoint{} + 1h;
   std::size_t limit = 4;
   std::set<char> closed;
-  bool silent = false;
+  std::optional<Error> failure;  // of every get that is under way
+  ErrorCause cause{};            // of the last interruption
+  int tests = 0, answered_tests = 0;
   std::uint64_t openings = 0;
 };
 
@@ -176,13 +186,14 @@ TEST_CASE("After an outage a poll waits until its shard is open") {
   CHECK(world.next(2s) == nullptr);
   CHECK(world.events() == "1 interrupted a>a;");
 
-  // Neither a write nor a new key ends the wait, and keys of open shards do not share it.
+  CHECK(world.cause == ErrorCause::shard_opening);
+
+  // Neither a write nor a new key ends the wait, and the new key does not share it.
   world.poller.on_written('k', world.now);
-  world.subscribe("n");
-  world.subscribe("o", 1h);
+  world.subscribe("n", 1h);
   world.answer(world.start(), "x");
   CHECK(world.next(2s) == nullptr);
-  CHECK(world.events() == "3 current x>x;2 interrupted ->-;");
+  CHECK(world.events() == "2 current x>x;");
   world.closed.erase('k');
   world.answer(world.next(Poller::check_interval), "a", 9);
   CHECK(world.events() == "1 resumed a>a;");
@@ -217,22 +228,55 @@ TEST_CASE("Polls open no shard while another program is opening them, but do not
   CHECK(world.now - began < OpeningDelay::restarts_for + OpeningDelay::longest + 2s);
 }
 
-TEST_CASE("First polls open their shards at once, in half of the room") {
+TEST_CASE("A key that has never been read does not wait for its shard, however often its polls fail") {
   World world;
-  world.closed = {'a', 'b', 'c'};
-  for (const char* key : {"a", "b", "c", "d"}) world.subscribe(key, 1h);
-  std::string polled;
-  while (Poller::Key* key = world.start()) polled += key->name();
-  CHECK(polled == "dab");
+  world.closed = {'k'};
+  world.subscribe("k");
+  for (int i = 0; i < 5; ++i) world.fail(world.next(1s));
+  world.answer(world.next(1s), "a");
+  CHECK(world.events() == "1 interrupted ->-;1 resumed ->-;1 current a>a;");
 }
 
-TEST_CASE("Silent topology streams alone are no outage") {
+TEST_CASE("An interruption has the cause of a get, whether the key waits, is polled, or finds no room") {
+  World world;
+  world.limit = 1;
+  world.settle();
+  world.failure.emplace().cause = ErrorCause::connection_refused;
+  std::string expected = "1 interrupted a>a;";
+  if (GENERATE(true, false)) {
+    world.closed = {'k'};
+  } else {
+    REQUIRE(world.next() != nullptr);
+    world.subscribe("other");
+    expected += "2 interrupted ->-;";
+  }
+  CHECK(world.next(1700ms) == nullptr);
+  CHECK(world.events() == expected);
+  CHECK(world.cause == ErrorCause::connection_refused);
+  CHECK(world.tests <= 1);
+}
+
+TEST_CASE("A poll that is only slow is no interruption") {
   World world;
   world.settle();
-  world.closed = {'k'};
-  world.silent = true;
-  world.fail(world.next(1s));
+  Poller::Key* const slow = world.next();
   CHECK(world.next(4s) == nullptr);
+  world.answer(slow, "b");
+  CHECK(world.events() == "1 updated a>b;");
+}
+
+TEST_CASE("Polls in flight are limited by the size of their last values, unless they fail") {
+  World world;
+  world.limit = 128;
+  const std::string large(Poller::most_bytes / 2, 'x');
+  for (const char* key : {"a", "b", "c", "d", "e"}) world.subscribe(key);
+  for (int i = 0; i < 5; ++i) world.answer(world.next(), large.c_str());
+  int in_flight = 0;
+  while (world.next(2s) != nullptr) ++in_flight;
+  CHECK(in_flight == 2);
+  world.failure.emplace();
+  while (world.next(2s) != nullptr) ++in_flight;
+  CHECK(in_flight == 5);
 }
 
 TEST_CASE("A key is forgotten with its last subscriber, wherever it is") {

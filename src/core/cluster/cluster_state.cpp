@@ -99,6 +99,7 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
   const std::uint64_t incarnation = node.view.incarnation;
   node.view = NodeView{std::move(node.view.address), {}, {}, NodeHealth::unknown, incarnation, 0, {}};
   on_possible_restart(index, now);
+  number_.on_stream_end(index);
   node.peers.clear();
   node.rival.reset();
   node.pending.reset();
@@ -141,7 +142,9 @@ ClusterState::Change ClusterState::on_leader_answer(std::uint32_t shard, std::si
                                                     TimePoint now, Evidence evidence) {
   Change change;
   // A request that was sent before the last change may reflect the older state.
-  if (asked < shards_[shard].changed) return change;
+  const bool was_only_slow =
+      shards_[shard].timed_out == static_cast<std::int32_t>(node) && asked >= nodes_[node].possible_restart;
+  if (asked < shards_[shard].changed && !was_only_slow) return change;
   if (!nodes_[node].present || health(node) == NodeHealth::down) return change;
   if (leader(shard) == static_cast<std::int32_t>(node)) {
     const bool was_confirmed = leader_is_confirmed(shard);
@@ -174,6 +177,12 @@ ClusterState::Change ClusterState::forget_leader(std::uint32_t shard, std::size_
   if (likely_leader(shard) != node || asked < shards_[shard].changed) return change;
   change.cause = std::move(cause);
   set_leader(shard, -1, LeaderSource::refusal, now, change);
+  return change;
+}
+
+ClusterState::Change ClusterState::on_no_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now) {
+  Change change = forget_leader(shard, node, "no answer of " + address(node), asked, now);
+  if (!change.leaders.empty()) shards_[shard].timed_out = static_cast<std::int32_t>(node);
   return change;
 }
 
@@ -234,7 +243,7 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   Shard& entry = shards_[shard];
   const bool was_confirmed = leader_is_confirmed(shard);
   entry.changed = now;
-  entry.went_down = -1;
+  entry.went_down = entry.timed_out = -1;
   entry.evidence = Evidence::proven;
   const std::int32_t before = std::exchange(entry.view.leader, leader);
   entry.view.source = source;

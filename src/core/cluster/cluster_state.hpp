@@ -91,6 +91,8 @@ class ClusterState {
   /// The node refused a request that was sent at `asked`, or could not be reached for it.
   [[nodiscard]] Change forget_leader(std::uint32_t shard, std::size_t node, std::string cause, TimePoint asked,
                                      TimePoint now);
+  /// The node has not answered in time. It may only be slow, so any later answer of it makes it the leader again.
+  [[nodiscard]] Change on_no_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now);
   /// A node that is down loses its shards.
   [[nodiscard]] Change on_health(std::size_t node, NodeHealth health, std::string cause, TimePoint now);
   /// Follows `on_health` if the cause was silence.
@@ -205,6 +207,7 @@ class ClusterState {
     TimePoint changed{};  // replies to requests sent before this time are outdated
     Evidence evidence = Evidence::proven;
     std::int32_t went_down = -1;  // see `likely_leader`
+    std::int32_t timed_out = -1;  // the leader that `on_no_answer` has forgotten
   };
 
   using Translations = std::vector<std::optional<std::string>>;

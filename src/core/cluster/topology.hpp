@@ -67,6 +67,10 @@ class Topology {
   }
   /// Forgets the shard's leader if it is `node`. The event's cause is `why` ("refusal of") and the node's address.
   void forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked, TimePoint now);
+  /// The same after a timeout; see `ClusterState::on_no_answer`.
+  void on_no_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now) {
+    apply(cluster_.on_no_answer(shard, node, asked, now));
+  }
   void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }
 
   using Changes = ClusterChanges;

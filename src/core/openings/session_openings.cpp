@@ -2,7 +2,6 @@
 #include <set>
 #include <utility>
 
-#include "core/grpc_status.hpp"
 #include "core/server_assumptions.hpp"
 #include "core/session.hpp"
 
@@ -15,8 +14,7 @@ void Session::await_opening(Operation& op, TimePoint now) {
   if (op.in_flight.any()) return;  // the pending reply continues the operation
   op.write.on_no_node();
   // In doubt the opening request can have any shard, and another node's opening can end first.
-  const ClusterState& cluster = topology_.cluster();
-  for (std::size_t each = 0; each < cluster.index_count(); ++each) {
+  for (std::size_t each = 0; each < topology_.cluster().index_count(); ++each) {
     openings_.wait(op.id(), each, shard_number().may_open(each, op.shard(), op.request().key));
     if (openings_.is_full(each)) openings_.wait_for_room(op.id(), op.request().submitted, each);
   }
@@ -64,24 +62,15 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
   if (!call.runs_on()) return;
   if (stalls_.is_transferring(call.node, now)) return openings_.watch(id, now);
   const ClusterState& cluster = topology_.cluster();
-  const bool is_needed =
-      cluster.present(call.node) && !shard_number().may_open(call.node, call.shard, call.key).empty();
-  if (is_needed)
-    openings_.watch(id, now);
-  else
+  const bool is_needed = !shard_number().may_open(call.node, call.shard, call.key).empty();
+  if (!cluster.present(call.node) || (!is_needed && !call.operation))
     calls_.cancel(id);
-  if (is_needed && cluster.node_count() == 1) return calls_.end_trial(id);  // there is no other node to ask
-
-  // The node may be frozen instead, so operations go on as after a timeout.
-  if (is_needed) topology_.forget_leader(call.shard, call.node, "no answer of", call.started, now);
-  if (!call.operation) return;
-  Operation& op = *operations_.find(*call.operation);
-  Reply timeout;
-  timeout.status = grpc_status::deadline_exceeded;
-  timeout.message = "No answer in time";
-  op.in_flight.remove(id);
-  handle_reply(op, call, timeout, now);
-  calls_.abandon(id, std::nullopt);
+  else
+    openings_.watch(id, now);
+  if (is_needed && cluster.node_count() == 1 && cluster.present(call.node))
+    return calls_.end_trial(id);  // a further attempt could only wait for this one
+  if (is_needed) topology_.on_no_answer(call.shard, call.node, call.started, now);
+  on_slow_read(id, now);
 }
 
 /// The node that is probably opening the shard. A node that does not seem to be alive, or has a successor, is not.

@@ -41,14 +41,19 @@ class AttemptLog {
   std::uint32_t count_ = 0;
 };
 
-/// The requests of one operation that are in flight: none, one, or a second one beside a slow first one.
+/// The requests of one operation that are in flight; at most two. The operation waits for the first and the second. It
+/// has gone on without a *late* read, which has passed `attempt_timeout`, but it still takes that read's answer.
 class InFlight {
  public:
+  /// Whether the operation waits for a request.
   [[nodiscard]] bool any() const { return first_ != CallId{}; }
-  [[nodiscard]] bool two() const { return second_ != CallId{}; }
+  /// Whether it has no room for another one.
+  [[nodiscard]] bool two() const { return second_ != CallId{} || (any() && has_late()); }
+  [[nodiscard]] bool has_late() const { return late_ != CallId{}; }
   /// `CallId{}` if there is none.
   [[nodiscard]] CallId first() const { return first_; }
   [[nodiscard]] CallId second() const { return second_; }
+  [[nodiscard]] CallId late() const { return late_; }
   /// All requests so far, including completed ones.
   [[nodiscard]] std::uint32_t total() const { return total_; }
 
@@ -57,13 +62,25 @@ class InFlight {
     ++total_;
   }
   void remove(CallId id) {
+    if (id == late_) {
+      late_ = {};
+      return;
+    }
     if (id == first_) first_ = second_;
     second_ = {};
   }
+  void clear() { first_ = second_ = late_ = {}; }
+  void make_late(CallId id) {
+    remove(id);
+    late_ = id;
+  }
+  /// The operation has no other request, and waits for the late one again.
+  void await_late() { first_ = std::exchange(late_, CallId{}); }
 
  private:
   CallId first_{};
   CallId second_{};
+  CallId late_{};
   std::uint32_t total_ = 0;
 };
 

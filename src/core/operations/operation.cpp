@@ -36,7 +36,7 @@ TimePoint Operation::attempt_deadline(const RetryOptions& retry, TimePoint now) 
 }
 
 Phase Operation::phase() const {
-  if (in_flight.any()) return Phase::sent;
+  if (in_flight.any() || in_flight.has_late()) return Phase::sent;
   switch (waits_) {
     case Waits::token:
       return Phase::awaiting_token;

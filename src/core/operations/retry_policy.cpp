@@ -19,10 +19,6 @@ bool has_nodes_left(const FailedAttempt& attempt, Route& route) {
 
 Decision back_off(const FailedAttempt& attempt, const Backoff& backoff, std::uint32_t failures,
                   Duration at_least = {}) {
-  // The node may be restarting, and the retries of all watching programs would then open the shard at the same moment.
-  const bool is_outage =
-      attempt.verdict.failure == Failure::unavailable || attempt.verdict.failure == Failure::ambiguous;
-  if (attempt.request.is_poll() && is_outage && !attempt.verdict.reconnecting) return give_up;
   const TimePoint deadline = attempt.request.deadline;
   Duration pause = backoff_delay(backoff, failures - 1, attempt.fraction);
   // A long random pause must not use up the time for a node that recovers. An overloaded server gets the full pause.
@@ -44,6 +40,8 @@ Decision RetryPolicy::after(const FailedAttempt& attempt, Route& route) {
     return reroute;
   }
   route.prefer(std::nullopt);
+  const bool is_outage = verdict.code == ErrorCode::unavailable && !verdict.reconnecting;
+  if (ends_at_outage_ && is_outage && !has_nodes_left(attempt, route)) return give_up;
   switch (verdict.failure) {
     case Failure::not_leader:
       return after_not_leader(attempt, route);

@@ -48,6 +48,9 @@ class RetryPolicy {
   /// The failures of a write's reads say nothing about which node knows its idempotency key.
   void forget_ambiguous() { ambiguous_ = 0; }
 
+  /// From now on a failed connection is not retried. For a read that must not open its shard if the node restarts.
+  void end_at_outage() { ends_at_outage_ = true; }
+
   [[nodiscard]] const Verdict& last_verdict() const { return last_; }
   [[nodiscard]] bool throttled() const { return last_.failure == Failure::throttled; }
   /// Whether the last node refused both names of the consistency level.
@@ -71,6 +74,7 @@ class RetryPolicy {
   std::uint32_t not_leader_ = 0;
   std::uint32_t unavailable_ = 0;
   std::uint32_t ambiguous_ = 0;
+  bool ends_at_outage_ = false;
   bool shard_exists_ = false;
   bool every_dialect_refused_ = false;
   std::uint64_t first_refused_token_ = 0;

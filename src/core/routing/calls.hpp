@@ -36,6 +36,7 @@ struct CallRecord {
   std::optional<Place> place{};  ///< Held by an abandoned write until the request completes.
   Role role = Role::unknown;     ///< Of the node, when the request was sent.
   bool opens = false;            ///< It may be opening its shard: see `Openings`.
+  bool is_slow = false;          ///< It is a read that has passed `attempt_timeout`, and was left running.
   std::size_t bytes = 0;         ///< Of its payload.
   TimePoint deadline{};          ///< As in its `Call`, and postponed since.
   TimePoint latest{};            ///< As in its `Call`.
@@ -86,6 +87,11 @@ class Calls {
   CallId add(CallRecord call, bool may_be_resent);
   [[nodiscard]] const CallRecord& at(CallId id) const { return calls_.at(id); }
   [[nodiscard]] CallRecord& at(CallId id) { return calls_.at(id); }
+  /// Null if the request has completed.
+  [[nodiscard]] const CallRecord* find(CallId id) const {
+    const auto found = calls_.find(id);
+    return found == calls_.end() ? nullptr : &found->second;
+  }
   [[nodiscard]] bool has_in_flight(std::size_t node) const { return nodes_[node].in_flight > 0; }
   template <class Visit>
   void for_each(Visit visit) const {

@@ -110,8 +110,13 @@ bool Router::hangs_at_old_leader(const Operation& op) const {
          has_moved(op.shard(), calls_.at(op.in_flight.first()).node);
 }
 
+bool Router::is_likelier_to_answer(const CallRecord& one, const CallRecord& other) const {
+  if (one.node == other.node) return false;
+  return cluster_.known_leader(one.shard) == one.node || cluster_.health(other.node) == NodeHealth::down;
+}
+
 std::optional<Duration> Router::second_request_after(const Operation& op) const {
-  if (!op.may_be_resent() || op.in_flight.two()) return std::nullopt;
+  if (!op.may_be_resent() || op.in_flight.second() != CallId{}) return std::nullopt;
   const RetryOptions& retry = env_.options.retry;
   if (hangs_at_old_leader(op)) return std::max(retry.moved_patience, min_moved_patience);
   if (op.stage_effect() == Effect::write || (op.route.wants_leader() && !op.route.searching())) return std::nullopt;

@@ -57,6 +57,8 @@ class Router {
   [[nodiscard]] bool has_moved(std::uint32_t shard, std::size_t node) const;
   /// Whether the operation has a request in flight to a former leader of its shard.
   [[nodiscard]] bool hangs_at_old_leader(const Operation& op) const;
+  /// Whether the node of one request of a shard is more likely to answer it than the node of the other.
+  [[nodiscard]] bool is_likelier_to_answer(const CallRecord& one, const CallRecord& other) const;
   /// How long the operation waits for an answer before `Session::send_second`; none = no second request.
   [[nodiscard]] std::optional<Duration> second_request_after(const Operation& op) const;
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 #include <norikv/routing.hpp>
 
@@ -41,7 +40,7 @@ ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
 
 void ShardNumber::on_view(std::size_t index, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
   if (in_doubt_ || has_uncertain_openings()) ++revision_;
-  lacks_stream_ = false;
+  without_stream_.erase(index);
   has_peers_ = view.nodes.size() > 1;
   has_leaders_ = has_leaders_ || !view.leaders.empty();
   Node& node = node_at(index);
@@ -67,10 +66,6 @@ void ShardNumber::adopt() {
   last_trusted_ = total_;
   search_.reset();
   for (Node& node : nodes_) node.has_total = node.evidence.highest().has_value();
-}
-
-void ShardNumber::on_no_stream() {
-  if (!std::exchange(lacks_stream_, true) && in_doubt_) ++revision_;
 }
 
 void ShardNumber::on_answer(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint asked) {
@@ -147,7 +142,7 @@ bool ShardNumber::may_change() const {
 /// Without views the smallest possible number would stay 1 for ever.
 std::optional<ShardRange> ShardNumber::queueing_range() const {
   const bool has_views = any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
-  if (!in_doubt_ || (lacks_stream_ && !has_views)) return std::nullopt;
+  if (!in_doubt_ || (!without_stream_.empty() && !has_views)) return std::nullopt;
   return ShardRange{proven_.least, std::max(proven_.most, total_)};
 }
 
@@ -174,8 +169,11 @@ std::vector<std::uint32_t> ShardNumber::may_open(std::size_t index, std::uint32_
   return closed;
 }
 
-bool ShardNumber::omits(std::size_t node, std::uint64_t key) const {
-  return last_trusted_ && has_view(node) && !node_at(node).evidence.lists(jump_hash(key, *last_trusted_));
+bool ShardNumber::awaits_listing(std::uint64_t key) const {
+  if (!last_trusted_ || !without_stream_.empty()) return false;
+  const std::uint32_t shard = jump_hash(key, *last_trusted_);
+  const auto has_it_open = [&](const NodeEvidence& each) { return each.is_open(shard, *last_trusted_); };
+  return !has_it_open(new_node_.evidence) && !any_evidence(has_it_open);
 }
 
 // --- the search ---

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,8 +40,14 @@ class ShardNumber {
   // Evidence. `shard` is the key's shard under `total`.
   /// `is_one_node`: the client dials all live nodes of the view, so the address is not that of a balancer.
   void on_view(std::size_t node, const wire::LeaderView& view, bool is_one_node, TimePoint now);
-  /// A topology stream was refused, or has stayed silent.
-  void on_no_stream();
+  /// The node's topology stream was refused, or has stayed silent.
+  void on_no_stream(std::size_t node) {
+    if (without_stream_.insert(node).second && in_doubt_) ++revision_;
+  }
+  /// It has ended in another way, so the next one may bring views.
+  void on_stream_end(std::size_t node) {
+    if (without_stream_.erase(node) > 0 && in_doubt_) ++revision_;
+  }
   /// The key's shard has answered, with any status, so it is open.
   void on_answer(std::size_t node, std::uint32_t shard, std::uint64_t key, TimePoint asked);
   void on_served(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now);
@@ -80,9 +87,9 @@ class ShardNumber {
   [[nodiscard]] bool has_uncertain_openings() const;
   /// Whether the node's current process has sent a view.
   [[nodiscard]] bool has_view(std::size_t node) const { return node_at(node).evidence.highest().has_value(); }
-  /// Whether the node's current process sends views, and they do not list the key's shard under the last number that
-  /// was trusted. False if there has been none.
-  [[nodiscard]] bool omits(std::size_t node, std::uint64_t key) const;
+  /// Whether the client counts on views, and no node has shown the key's shard to be open since it may have restarted.
+  /// The shard is that under the last number that was trusted; false if there has been none.
+  [[nodiscard]] bool awaits_listing(std::uint64_t key) const;
 
  private:
   struct Node {
@@ -115,7 +122,7 @@ class ShardNumber {
   bool in_doubt_;
   std::optional<std::uint32_t> last_trusted_;  // the value of `total` when it was last not in doubt
   bool is_found_ = false;                      // a doubt has ended, so `total` no longer rests on the configuration
-  bool lacks_stream_ = false;                  // `on_no_stream` has come since the last view
+  std::set<std::size_t> without_stream_;       // the nodes whose latest news was `on_no_stream`
   bool is_counting_ = false;
   bool has_peers_ = false;    // the last view has listed several nodes
   bool has_leaders_ = false;  // any view has named a leader

@@ -4,8 +4,12 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace norikv::core {
+
+/// This key is in shard 0 for any number of shards up to 2^20, so a read of it opens no shard.
+inline constexpr std::string_view key_of_shard_0 = "vectors 266448";
 
 /// Chooses the keys whose reads reveal the server's number of shards. Pure.
 ///

@@ -36,17 +36,6 @@ struct Trial {
   RetryPolicy policy;
 };
 
-TEST_CASE("A poll waits for an election, but not for a node that may be restarting") {
-  const Failure failure = GENERATE(Failure::unavailable, Failure::ambiguous, Failure::not_leader);
-  Trial get{wire::Method::get};
-  Trial poll{wire::Method::get};
-  poll.request.origin = Request::Origin::poll;
-  static_cast<void>(get.fails(Failure::not_leader));
-  static_cast<void>(poll.fails(Failure::not_leader));
-  CHECK(get.fails(failure).kind == Kind::wait);
-  CHECK(poll.fails(failure).kind == (failure == Failure::not_leader ? Kind::wait : Kind::finish));
-}
-
 TEST_CASE("The first NOT_LEADER is followed at once, the next ones after growing pauses") {
   Trial write{wire::Method::put};
   CHECK(write.fails(Failure::not_leader).kind == Kind::reroute);

@@ -134,15 +134,18 @@ TEST_CASE("A request without an answer is retried once a view shows that its sha
   const auto opening = script.expect(a_get);
   script.claims(0, {5});
   script.wait(1100ms);
-  CHECK(script.cancelled(opening));
-  script.answer(script.expect(a_get), missing());
+  const auto further = script.expect(a_get);
+  script.answer(GENERATE(true, false) ? opening : further, missing());
   CHECK(read.succeeded());
+  script.wait(1s);
+  REQUIRE(script.unanswered().size() == 1);
+  CHECK(script.cancelled(script.unanswered()[0]));
 }
 
 TEST_CASE("Opening requests at two silent nodes do not keep a search from the third") {
   Script script{nodes(3)};
   const auto read = script.get(3);
-  script.wait(1s);
+  script.wait(1250ms);
   const auto first = script.expect(a_get, 0);
   const auto second = script.expect(a_get, 1);
   script.answer(script.expect(a_get, 2), missing());

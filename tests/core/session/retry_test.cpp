@@ -280,4 +280,114 @@ TEST_CASE("A text of the server's is shortened and kept to one line") {
   CHECK(write.error().describe().find('\n') == std::string::npos);
 }
 
+TEST_CASE("A read that ends at an outage is still retried after a timeout, and waits for an election") {
+  Led script;
+  const auto read = script.get(0);
+  script.session().end_at_outage(read.id());
+  const auto next_request = [&] {
+    script.wait(50ms);
+    return script.expect(a_get);
+  };
+  script.answer(next_request(), timed_out());
+  script.answer(next_request(), not_leader());
+  script.answer(next_request(), GENERATE(not_sent(), lost()));
+  CHECK(read.failed_with(ErrorCode::unavailable));
+}
+
+// --- slow answers ---
+
+TEST_CASE("A read that passes attempt_timeout runs on beside one further attempt, and the first answer counts") {
+  Led script;
+  const auto read = script.get(0);
+  const auto first = script.expect(a_get);
+  script.reach_deadline(first);
+  script.wait(25ms);
+  const auto further = script.expect(a_get);
+  CHECK_FALSE(script.cancelled(first));
+  const bool first_answers = GENERATE(true, false);
+  script.answer(first_answers ? first : further, found("value"));
+  CHECK(read.succeeded());
+  CHECK(script.cancelled(first_answers ? further : first));
+}
+
+TEST_CASE("Of two slow reads the older one stays, and its answer restores the leader that timeouts have cost") {
+  Led script;
+  const auto read = script.get(0, {.timeout = 12s});
+  const auto first = script.expect(a_get);
+  script.reach_deadline(first);
+  script.wait(25ms);
+  const auto further = script.expect(a_get);
+  script.reach_deadline(further);
+  CHECK(script.cancelled(further));
+  CHECK_FALSE(script.cancelled(first));
+  CHECK(script.leader(0) == -1);
+  script.answer(further, called_off());
+  script.wait(300ms);
+  script.answer(first, found("value"));
+  CHECK(read.succeeded());
+  CHECK(script.leader(0) == 0);
+}
+
+TEST_CASE("A slow read is waited for if there is no time for a further attempt") {
+  Led script;
+  const auto read = script.get(0, {.timeout = 1s + 1ns});
+  const auto only = script.expect(a_get);
+  script.reach_deadline(only);
+  CHECK(read.pending());
+  script.answer(only, found("value"));
+  CHECK(read.succeeded());
+}
+
+TEST_CASE("A slow read gives way to a request to the shard's new leader") {
+  Led script{2};
+  const auto read = script.get(0);
+  const auto first = script.expect(a_get, 0);
+  script.reach_deadline(first);
+  script.wait(25ms);
+  script.expect(a_get, 0);
+  script.claims(1, {0});
+  script.wait(100ms);
+  CHECK(script.cancelled(first));
+  script.answer(script.expect(a_get, 1), found("value"));
+  CHECK(read.succeeded());
+}
+
+TEST_CASE("A slow read that ends without an answer changes nothing for the further attempt") {
+  Led script;
+  const auto read = script.get(0);
+  const auto first = script.expect(a_get);
+  script.reach_deadline(first);
+  script.answer(first, lost());
+  script.wait(25ms);
+  script.answer(script.expect(a_get), found("value"));
+  CHECK(read.succeeded());
+  CHECK(script.quiet());
+}
+
+TEST_CASE("A put succeeds if its reads are slow, and its write request is cancelled at attempt_timeout as before") {
+  ClientOptions options = watched_nodes(1);
+  options.writes.confirm = Confirm::automatic;
+  Led script{options};
+  const auto answer_slowly = [&](Answer answer) {
+    const auto read = script.expect(a_get);
+    script.reach_deadline(read);
+    script.wait(300ms);
+    script.claims(0, {0, 1});
+    const auto further = script.expect(a_get);
+    script.answer(read, std::move(answer));
+    script.answer(further, called_off());
+  };
+  const auto put = script.put(0, {.timeout = 12s});
+  answer_slowly(missing());
+  script.answer(script.expect(a_put), written(1));
+  answer_slowly(found("value"));
+  CHECK(put.succeeded());
+
+  script.put(0, {.idempotent = true});
+  script.answer(script.expect(a_get), missing());
+  const auto request = script.expect(a_put);
+  script.wait(request.deadline - script.now());
+  CHECK_FALSE(script.session().postpone_timeout(request.id, script.now()));
+}
+
 }  // namespace norikv::core_session_retry_test

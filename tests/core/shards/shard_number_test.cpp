@@ -224,7 +224,7 @@ TEST_CASE("In doubt writes are queued by the smallest possible number, unless no
 
   ShardNumber without_views{1024, ShardCount::unknown};
   CHECK(without_views.queueing_range() == ShardRange{});
-  without_views.on_no_stream();
+  without_views.on_no_stream(0);
   CHECK_FALSE(without_views.queueing_range());
 }
 
@@ -242,20 +242,22 @@ TEST_CASE("A pinned number is judged by the same evidence, and never changes") {
   CHECK_FALSE(world.number.in_doubt());
 }
 
-TEST_CASE("Views omit a key's shard only under a number that has been trusted") {
+TEST_CASE("A key awaits the listing of its shard only under a number that has been trusted, and if views come") {
   World world{4, 1024, ShardCount::unknown};
   std::uint64_t key = 1;
   while (jump_hash(key, 4) != 2) ++key;
-  CHECK_FALSE(world.number.omits(0, key));
+  CHECK_FALSE(world.number.awaits_listing(key));
   world.use(50);
   world.show(3);
   world.number.on_possible_restart(0, world.now);
-  CHECK_FALSE(world.number.omits(0, key));
+  CHECK(world.number.awaits_listing(key));
+  world.number.on_no_stream(0);
+  CHECK_FALSE(world.number.awaits_listing(key));
   world.restart(4);
-  CHECK(world.number.omits(0, key));
+  CHECK(world.number.awaits_listing(key));
   world.serve(key);
   world.show(2);
-  CHECK_FALSE(world.number.omits(0, key));
+  CHECK_FALSE(world.number.awaits_listing(key));
 }
 
 }  // namespace norikv::shard_number_test
