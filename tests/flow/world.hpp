@@ -13,6 +13,7 @@
 
 #include "flow/flow.hpp"
 #include "norikv.pb.h"
+#include "support/driver.hpp"
 #include "support/session_script.hpp"
 #include "util/earlier.hpp"
 #include "util/make_error.hpp"
@@ -43,7 +44,7 @@ inline ClientOptions one_node(std::uint32_t shards = 4) {
   return options;
 }
 
-class World {
+class World final : private test::Driver::Host {
  public:
   explicit World(ClientOptions given = one_node()) : options(std::move(given)) { session.start(now); }
 
@@ -116,9 +117,9 @@ class World {
 
   void run_until(const std::function<bool()>& done) {
     for (turn(); !done(); turn()) {
-      std::optional<TimePoint> next = util::earlier(flow.next_deadline(), next_view_);
+      std::optional<TimePoint> next = util::earlier(driver_.next_deadline(), next_view_);
       if (!events_.empty()) next = util::earlier(next, events_.begin()->first);
-      if (flow.is_due() || !arrived_.empty()) next = now + 10us;
+      if (driver_.is_due()) next = now + 10us;
       if (!next || elapsed() > 2h) FAIL("the client waits for ever");
       now = std::max(now, *next);
     }
@@ -148,39 +149,28 @@ class World {
     return request;
   }
 
-  /// As `ClientCore::on_turn`: replies are read before timers fire.
   void turn() {
     const TimePoint began = now;
     while (!events_.empty() && events_.begin()->first <= now) events_.extract(events_.begin()).mapped()();
-    for (core::Reply& reply : std::exchange(arrived_, {})) session.on_reply(std::move(reply), now);
     if (stream_ && next_view_ && *next_view_ <= now) {
-      session.on_view(*stream_, test::view_of(0, ++epoch_, {0}), now);
+      driver_.post([this] { session.on_view(*stream_, test::view_of(0, ++epoch_, {0}), now); });
       next_view_ = now + 1s;
     }
-    flow.advance_to(now);
-    for (const core::CallId id : std::exchange(overdue_, {})) time_out(id);
-    for (std::size_t count = 0; count < options.limits.callbacks_per_turn && !session.deliveries().empty(); ++count)
-      deliver();
-    flow.run(now);
-    for (core::Action& action : session.take_actions()) {
-      if (auto* const call = std::get_if<core::Call>(&action)) send(*call);
-      if (auto* const cancel = std::get_if<core::CancelCall>(&action)) end(cancel->id, test::called_off());
-      if (auto* const watch = std::get_if<core::StartWatch>(&action)) stream_ = watch->id;
-    }
-    if (flow.needs_stall_clock()) session.start_stall_clock(now);
+    driver_.turn();
     longest_turn = std::max(longest_turn, now - began);
   }
 
-  void deliver() {
-    core::Delivery delivery = std::move(session.deliveries().front());
-    session.deliveries().pop_front();
-    if (auto* const deferred = std::get_if<core::Deferred>(&delivery)) deferred->task();
-    if (auto* const ready = std::get_if<core::ReadyResult>(&delivery)) ready->callback(ready->result);
-    if (auto* const completion = std::get_if<core::Completion>(&delivery)) {
-      if (completion->ticket) flow.submitter().release(*completion->ticket);
-      flow.waiters().wake();
-      core::invoke_callback(completion->callback, std::move(completion->outcome));
-    }
+  // test::Driver::Host
+  std::span<core::Action> take_actions() override { return session.take_actions(); }
+  void execute(core::Action& action) override {
+    if (auto* const call = std::get_if<core::Call>(&action)) send(*call);
+    if (auto* const cancel = std::get_if<core::CancelCall>(&action)) end(cancel->id, test::called_off());
+    if (auto* const watch = std::get_if<core::StartWatch>(&action)) stream_ = watch->id;
+  }
+  void deliver(core::Delivery& delivery) override { driver_.deliver(delivery); }
+  void on_overdue(core::CallId id) override {
+    const std::optional<TimePoint> later = session.postpone_timeout(id, now);
+    later ? driver_.time_out_at(id, *later) : end(id, test::timed_out());
   }
 
   void send(const core::Call& call) {
@@ -195,7 +185,7 @@ class World {
     ++requests;
     in_flight_.emplace(call.id, now);
     most_in_flight = std::max(most_in_flight, in_flight_.size());
-    events_.emplace(call.deadline, [this, id = call.id] { overdue_.push_back(id); });
+    driver_.time_out_at(call.id, call.deadline);
 
     const Service service = serve(seen);
     if (writes && service.applies) stored[seen.key] = seen.value;
@@ -204,29 +194,22 @@ class World {
       end(id, reply ? *reply : writes ? test::written(1, 1) : test::found(std::string(bytes, 'v')));
     });
   }
-  void time_out(core::CallId id) {
-    if (!in_flight_.contains(id)) return;
-    if (const std::optional<TimePoint> later = session.postpone_timeout(id, now))
-      events_.emplace(*later, [this, id] { overdue_.push_back(id); });
-    else
-      end(id, test::timed_out());
-  }
   void end(core::CallId id, core::Reply reply) {
     const auto call = in_flight_.extract(id);
     if (call.empty()) return;
     slowest_request = std::max(slowest_request, now - call.mapped());
     reply.id = id;
-    arrived_.push_back(std::move(reply));
+    driver_.forget_deadline(id);
+    driver_.post([this, reply = std::move(reply)]() mutable { session.on_reply(std::move(reply), now); });
   }
   [[nodiscard]] core::LinkTraffic traffic() const {
     const std::chrono::duration<double> backlog = std::max(link_free_, now) - now;
     return {.received = static_cast<std::uint64_t>(std::max(carried_ - backlog.count() * bytes_per_second, 0.0))};
   }
 
+  test::Driver driver_{*this, options, session, &flow, [this] { return now; }};
   std::multimap<TimePoint, std::function<void()>> events_;
   std::map<core::CallId, TimePoint> in_flight_;
-  std::vector<core::Reply> arrived_;
-  std::vector<core::CallId> overdue_;
   std::vector<std::vector<Result<std::optional<Entry>>>> found_;
   std::optional<core::WatchId> stream_;
   std::optional<TimePoint> next_view_;

@@ -38,13 +38,13 @@ Host::Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& t
       source_dice_(scenario.seed, 400 + index) {}
 
 void Host::start() {
-  post([this] { session_.start(agenda_.now()); });
+  loop_.post([this] { session_.start(agenda_.now()); });
 }
 
 // -- The loop --------------------------------------------------------------------------------------------------------
 
 void Host::on_reply(core::Reply reply) {
-  post([this, reply = std::move(reply)]() mutable {
+  loop_.post([this, reply = std::move(reply)]() mutable {
     guarantees_.answered(reply);
     const OperationRecord* const operation = policy_.replied(reply);
     trace_("client {}: call {} is answered: status {} {}{}{}{}", index_, number(reply.id), reply.status, reply.message,
@@ -56,7 +56,7 @@ void Host::on_reply(core::Reply reply) {
 }
 
 void Host::on_view(core::WatchId id, wire::View view) {
-  post([this, id, view = std::move(view)] {
+  loop_.post([this, id, view = std::move(view)] {
     wire::LeaderView told = view;
     mutant_.change(told);
     if (session_closing_) return session_.on_view(id, std::move(told), agenda_.now());
@@ -73,7 +73,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
 }
 
 void Host::on_stream_end(core::StreamEnd end) {
-  post([this, end = std::move(end)] {
+  loop_.post([this, end = std::move(end)] {
     // The status of a cancelled stream is ignored.
     if (end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
     if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
@@ -82,25 +82,19 @@ void Host::on_stream_end(core::StreamEnd end) {
 }
 
 // An input from the loop's thread runs immediately, unless it would overtake queued inputs.
-void Host::enter(std::function<void()> change) {
-  if (!in_turn_ && (agenda_.now() < blocked_until_ || !inbox_.empty())) return post(std::move(change));
-  input(change);
-  if (in_turn_) return;
-  carry_out();
-  if (!session_.deliveries().empty()) wake(agenda_.now());
-  if (const auto next = session_.next_deadline()) wake(*next);
-}
-
-void Host::post(std::function<void()> change) {
-  inbox_.push_back(std::move(change));
-  wake(agenda_.now());
+void Host::enter(Step input) {
+  if (driver_.in_turn()) return apply(input);
+  if (loop_.is_paused() || driver_.has_inputs()) return loop_.post(std::move(input));
+  apply(input);
+  driver_.execute_actions();
+  loop_.schedule();
 }
 
 // Actions are checked after each input, while the cluster view that caused them is known, and executed later.
-void Host::input(const std::function<void()>& change) {
+void Host::apply(const Step& input) {
   const std::shared_ptr<const ClusterView> before = session_.cluster();
   const std::size_t delivered = session_.deliveries().size();
-  change();
+  input();
   for (std::size_t i = delivered; i < session_.deliveries().size(); ++i) {
     if (const auto* request = std::get_if<core::AskToken>(&session_.deliveries()[i]))
       policy_.source_needed(request->ask);
@@ -109,11 +103,11 @@ void Host::input(const std::function<void()>& change) {
   Mutation::Actions actions{std::make_move_iterator(taken.begin()), std::make_move_iterator(taken.end())};
   mutant_.change(actions);
   for (core::Action& action : actions) {
-    OperationRecord* operation = nullptr;
     if (auto* call = std::get_if<core::Call>(&action)) {
       mutant_.send(*call);
       const std::size_t node = node_of(call->address);
-      if (const ObservedOperation* owner = guarantees_.sent(*call, node)) operation = &policy_.operation(owner->number);
+      const ObservedOperation* const owner = guarantees_.sent(*call, node);
+      OperationRecord* const operation = owner == nullptr ? nullptr : &policy_.operation(owner->number);
       policy_.started(*call, operation, node, *before, *session_.cluster(), session_.cluster_state());
     }
     if (const auto* watch = std::get_if<core::StartWatch>(&action)) {
@@ -124,7 +118,7 @@ void Host::input(const std::function<void()>& change) {
       policy_.retains(retain->addresses, *session_.cluster());
     if (const auto* given_up = std::get_if<core::CancelCall>(&action)) policy_.given_up(given_up->id);
     if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) replaced_.insert(replaced->id);
-    actions_.push_back({std::move(action), operation});
+    checked_.push_back(std::move(action));
   }
   policy_.believes(*before, *session_.cluster());
   if (trace_.on()) trace_beliefs(*before, *session_.cluster());
@@ -139,37 +133,14 @@ void Host::trace_beliefs(const ClusterView& before, const ClusterView& after) {
   }
 }
 
-void Host::wake(TimePoint at) {
-  at = std::max({at, agenda_.now(), blocked_until_});
-  if (turn_at_ && *turn_at_ <= at) return;
-  turn_at_ = at;
-  agenda_.at(at, [this, turn_number = ++turn_number_] {
-    if (turn_number == turn_number_) turn();
-  });
-}
-
 void Host::block_loop(Duration time) {
   trace_("client {}: its loop is blocked", index_);
-  blocked_until_ = agenda_.now() + time;
-  if (std::exchange(turn_at_, std::nullopt)) wake(blocked_until_);
+  loop_.pause(time);
 }
 
-void Host::turn() {
-  turn_at_.reset();
-  in_turn_ = true;
-  for (std::deque<std::function<void()>> batch = std::exchange(inbox_, {}); !batch.empty(); batch.pop_front())
-    input(batch.front());
-  input([this] {
-    policy_.timers_run(session_.cluster_state());
-    session_.advance_to(agenda_.now());
-  });
-  carry_out();
-  deliver_some();
-  carry_out();
-  in_turn_ = false;
-  if (!session_.deliveries().empty() || !inbox_.empty()) wake(agenda_.now());
-  if (const auto next = session_.next_deadline()) wake(*next);
-  if (!session_.deliveries().empty() || !inbox_.empty()) return;
+void Host::before_timers() { policy_.timers_run(session_.cluster_state()); }
+
+void Host::on_idle() {
   guarantees_.loop_idle();
   policy_.loop_idle(session_.cluster_state());
 }
@@ -180,72 +151,63 @@ std::size_t Host::node_of(const std::string& address) const {
   return *node;
 }
 
-void Host::carry_out() {
-  for (Started& started : std::exchange(actions_, {})) {
-    if (auto* call = std::get_if<core::Call>(&started.action)) {
-      const std::size_t node = node_of(call->address);
-      const OperationRecord* const operation = started.operation;
+std::span<core::Action> Host::take_actions() { return taken_ = std::exchange(checked_, {}); }
+
+void Host::execute(core::Action& action) {
+  if (auto* call = std::get_if<core::Call>(&action)) {
+    const std::size_t node = node_of(call->address);
+    if (trace_.on()) {
+      const std::optional<std::uint64_t> operation = traced_in(call->metadata);
       trace_("client {}: call {} to node {}: {} {}", index_, number(call->id), node, wire::path(call->method),
-             operation == nullptr ? "as a probe" : "for operation " + std::to_string(operation->number));
-      mutant_.transmit(*call);
-      network_.start(std::move(*call), node, guarantees_.server_record_of(call->id));
-    } else if (auto* watch = std::get_if<core::StartWatch>(&started.action)) {
-      const std::size_t node = node_of(watch->address);
-      streams_[watch->id] = node;
-      network_.watch(watch->id, node, token_in(watch->metadata));
-    } else if (auto* retain = std::get_if<core::Retain>(&started.action)) {
-      admission_.set_nodes(retain->addresses.size());
-    } else if (auto* given_up = std::get_if<core::CancelCall>(&started.action)) {
-      network_.cancel(given_up->id);
-    } else if (auto* ended = std::get_if<core::CancelWatch>(&started.action)) {
-      network_.cancel(ended->id);
+             operation ? "for operation " + std::to_string(*operation) : "as a probe");
     }
+    mutant_.transmit(*call);
+    network_.start(std::move(*call), node, guarantees_.server_record_of(call->id));
+  } else if (auto* watch = std::get_if<core::StartWatch>(&action)) {
+    const std::size_t node = node_of(watch->address);
+    streams_[watch->id] = node;
+    network_.watch(watch->id, node, token_in(watch->metadata));
+  } else if (auto* retain = std::get_if<core::Retain>(&action)) {
+    admission_.set_nodes(retain->addresses.size());
+  } else if (auto* given_up = std::get_if<core::CancelCall>(&action)) {
+    network_.cancel(given_up->id);
+  } else if (auto* ended = std::get_if<core::CancelWatch>(&action)) {
+    network_.cancel(ended->id);
   }
 }
 
-void Host::deliver_some() {
-  for (std::size_t i = 0; i < scenario_.options.limits.callbacks_per_turn && !session_.deliveries().empty(); ++i) {
-    core::Delivery delivery = std::move(session_.deliveries().front());
-    session_.deliveries().pop_front();
-    mutant_.deliver(delivery);
-    if (auto* completion = std::get_if<core::Completion>(&delivery)) {
-      deliver(*completion);
-    } else if (auto* ready = std::get_if<core::ReadyResult>(&delivery)) {
-      ready->callback(std::move(ready->result));
-    } else if (auto* deferred = std::get_if<core::Deferred>(&delivery)) {
-      deferred->task();
-    } else if (auto* decide = std::get_if<core::Decide>(&delivery)) {
-      deliver(*decide);
-    } else if (auto* event = std::get_if<TopologyEvent>(&delivery)) {
-      guarantees_.topology(*event);
-      policy_.topology(*event);
-    } else if (auto* warning = std::get_if<WarningEvent>(&delivery)) {
-      guarantees_.warning(*warning);
-      policy_.warning(*warning);
-    } else if (const auto* request = std::get_if<core::AskToken>(&delivery)) {
-      deliver(*request);
-    }
-    if (caught_) throw std::move(*caught_);
+void Host::deliver(core::Delivery& delivery) {
+  mutant_.deliver(delivery);
+  if (auto* decide = std::get_if<core::Decide>(&delivery)) {
+    run_update(*decide);
+  } else if (auto* event = std::get_if<TopologyEvent>(&delivery)) {
+    guarantees_.topology(*event);
+    policy_.topology(*event);
+  } else if (auto* warning = std::get_if<WarningEvent>(&delivery)) {
+    guarantees_.warning(*warning);
+    policy_.warning(*warning);
+  } else if (const auto* request = std::get_if<core::AskToken>(&delivery)) {
+    ask_source(*request);
+  } else {
+    const auto* const completion = std::get_if<core::Completion>(&delivery);
+    if (completion != nullptr && completion->ticket) admission_.release(*completion->ticket);
+    driver_.deliver(delivery);
   }
+  if (caught_) throw std::move(*caught_);
 }
 
-void Host::deliver(core::Completion& completion) {
-  if (completion.ticket) admission_.release(*completion.ticket);
-  core::invoke_callback(completion.callback, std::move(completion.outcome));
-}
-
-void Host::deliver(core::Decide& decide) {
+void Host::run_update(core::Decide& decide) {
   if (session_.undecided(decide.operation) == nullptr) return;
   Result<Change> change = decide.update(decide.found);
-  if (caught_) return;                                                // `deliver_some` rethrows it
+  if (caught_) return;                                                // `deliver` rethrows it
   core::Ticket* const ticket = session_.undecided(decide.operation);  // the function may have cancelled it
   if (ticket != nullptr && change->value()) admission_.grow(*ticket, change->value()->size());
   const std::string key =
       decide.wants_idempotency_key ? "client " + std::to_string(index_) + " key " + std::to_string(++keys_drawn_) : "";
-  input([&] { session_.on_decided(std::move(decide), std::move(change), key, agenda_.now()); });
+  apply([&] { session_.on_decided(std::move(decide), std::move(change), key, agenda_.now()); });
 }
 
-void Host::deliver(const core::AskToken& request) {
+void Host::ask_source(const core::AskToken& request) {
   const core::AskId id = request.ask.id;
   if (!session_.awaits(id)) return;
   trace_("client {}: its token source is asked: {}", index_, to_string(request.ask.reason));
@@ -254,7 +216,7 @@ void Host::deliver(const core::AskToken& request) {
   const Duration latency =
       source_dice_.up_to(source_misbehaves_ ? tokens.latency : std::min<Duration>(tokens.latency, 50ms));
   agenda_.after(latency, [this, id] {
-    post([this, id, answer = some_token()] {
+    loop_.post([this, id, answer = some_token()] {
       trace_("client {}: its token source {}", index_, answer ? "gives " + answer->text : "fails: " + answer.error());
       policy_.source_answers(id, answer);
       SourceAnswer told{id, answer};

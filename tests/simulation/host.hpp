@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "flow/admission.hpp"
 #include "simulation/agenda.hpp"
 #include "simulation/guarantees/guarantees.hpp"
+#include "simulation/loop.hpp"
 #include "simulation/mutation.hpp"
 #include "simulation/network.hpp"
 #include "simulation/policy/policy.hpp"
@@ -23,9 +25,8 @@
 
 namespace norikv::simulation {
 
-/// One client without a real loop or transport; the counterpart of `ClientCore`. In each turn it processes inputs,
-/// executes the session's actions and delivers a bounded number of callbacks. Its loop can be stalled.
-class Host final : private NetworkSink {
+/// One client with a session and no flow. It shows each input and output of the session to the checks.
+class Host final : private NetworkSink, private test::Driver::Host {
  public:
   Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& trace, Servers& servers,
        const Mutation* mutation);
@@ -90,18 +91,19 @@ class Host final : private NetworkSink {
   void on_view(core::WatchId id, wire::View view) override;
   void on_stream_end(core::StreamEnd end) override;
 
-  void enter(std::function<void()> input);
-  void post(std::function<void()> input);
-  void input(const std::function<void()>& change);
+  // test::Driver::Host
+  void apply(const Step& input) override;
+  void before_timers() override;
+  std::span<core::Action> take_actions() override;
+  void execute(core::Action& action) override;
+  void deliver(core::Delivery& delivery) override;
+
+  void enter(Step input);
   void trace_beliefs(const ClusterView& before, const ClusterView& after);
-  void wake(TimePoint at);
-  void turn();
-  void carry_out();
+  void on_idle();
   [[nodiscard]] std::size_t node_of(const std::string& address) const;
-  void deliver_some();
-  void deliver(core::Completion& completion);
-  void deliver(core::Decide& decide);
-  void deliver(const core::AskToken& request);
+  void run_update(core::Decide& decide);
+  void ask_source(const core::AskToken& request);
   tl::expected<Token, std::string> some_token();
   OperationRecord& add(OperationRecord record);
   void encode(const Ask& ask, OperationRecord& record);
@@ -111,7 +113,7 @@ class Host final : private NetworkSink {
   template <class Result, class Keep>
   void tell(OperationRecord& operation, const Then& then, Result& result, Keep keep);
 
-  /// Runs the body of a callback. Callbacks must not throw, so a violation is stored and rethrown by `deliver_some`.
+  /// Runs the body of a callback. Callbacks must not throw, so a violation is stored and rethrown by `deliver`.
   void in_callback(const std::function<void()>& run);
   /// Counts the runs of a callback that must run exactly once.
   struct Called {
@@ -119,10 +121,6 @@ class Host final : private NetworkSink {
     int times = 0;
   };
   Called& expect_callback(std::string what);
-  struct Started {
-    core::Action action;
-    const OperationRecord* operation = nullptr;
-  };
 
   const Scenario& scenario_;
   std::size_t index_;
@@ -138,17 +136,14 @@ class Host final : private NetworkSink {
   Dice source_dice_;
   bool source_misbehaves_ = true;
 
-  std::deque<std::function<void()>> inbox_;
-  std::vector<Started> actions_;
+  test::Driver driver_{*this, scenario_.options, session_, nullptr, [this] { return agenda_.now(); }};
+  Loop loop_{agenda_, driver_, [this] { on_idle(); }};
+  std::vector<core::Action> checked_, taken_;     // actions before and after `take_actions`
   std::map<core::WatchId, std::size_t> streams_;  // the node of each stream
   std::map<core::WatchId, bool> spoken_;
   std::set<core::WatchId> replaced_;  // streams that the session has cancelled
   std::deque<Called> called_;
-  std::optional<TimePoint> turn_at_;
-  std::uint64_t turn_number_ = 0;
-  TimePoint blocked_until_{};
   std::optional<Violation> caught_;
-  bool in_turn_ = false;
   bool closing_ = false;          // the user has called `close`
   bool session_closing_ = false;  // the session has received that `close`
   std::uint64_t next_id_ = 1;

@@ -83,7 +83,7 @@ std::uint64_t Host::submit(Ask ask) {
   if (delay.time == Duration{0})
     enter(submission);
   else
-    agenda_.after(delay.time, [this, submission] { post(submission); });
+    agenda_.after(delay.time, [this, submission] { loop_.post(submission); });
   return operation.number;
 }
 
@@ -164,7 +164,7 @@ void Host::refuse(OperationRecord& operation, Then then) {
   if (admission_.bytes() == 0) policy_.fail("admission", operation, "an empty client is full");
   auto callback = std::make_shared<core::Callback>(callback_of(operation, std::move(then)));
   const OperationKind kind = operation.looks == Looks::update ? OperationKind::update : core::kind_of(operation.method);
-  post([this, callback, kind] {
+  loop_.post([this, callback, kind] {
     Error error;
     error.code = ErrorCode::overloaded;
     session_.refuse(std::move(*callback), std::move(error), kind, agenda_.now());
@@ -328,7 +328,6 @@ void Host::close(Duration grace) {
     policy_.closing(at);
     session_.close(grace, agenda_.now());
   });
-  wake(agenda_.now());
 }
 
 }  // namespace norikv::simulation

@@ -117,6 +117,7 @@ void FlowHost::check_released() {
 
 void FlowHost::on_reply(core::Reply reply) {
   guarantees_.on_reply(reply);
+  driver_.forget_deadline(reply.id);
   post([this, reply = std::move(reply)]() mutable {
     trace_("call {} is answered: status {} {}", number(reply.id), reply.status, reply.message);
     session_.on_reply(std::move(reply), agenda_.now());
@@ -131,81 +132,29 @@ void FlowHost::on_stream_end(core::StreamEnd end) {
   post([this, end = std::move(end)] { session_.on_stream_end(end, agenda_.now()); });
 }
 
-void FlowHost::post(Step step) {
-  inbox_.push_back(std::move(step));
-  wake(agenda_.now());
-}
-
 void FlowHost::pause(Duration time) {
   trace_("the client pauses for {}", util::to_text(time));
-  paused_until_ = std::max(paused_until_, agenda_.now() + time);
+  loop_.pause(time);
 }
 
 void FlowHost::compute(Duration time) {
   for (const TimePoint end = agenda_.now() + time; agenda_.advance(end);) continue;
 }
 
-void FlowHost::wake(TimePoint at) {
-  at = std::max(at, agenda_.now());
-  if (in_turn_ || (turn_at_ && *turn_at_ <= at)) return;
-  turn_at_ = at;
-  agenda_.at(at, [this, at] {
-    if (turn_at_ != at) return;
-    turn_at_.reset();
-    agenda_.now() < paused_until_ ? wake(paused_until_) : turn();
-  });
+void FlowHost::deliver(core::Delivery& delivery) {
+  if (auto* const completion = std::get_if<core::Completion>(&delivery))
+    completion->outcome = mutated(std::move(completion->outcome));
+  if (const auto* const event = std::get_if<TopologyEvent>(&delivery)) guarantees_.on_topology(*event);
+  if (const auto* const warning = std::get_if<WarningEvent>(&delivery)) guarantees_.on_warning(*warning);
+  driver_.deliver(delivery);
 }
 
-// Replies are read before timers fire, which `loop::CatchUp` ensures on a real loop.
-void FlowHost::turn() {
-  in_turn_ = true;
-  for (const Step& step : std::exchange(inbox_, {})) step();
-  const TimePoint timers_fired = agenda_.now();
-  flow_.advance_to(timers_fired);
-  for (const core::CallId id : std::exchange(overdue_, {})) time_out(id);
-  carry_out();
-  auto& deliveries = session_.deliveries();
-  for (std::size_t count = 0; count < scenario_.options.limits.callbacks_per_turn && !deliveries.empty(); ++count) {
-    core::Delivery delivery = std::move(deliveries.front());
-    deliveries.pop_front();
-    deliver(std::move(delivery));
-  }
-  flow_.run(agenda_.now());
-  carry_out();
-  if (flow_.needs_stall_clock()) session_.start_stall_clock(agenda_.now());
-  in_turn_ = false;
-  if (flow_.is_due() || !inbox_.empty() || !overdue_.empty() || agenda_.now() != timers_fired)
-    return wake(agenda_.now());
-  guarantees_.on_idle();
-  if (const std::optional<TimePoint> next = flow_.next_deadline()) wake(*next);
-}
-
-void FlowHost::deliver(core::Delivery delivery) {
-  if (auto* const completion = std::get_if<core::Completion>(&delivery)) {
-    if (completion->ticket) flow_.submitter().release(*completion->ticket);
-    flow_.waiters().wake();
-    core::invoke_callback(completion->callback, mutated(std::move(completion->outcome)));
-  } else if (auto* const decide = std::get_if<core::Decide>(&delivery)) {
-    flow_.submitter().decide(*decide, {[](core::Decide& it) -> Result<Change> { return it.update(it.found); }, {}});
-  } else if (auto* const ready = std::get_if<core::ReadyResult>(&delivery)) {
-    ready->callback(std::move(ready->result));
-  } else if (auto* const deferred = std::get_if<core::Deferred>(&delivery)) {
-    deferred->task();
-  } else if (const auto* const event = std::get_if<TopologyEvent>(&delivery)) {
-    guarantees_.on_topology(*event);
-  } else if (const auto* const warning = std::get_if<WarningEvent>(&delivery)) {
-    guarantees_.on_warning(*warning);
-  }
-}
-
-void FlowHost::carry_out() {
-  for (core::Action& action : session_.take_actions()) {
-    if (auto* const call = std::get_if<core::Call>(&action)) send(std::move(*call));
-    if (const auto* watch = std::get_if<core::StartWatch>(&action))
-      network_.watch(watch->id, node_of_address(watch->address).value(), {});
-    if (const auto* given_up = std::get_if<core::CancelCall>(&action)) network_.cancel(given_up->id);
-    if (const auto* ended = std::get_if<core::CancelWatch>(&action)) network_.cancel(ended->id);
-  }
+void FlowHost::execute(core::Action& action) {
+  if (auto* const call = std::get_if<core::Call>(&action)) send(std::move(*call));
+  if (const auto* watch = std::get_if<core::StartWatch>(&action))
+    network_.watch(watch->id, node_of_address(watch->address).value(), {});
+  if (const auto* given_up = std::get_if<core::CancelCall>(&action)) network_.cancel(given_up->id);
+  if (const auto* ended = std::get_if<core::CancelWatch>(&action)) network_.cancel(ended->id);
 }
 
 // --- calls ---
@@ -217,8 +166,7 @@ void FlowHost::send(core::Call call) {
     trace_("call {} to node {}: {} {}", number(call.id), node, wire::path(call.method),
            operation ? fmt::format("for operation {}", *operation) : "as a probe");
   }
-  call.deadline = std::min(call.deadline + (agenda_.now() - call.decided), call.latest);
-  time_out_at(call.id, call.deadline);
+  driver_.time_out_at(call.id, call.deadline);
   call.deadline = call.server_deadline();
   std::shared_ptr<ServerRecord> record = guarantees_.on_call(call);
   network_.start(std::move(call), node, std::move(record));
@@ -226,18 +174,10 @@ void FlowHost::send(core::Call call) {
     guarantees_.fail("limit", "too many requests are in flight to " + address_of_node(node));
 }
 
-void FlowHost::time_out_at(core::CallId id, TimePoint deadline) {
-  agenda_.at(deadline, [this, id] {
-    if (!network_.is_open(id)) return;
-    overdue_.push_back(id);
-    wake(agenda_.now());
-  });
-}
-
-void FlowHost::time_out(core::CallId id) {
+void FlowHost::on_overdue(core::CallId id) {
   if (!network_.is_open(id)) return;
   const std::optional<TimePoint> later = mutated(session_.postpone_timeout(id, agenda_.now()));
-  later ? time_out_at(id, *later) : network_.time_out(id);
+  later ? driver_.time_out_at(id, *later) : network_.time_out(id);
 }
 
 }  // namespace norikv::simulation

@@ -1,23 +1,23 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <optional>
-#include <set>
+#include <span>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "flow/flow.hpp"
 #include "simulation/flow/mutation.hpp"
 #include "simulation/guarantees/flow_guarantees.hpp"
+#include "simulation/loop.hpp"
 #include "simulation/network.hpp"
 
 namespace norikv::simulation {
 
 /// One client with its `flow::Flow`, which it drives as `ClientCore` does. Users may use it only inside a step that
 /// they have given to `post`, and inside callbacks.
-class FlowHost final : private NetworkSink {
+class FlowHost final : private NetworkSink, private test::Driver::Host {
  public:
   FlowHost(const FlowScenario& scenario, Agenda& agenda, Trace& trace, Servers& servers, FlowGuarantees& guarantees,
            const FlowMutation* mutation);
@@ -25,7 +25,7 @@ class FlowHost final : private NetworkSink {
   FlowHost& operator=(const FlowHost&) = delete;
 
   /// Runs the step in the next turn.
-  void post(Step step);
+  void post(Step step) { loop_.post(std::move(step)); }
   /// The process does not run for this time.
   void pause(Duration time);
   /// User code keeps the loop's thread for this time, while the servers and the network continue.
@@ -52,14 +52,14 @@ class FlowHost final : private NetworkSink {
   void on_view(core::WatchId id, wire::View view) override;
   void on_stream_end(core::StreamEnd end) override;
 
+  // test::Driver::Host
+  std::span<core::Action> take_actions() override { return session_.take_actions(); }
+  void execute(core::Action& action) override;
+  void deliver(core::Delivery& delivery) override;
+  void on_overdue(core::CallId id) override;
+
   [[nodiscard]] core::Request request_of(std::uint64_t number, const std::string& value);
-  void wake(TimePoint at);
-  void turn();
-  void deliver(core::Delivery delivery);
-  void carry_out();
   void send(core::Call call);
-  void time_out_at(core::CallId id, TimePoint deadline);
-  void time_out(core::CallId id);
   template <class What>
   What mutated(What what) const {
     const auto* const change = mutation_ == nullptr ? nullptr : std::get_if<void (*)(What&)>(&mutation_->change);
@@ -76,12 +76,8 @@ class FlowHost final : private NetworkSink {
   core::Session session_;
   flow::Admission admission_;
   flow::Flow flow_;
-
-  std::deque<Step> inbox_;
-  std::vector<core::CallId> overdue_;
-  std::optional<TimePoint> turn_at_;
-  TimePoint paused_until_{};
-  bool in_turn_ = false;
+  test::Driver driver_{*this, scenario_.options, session_, &flow_, [this] { return agenda_.now(); }};
+  Loop loop_{agenda_, driver_, [this] { guarantees_.on_idle(); }};
   std::uint64_t next_id_ = 1;
 };
 
