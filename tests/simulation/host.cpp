@@ -1,6 +1,7 @@
 #include "simulation/host.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 namespace norikv::simulation {
@@ -186,6 +187,8 @@ void Host::deliver(core::Delivery& delivery) {
   } else if (auto* warning = std::get_if<WarningEvent>(&delivery)) {
     guarantees_.warning(*warning);
     policy_.warning(*warning);
+  } else if (const auto* observation = std::get_if<core::Observation>(&delivery)) {
+    observe(*observation);
   } else if (const auto* request = std::get_if<core::AskToken>(&delivery)) {
     ask_source(*request);
   } else {
@@ -194,6 +197,14 @@ void Host::deliver(core::Delivery& delivery) {
     driver_.deliver(delivery);
   }
   if (caught_) throw std::move(*caught_);
+}
+
+void Host::observe(const core::Observation& observation) {
+  try {
+    std::visit(story_, observation);
+  } catch (const std::logic_error& problem) {
+    guarantees_.fail("observations", problem.what());
+  }
 }
 
 void Host::run_update(core::Decide& decide) {
@@ -257,6 +268,19 @@ void Host::check_released() {
   nothing(held.queued, "operations in queues of nodes");
   nothing(admission_.operations(), "admitted operations");
   nothing(admission_.bytes(), "admitted bytes");
+  check_observations();
+}
+
+void Host::check_observations() const {
+  const auto accepted = std::ranges::count(guarantees_.operations(), false, &ObservedOperation::refused);
+  if (scenario_.options.observer && (story_.open() > 0 || story_.ended() < static_cast<std::size_t>(accepted)))
+    guarantees_.fail("observations", "the observer has not seen the end of every operation");
+  for (const auto& node : session_.node_counters()) {
+    if (node->in_flight.value() != 0 || node->abandoned.value() != 0 || node->queued.value() != 0)
+      guarantees_.fail("observations", "the counters of a node show requests after the close");
+    if (node->failures.value() > node->attempts.value())
+      guarantees_.fail("observations", "a node has more failures than attempts");
+  }
 }
 
 }  // namespace norikv::simulation

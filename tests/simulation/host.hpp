@@ -22,6 +22,7 @@
 #include "simulation/policy/policy.hpp"
 #include "simulation/scenario.hpp"
 #include "simulation/trace.hpp"
+#include "support/story.hpp"
 
 namespace norikv::simulation {
 
@@ -102,6 +103,8 @@ class Host final : private NetworkSink, private test::Driver::Host {
   void trace_beliefs(const ClusterView& before, const ClusterView& after);
   void on_idle();
   [[nodiscard]] std::size_t node_of(const std::string& address) const;
+  void observe(const core::Observation& observation);
+  void check_observations() const;
   void run_update(core::Decide& decide);
   void ask_source(const core::AskToken& request);
   tl::expected<Token, std::string> some_token();
@@ -143,6 +146,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
   std::map<core::WatchId, bool> spoken_;
   std::set<core::WatchId> replaced_;  // streams that the session has cancelled
   std::deque<Called> called_;
+  test::Story story_;
   std::optional<Violation> caught_;
   bool closing_ = false;          // the user has called `close`
   bool session_closing_ = false;  // the session has received that `close`

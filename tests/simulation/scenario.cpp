@@ -1,6 +1,9 @@
 #include "simulation/scenario.hpp"
 
 #include <cmath>
+#include <memory>
+
+#include <norikv/observer.hpp>
 
 #include "testing/model/cluster_model.hpp"
 #include "util/text.hpp"
@@ -193,6 +196,7 @@ void draw_storage(Scenario& scenario, Dice dice) {
 void draw_features(Scenario& scenario) {
   draw_proxy(scenario.faults, Dice{scenario.seed, 14});
   draw_storage(scenario, Dice{scenario.seed, 15});
+  if (Dice{scenario.seed, 16}.chance(0.25)) scenario.options.observer = std::make_shared<Observer>();
   Dice ttls{scenario.seed, 5};
   if (ttls.chance(1.0 / 3)) scenario.with_ttl = ttls.chance(0.5) ? 0.9 : 0.4;
   draw_tokens(scenario, Dice{scenario.seed, 6});
@@ -264,7 +268,7 @@ std::string Scenario::describe() const {
          util::to_text(jitter) + (options.connection.watch_topology ? "" : ", without topology streams") +
          (with_ttl > 0 ? ", with TTLs" : "") + (options.tokens.source ? ", with tokens" : "") +
          (reused > 0 ? ", with reused keys" : "") + (snapshots > 0 ? ", with snapshots" : "") +
-         (vectors > 0 ? ", with vectors" : "") +
+         (vectors > 0 ? ", with vectors" : "") + (options.observer ? ", with an observer" : "") +
          (faults.proxy_before + faults.proxy_after > 0 ? ", with a proxy" : "") +
          (cluster.opening > Duration{0} ? ", openings of " + util::to_text(cluster.opening) : "") +
          (faults.dropping_shard ? ", with a shard that drops writes" : "");
