@@ -25,17 +25,6 @@ Result<ShardInfo> transfer(Guest& guest, std::uint32_t shard, std::string_view n
 
 }  // namespace
 
-TEST_CASE("A snapshot returns the shard and the leader's replica") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  const auto info = snapshot(guest, 0);
-  REQUIRE(ended(info) == "ok");
-  CHECK(info->id == 0);
-  REQUIRE(info->replicas.size() == 1);
-  CHECK(info->replicas[0].node_id == "node0-shard0");
-  CHECK(info->replicas[0].leader);
-}
-
 TEST_CASE("A snapshot of a shard that was never used is not_found, and does not create it") {
   const Cluster cluster = start();
   Guest guest{cluster};
@@ -100,16 +89,6 @@ TEST_CASE("A snapshot of a node that stays silent runs out of time once, and may
   CHECK(ended(info) == "deadline_exceeded");
   CHECK(info.error().attempts_made == 1);
   CHECK(info.error().maybe_applied);
-}
-
-TEST_CASE("Moving a shard is not_supported by today's server, in its own words") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  const auto info = transfer(guest, 0, "node0");
-  CHECK(ended(info) == "not_supported");
-  CHECK(info.error().message == "TransferShard not yet implemented - requires Raft leadership transfer API");
-  CHECK(info.error().attempts_made == 1);
-  CHECK_FALSE(info.error().maybe_applied);
 }
 
 TEST_CASE("A nonexistent shard, and a node without an id, are refused and not sent") {

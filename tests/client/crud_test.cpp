@@ -2,90 +2,8 @@
 
 namespace norikv::crud_test {
 
-// What can be stored and read back: the contract's list, 8 to 13.
+// Puts and gets, beyond the points 8 to 13 of tests/conformance.
 using namespace norikv::test;
-
-TEST_CASE("A value that was put is what a get brings") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("user:alice", "hello")) == "ok");
-  CHECK(value_of(guest.get("user:alice")) == "hello");
-  CHECK(cluster.stored("user:alice") == "hello");
-}
-
-TEST_CASE("A get of a missing key is a success without an entry") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  const auto found = guest.get("nobody");
-  REQUIRE(ended(found) == "ok");
-  CHECK_FALSE(found->has_value());
-}
-
-TEST_CASE("An empty value is an entry") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "")) == "ok");
-  const auto found = guest.get("key");
-  REQUIRE(ended(found) == "ok");
-  REQUIRE(found->has_value());
-  CHECK((*found)->value.empty());
-}
-
-TEST_CASE("The empty key is a key") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("", "nameless")) == "ok");
-  CHECK(value_of(guest.get("")) == "nameless");
-  REQUIRE(ended(guest.remove("")) == "ok");
-  CHECK(guest.get("").value() == std::nullopt);
-}
-
-TEST_CASE("Keys and values hold any bytes") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  std::string bytes;
-  for (int byte = 0; byte < 256; ++byte) bytes.push_back(static_cast<char>(byte));
-  for (const std::string& key : {bytes, std::string("\0", 1), std::string("Hello \xe4\xb8\x96\xe7\x95\x8c"),
-                                 std::string("a b\n%/\\\"'"), std::string("\xff\xfe")}) {
-    REQUIRE(ended(guest.put(key, key + bytes)) == "ok");
-    CHECK(value_of(guest.get(key)) == key + bytes);
-  }
-}
-
-TEST_CASE("A put over a value replaces it and gives it another version") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  const auto first = guest.put("key", "one");
-  const auto second = guest.put("key", "two");
-  REQUIRE(ended(first) == "ok");
-  REQUIRE(ended(second) == "ok");
-  CHECK(first->version != second->version);
-  CHECK(value_of(guest.get("key")) == "two");
-}
-
-TEST_CASE("A removed key is missing") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "value")) == "ok");
-  REQUIRE(ended(guest.remove("key")) == "ok");
-  CHECK(guest.get("key").value() == std::nullopt);
-}
-
-TEST_CASE("Removing a key again is a success") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  CHECK(ended(guest.remove("key")) == "ok");
-  CHECK(ended(guest.remove("key")) == "ok");
-}
-
-TEST_CASE("A removed key can be put again") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "one")) == "ok");
-  REQUIRE(ended(guest.remove("key")) == "ok");
-  REQUIRE(ended(guest.put("key", "two")) == "ok");
-  CHECK(value_of(guest.get("key")) == "two");
-}
 
 TEST_CASE("A get brings the version of the put before it") {
   // True of a server that never restarted.
@@ -96,38 +14,6 @@ TEST_CASE("A get brings the version of the put before it") {
   REQUIRE(ended(written) == "ok");
   REQUIRE(value_of(found) == "value");
   CHECK((*found)->version == written->version);
-}
-
-TEST_CASE("A key of 1024 bytes is taken, one of 1025 is refused and not sent") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  CHECK(ended(guest.put(std::string(1024, 'k'), "value")) == "ok");
-  CHECK(value_of(guest.get(std::string(1024, 'k'))) == "value");
-  const auto before = cluster.counters();
-
-  const std::string long_key(1025, 'k');
-  const auto written = guest.put(long_key, "value");
-  CHECK(ended(written) == "invalid_argument");
-  CHECK(written.error().message.find("1025") != std::string::npos);
-  CHECK_FALSE(written.error().maybe_applied);
-  CHECK(ended(guest.get(long_key)) == "invalid_argument");
-  CHECK(ended(guest.remove(long_key)) == "invalid_argument");
-  CHECK(cluster.counters().puts == before.puts);
-  CHECK(cluster.counters().gets == before.gets);
-  CHECK(cluster.counters().removes == before.removes);
-}
-
-TEST_CASE("A value of 1 MiB is taken, one byte more is refused and not sent") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  const std::string largest(max_value_size, 'v');
-  CHECK(ended(guest.put("key", largest)) == "ok");
-  CHECK(value_of(guest.get("key")) == largest);
-  const auto before = cluster.counters();
-  const auto written = guest.put("key", largest + "v");
-  CHECK(ended(written) == "invalid_argument");
-  CHECK(written.error().message.find("1048577") != std::string::npos);
-  CHECK(cluster.counters().puts == before.puts);
 }
 
 TEST_CASE("Values of many sizes come back whole") {

@@ -2,67 +2,14 @@
 
 namespace norikv::options_test {
 
-// Options of single operations: time to live, conditions, idempotency keys, consistency, time.
+// Options of single operations, beyond the points 14 to 18 of tests/conformance.
 using namespace norikv::test;
-
-TEST_CASE("A value with a time to live disappears") {
-  // Real time: the server's clock decides.
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "value", {.ttl = 150ms})) == "ok");
-  CHECK(value_of(guest.get("key")) == "value");
-  CHECK(guest.loop().run_until([&] { return !cluster.stored("key"); }, 5s));
-  CHECK(guest.get("key").value() == std::nullopt);
-}
-
-TEST_CASE("A put without a time to live lifts the one that was there") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("other", "value", {.ttl = 60ms})) == "ok");
-  REQUIRE(ended(guest.put("key", "value", {.ttl = 60ms})) == "ok");
-  REQUIRE(ended(guest.put("key", "value")) == "ok");
-  CHECK(guest.loop().run_until([&] { return !cluster.stored("other"); }, 5s));
-  guest.loop().run_for(60ms);  // the TTL would have expired by now
-  CHECK(value_of(guest.get("key")) == "value");
-}
 
 TEST_CASE("A time to live under a millisecond rounds up and still expires") {
   const Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value", {.ttl = 1us})) == "ok");
   CHECK(guest.loop().run_until([&] { return !cluster.stored("key"); }, 5s));
-}
-
-TEST_CASE("A time to live of ten years is taken") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "value", {.ttl = max_duration})) == "ok");
-  CHECK(value_of(guest.get("key")) == "value");
-}
-
-TEST_CASE("A conditional put on the version that is there succeeds") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "one")) == "ok");
-  const auto found = guest.get("key");
-  REQUIRE(value_of(found) == "one");
-  CHECK(ended(guest.put("key", "two", {.precondition = at((*found)->version)})) == "ok");
-  CHECK(value_of(guest.get("key")) == "two");
-}
-
-TEST_CASE("A conditional put on another version fails, says both versions and writes nothing") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "one")) == "ok");
-  const Version actual = guest.get("key").value()->version;
-  const auto written = guest.put("key", "two", {.precondition = at(Version{7, 9})});
-  REQUIRE(ended(written) == "precondition_failed");
-  REQUIRE(written.error().mismatch.has_value());
-  CHECK(written.error().mismatch->expected == Version{7, 9});
-  CHECK(written.error().mismatch->actual == actual);
-  CHECK_FALSE(written.error().maybe_applied);
-  CHECK(written.error().advice() == Advice::retry_now);
-  CHECK(value_of(guest.get("key")) == "one");
 }
 
 TEST_CASE("A conditional put on a missing key fails, and is tried once") {
@@ -95,14 +42,6 @@ TEST_CASE("A write that the server drops because of its reused idempotency key i
   CHECK(put.error().maybe_applied);
   CHECK(ended(guest.remove("key", {.idempotency_key = "order-17"})) == "aborted");
   CHECK(value_of(guest.get("key")) == "one");
-}
-
-TEST_CASE("Automatic idempotency keys are different for every operation") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "one", {.idempotency_key = automatic})) == "ok");
-  REQUIRE(ended(guest.put("key", "two", {.idempotency_key = automatic})) == "ok");
-  CHECK(value_of(guest.get("key")) == "two");
 }
 
 TEST_CASE("A reused idempotency key is no write collision") {
@@ -142,16 +81,6 @@ TEST_CASE("A consistency text is sent as it is") {
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", "value")) == "ok");
   CHECK(value_of(guest.get("key", {.consistency_text = "bounded_staleness"})) == "value");
-}
-
-TEST_CASE("A consistency text that the server does not know is an invalid argument in the server's words") {
-  const Cluster cluster = start();
-  Guest guest{cluster};
-  REQUIRE(ended(guest.get("key")) == "ok");
-  const auto found = guest.get("key", {.consistency_text = "whatever"});
-  CHECK(ended(found) == "invalid_argument");
-  CHECK(found.error().message.find("Unknown consistency level: whatever") != std::string::npos);
-  CHECK(found.error().attempts_made == 1);
 }
 
 TEST_CASE("Followers answer stale reads where the server lets them") {

@@ -15,7 +15,8 @@
 
 namespace norikv::tls_test {
 
-// TLS through the public client, each case with a good and a bad outcome.
+// TLS through the public client: each option reaches the transport, and failures reach the user. The kinds of failure
+// are tested in tests/transport/security_test.cpp.
 using namespace norikv::test;
 
 namespace {
@@ -106,39 +107,20 @@ void check_failure(const std::optional<testing::ServerTls>& server, const std::o
 
 }  // namespace
 
-TEST_CASE("TLS works with a server whose certificate the authority signed") {
-  check_success(shown(certificates().server), trusting(certificates().ca));
-}
 TEST_CASE("TLS with several authorities takes a server of any of them") {
   check_success(shown(certificates().server), trusting(certificates().other_ca + certificates().ca));
 }
 TEST_CASE("A server certificate of another authority is reported as such, or as expired") {
   check_failure(shown(certificates().foreign_server), trusting(certificates().ca), "not signed by TlsOptions::ca");
 }
-TEST_CASE("An expired server certificate is reported as such, or as one of another authority") {
-  check_failure(shown(certificates().expired_server), trusting(certificates().ca), "has expired");
-}
 TEST_CASE("Without an authority of its own the client trusts the system's") {
   check_failure(shown(certificates().server), TlsOptions{}, "not signed by an authority of the system");
 }
 
-TEST_CASE("A server with another name works when that name is expected") {
-  check_success(shown(certificates().named_server), naming("node.norikv.test"));
-}
-TEST_CASE("A server certificate for another name is reported as such") {
-  check_failure(shown(certificates().named_server), trusting(certificates().ca), "TlsOptions::server_name");
-}
 TEST_CASE("A server that does not hold the expected name is reported with that name") {
   check_failure(shown(certificates().server), naming("node.norikv.test"), "\"node.norikv.test\"");
 }
 
-TEST_CASE("Mutual TLS works with a certificate that the server's authority signed") {
-  check_success(shown(certificates().server, certificates().ca), known_as(certificates().client));
-}
-TEST_CASE("A missing client certificate is reported as the likely cause") {
-  check_failure(shown(certificates().server, certificates().ca), trusting(certificates().ca),
-                "TlsOptions::certificate has none");
-}
 TEST_CASE("A client certificate of another authority is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().foreign_client),
                 "may not know the authority of TlsOptions::certificate");
@@ -146,13 +128,6 @@ TEST_CASE("A client certificate of another authority is reported as the likely c
 TEST_CASE("An expired client certificate is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().expired_client),
                 "TlsOptions::certificate, which has expired");
-}
-
-TEST_CASE("A plaintext client at a TLS server is told to use TLS") {
-  check_failure(shown(certificates().server), std::nullopt, "may want TLS, and ClientOptions::tls is not set");
-}
-TEST_CASE("A TLS client at a plaintext server is told that there is no TLS") {
-  check_failure(std::nullopt, trusting(certificates().ca), "speaks no TLS");
 }
 
 TEST_CASE("An operation that waits for a connection goes on when the right certificates come") {

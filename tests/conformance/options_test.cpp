@@ -99,6 +99,7 @@ TEST_CASE("(15) A put on another version fails, reports both versions and writes
   REQUIRE(refused.error().mismatch.has_value());
   CHECK(refused.error().mismatch->expected == wrong);
   CHECK(refused.error().mismatch->actual == before.version);
+  CHECK(refused.error().advice() == Advice::retry_now);
   CHECK(stored(guest, key).value == "value");
   CHECK(stored(guest, key).version == before.version);
 }

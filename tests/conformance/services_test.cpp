@@ -180,6 +180,8 @@ TEST_CASE("(36) Moving a shard is not_supported, with the server's message") {
   if (moved || moved.error().code == ErrorCode::not_found) return skip("this server moves shards");
   CHECK(ended(moved) == "not_supported");
   CHECK(moved.error().message.find("not yet implemented") != std::string::npos);
+  CHECK(moved.error().attempts_made == 1);
+  CHECK_FALSE(moved.error().maybe_applied);
 }
 
 }  // namespace norikv::services_test
