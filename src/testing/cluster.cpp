@@ -139,10 +139,12 @@ ClientOptions Cluster::client_options() const {
   return options;
 }
 
-std::string Cluster::url() const {
+std::string Cluster::url() const { return plain_url() + "?shards=" + std::to_string(config().total_shards); }
+
+std::string Cluster::plain_url() const {
   std::string nodes;
   for (const std::string& address : addresses()) nodes.append(nodes.empty() ? "" : ",").append(address);
-  return "norikv://" + nodes + "?shards=" + std::to_string(config().total_shards);
+  return "norikv://" + nodes;
 }
 
 void Cluster::seed(std::string_view key, std::string_view value) { impl_->engine.seed(key, value); }

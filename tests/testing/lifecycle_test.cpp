@@ -31,6 +31,13 @@ ClusterConfig slow() {
 
 }  // namespace
 
+TEST_CASE("The plain URL names the nodes, and the other URL adds the number of shards") {
+  const Cluster cluster = Cluster::start({.nodes = 2, .total_shards = 7}).value();
+  const std::string plain = "norikv://" + cluster.addresses()[0] + "," + cluster.addresses()[1];
+  CHECK(cluster.plain_url() == plain);
+  CHECK(cluster.url() == plain + "?shards=7");
+}
+
 TEST_CASE("A node stops while requests wait for their commit, without delay") {
   Fixture on(endless());
   const std::string key = on.key_of(0);

@@ -105,9 +105,9 @@ ClientOptions Server::client_options() const {
   return {.nodes = {address()}, .total_shards = impl_->config.total_shards};
 }
 
-std::string Server::url() const {
-  return "norikv://" + address() + "?shards=" + std::to_string(impl_->config.total_shards);
-}
+std::string Server::url() const { return plain_url() + "?shards=" + std::to_string(impl_->config.total_shards); }
+
+std::string Server::plain_url() const { return "norikv://" + address(); }
 
 const std::string& Server::folder() const noexcept { return impl_->workspace.folder(); }
 
