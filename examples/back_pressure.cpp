@@ -29,10 +29,9 @@ struct Producer {
 };
 
 int main() {
-  auto cluster = norikv::testing::Cluster::start({.total_shards = 64, .commit_delay = true});
+  auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  // With ordered writes a thousand entries are enough to fill the client.
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url() + "&writes=ordered");
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   Producer producer{*client};

@@ -38,7 +38,7 @@ int main() {
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
   uv_loop_t loop;
   uv_loop_init(&loop);
-  auto client = norikv::Client::from_url(&loop, cluster->url());
+  auto client = norikv::Client::from_url(&loop, cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   Thermometer thermometer{*client};

@@ -45,8 +45,8 @@ int main() {
   auto cluster = norikv::testing::Cluster::start({.profile = norikv::testing::Profile::replicated});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
   cluster->seed("counter", "0");
-  auto one = norikv::Client::from_url(uv_default_loop(), cluster->url());
-  auto other = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto one = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
+  auto other = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!one || !other) return std::cerr << "no client\n", 1;
 
   Counter counters[] = {{*one, 20}, {*other, 20}};

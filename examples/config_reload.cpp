@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 int main() {
   auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   std::string config;

@@ -25,7 +25,7 @@ norikv::coro::Task<> run(norikv::Client& client) {
 int main() {
   auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
   norikv::coro::spawn(run(*client));
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // until the client has closed

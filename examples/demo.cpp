@@ -261,7 +261,7 @@ int main() {
       {.nodes = node_count, .total_shards = shard_count, .profile = norikv::testing::Profile::replicated});
   if (!cluster) return std::fprintf(stderr, "no cluster: %s\n", cluster.error().describe().c_str()), 1;
   norikv::testing::LoopRunner loop;
-  auto client = norikv::Client::from_url(loop.loop(), cluster->url());
+  auto client = norikv::Client::from_url(loop.loop(), cluster->plain_url());
   if (!client) return std::fprintf(stderr, "no client: %s\n", client.error().describe().c_str()), 1;
 
   std::printf("A NoriKV cluster in this process: %u nodes, %u shards, over TCP on 127.0.0.1\n", node_count,

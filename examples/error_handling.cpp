@@ -17,10 +17,10 @@ int main() {
   auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
 
-  const auto refused = norikv::blocking::Client::from_url(cluster->url() + "&timeout=2");
+  const auto refused = norikv::blocking::Client::from_url(cluster->plain_url() + "?timeout=2");
   show("an option that can't be right", refused.error());
 
-  auto client = norikv::blocking::Client::from_url(cluster->url());
+  auto client = norikv::blocking::Client::from_url(cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   show("a key that is too long", client->put(std::string(2000, 'k'), "v").error());

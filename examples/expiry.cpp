@@ -31,7 +31,7 @@ std::optional<std::string> unexpired(const std::optional<norikv::Entry>& entry, 
 int main() {
   auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::blocking::Client::from_url(cluster->url());
+  auto client = norikv::blocking::Client::from_url(cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   // No `ttl` in addition: when it ends, the server can return an older value of the key.

@@ -18,7 +18,7 @@ std::string read(norikv::Client& client) {
 void scripted() {
   Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
   cluster.seed("key", "value");
-  auto client = norikv::Client::from_url(cluster.url()).value();
+  auto client = norikv::Client::from_url(cluster.plain_url()).value();
   const Fault first = cluster.reply_with(replies::not_leader(), {.method = Method::get, .times = 2});
   const Fault then = cluster.reply_with(replies::throttled(20ms), {.method = Method::get, .times = 1});
   std::cout << read(client) << " after " << first.hits() + then.hits() << " refusals\n";
@@ -31,7 +31,7 @@ void over_a_slow_line() {
   Cluster cluster = Cluster::start({.profile = Profile::replicated}).value();
   cluster.seed("key", "value");
   Proxy proxy = Proxy::start(cluster.addresses()[0]).value();
-  norikv::ClientOptions options = norikv::options_from_url(cluster.url()).value();
+  norikv::ClientOptions options = norikv::options_from_url(cluster.plain_url()).value();
   options.nodes = {proxy.address()};
   auto client = norikv::Client::create(options).value();
   const Fault slow = proxy.delay(20ms);
@@ -40,7 +40,7 @@ void over_a_slow_line() {
 
 void with_authentication() {
   Cluster cluster = Cluster::start({.tokens = RequiredTokens{.accepted = {"secret"}}}).value();
-  norikv::ClientOptions options = norikv::options_from_url(cluster.url()).value();
+  norikv::ClientOptions options = norikv::options_from_url(cluster.plain_url()).value();
   options.tokens.source = [](norikv::TokenReason, norikv::TokenReply reply) { reply.succeed({.text = "secret"}); };
   options.tokens.allow_plaintext = true;  // nothing leaves this machine
   cluster.seed("key", "value");

@@ -13,7 +13,7 @@
 int main() {
   auto cluster = norikv::testing::Cluster::start();
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::from_url(cluster->url());
+  auto client = norikv::Client::from_url(cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   std::vector<std::thread> workers;

@@ -27,7 +27,7 @@ GSource* attach_libuv() {
 int main() {
   auto cluster = norikv::testing::Cluster::start({});
   if (!cluster) return 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return 1;
   client->ref();                             // otherwise the timeout is 0 while the client is idle
   uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // registers libuv's descriptors

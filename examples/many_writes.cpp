@@ -7,7 +7,7 @@
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::blocking::Client::from_url(cluster->url());
+  auto client = norikv::blocking::Client::from_url(cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   // The client pulls entries as it needs them. A vector or a map works too.

@@ -12,7 +12,7 @@ using norikv::MemberState;
 int main() {
   auto cluster = norikv::testing::Cluster::start({.nodes = 3});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   client->ref();  // a subscription alone does not keep the loop alive

@@ -19,7 +19,7 @@ int main() {
   prometheus::Exposer exposer{"127.0.0.1:0", 1};
   exposer.RegisterCollectable(exporter);
 
-  norikv::ClientOptions options = norikv::options_from_url(cluster->url()).value();
+  norikv::ClientOptions options = norikv::options_from_url(cluster->plain_url()).value();
   options.observer = exporter->observer({{"client", "orders"}});
   auto client = norikv::blocking::Client::create(options);
   if (!client) return std::cerr << client.error().describe() << '\n', 1;

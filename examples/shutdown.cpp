@@ -43,7 +43,7 @@ struct Service {
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   Service service{*client};

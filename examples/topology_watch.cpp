@@ -20,7 +20,7 @@ std::string name_or_nobody(const std::string& address) { return address.empty() 
 
 void show(const norikv::TopologyEvent& event) {
   if (event.kind == norikv::EventKind::replay) {
-    std::cout << "watching " << event.after->nodes.size() << " nodes, " << event.after->shards.size() << " shards\n";
+    std::cout << "watching " << event.after->nodes.size() << " nodes\n";
   }
   for (const std::string& node : event.nodes_changed) {
     std::cout << node << " is " << to_string(event.after->node(node)->health) << '\n';
@@ -35,7 +35,7 @@ void show(const norikv::TopologyEvent& event) {
 int main() {
   auto cluster = norikv::testing::Cluster::start({.nodes = 3, .profile = norikv::testing::Profile::replicated});
   if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
   client->ref();

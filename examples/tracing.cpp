@@ -48,7 +48,7 @@ int main() {
   const auto spans = std::make_shared<Spans>();
   spans->tracer = provider->GetTracer("shop");
   auto cluster = norikv::testing::Cluster::start().value();
-  norikv::ClientOptions options = norikv::options_from_url(cluster.url()).value();
+  norikv::ClientOptions options = norikv::options_from_url(cluster.plain_url()).value();
   options.trace_context = active_span;
   options.observer = spans;
   auto client = norikv::blocking::Client::create(options).value();

@@ -52,7 +52,7 @@ class Search {
 
 int main() {
   auto cluster = norikv::testing::Cluster::start({.vectors = norikv::testing::VectorService::working});
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->url());
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   Search search{*client};
   search.start();
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);

@@ -11,7 +11,7 @@ int main() {
   Cluster cluster = Cluster::start({.nodes = 3, .profile = Profile::replicated}).value();
   LoopRunner runner;
   std::ostringstream log;
-  Collector collector{norikv::Client::from_url(runner.loop(), cluster.url()).value(), log};
+  Collector collector{norikv::Client::from_url(runner.loop(), cluster.plain_url()).value(), log};
 
   cluster.stop(2);
   bool passed = runner.run_until([&] { return log.str().find("node2 failed") != std::string::npos; });

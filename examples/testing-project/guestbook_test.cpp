@@ -18,7 +18,7 @@ namespace {
 struct World {
   Cluster cluster = Cluster::start({.nodes = 3, .profile = Profile::replicated}).value();
   LoopRunner runner;
-  norikv::Client client = norikv::Client::from_url(runner.loop(), cluster.url()).value();
+  norikv::Client client = norikv::Client::from_url(runner.loop(), cluster.plain_url()).value();
   Guestbook guestbook{client};
 
   ~World() {

@@ -173,7 +173,7 @@ class Examples(unittest.TestCase):
         code, out, err = run("example_topology_watch")
         self.assertEqual((code, err), (0, ""), out)
         lines = out.splitlines()
-        self.assertEqual((lines[0], lines[-1]), ("watching 3 nodes, 4 shards", "the client is closed"))
+        self.assertEqual((lines[0], lines[-1]), ("watching 3 nodes", "the client is closed"))
         moves = re.findall(r"^shard 0 moves from (\S+) to (\S+): ", out, re.MULTILINE)
         self.assertEqual(moves[0][0], "nobody", out)
         self.assertEqual([before for before, _ in moves[1:]], [after for _, after in moves[:-1]], out)
