@@ -33,12 +33,19 @@ adapter_tests = executable('adapter_tests',
   dependencies: [norikv_connect_dep, norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('adapters', adapter_tests, suite: 'client', timeout: 180)
 
+# Clients that do not know the number of shards. tests/conformance adds its list to this suite.
+plain_url_tests = executable('plain_url_tests', 'plain_url_test.cpp',
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
+  dependencies: [norikv_url_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
+test('plain URL', plain_url_tests, suite: ['client', 'plain-url'], timeout: 180)
+
 if h2_enabled
   over_h2 = {'NORIKV_TEST_TRANSPORT': 'h2'}
   test('client over h2', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180, env: over_h2)
   test('client at length over h2', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180, env: over_h2)
   test('security over h2', security_tests, suite: 'client', timeout: 180, env: over_h2)
   test('adapters over h2', adapter_tests, suite: 'client', timeout: 180, env: over_h2)
+  test('plain URL over h2', plain_url_tests, suite: ['client', 'plain-url'], timeout: 180, env: over_h2)
   test('client faults over h2', client_fault_tests, suite: 'client', timeout: 180, env: over_h2)
 endif
 

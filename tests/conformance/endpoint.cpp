@@ -12,6 +12,8 @@
 #include <sstream>
 #include <stdexcept>
 
+#include <norikv/url.hpp>
+
 namespace norikv::test {
 namespace {
 
@@ -66,7 +68,7 @@ Endpoint& Endpoint::instance() {
   return one;
 }
 
-Endpoint::Endpoint() : run_(random_hex()) {
+Endpoint::Endpoint() : plain_url_(variable("NORIKV_TEST_PLAIN_URL") == "1"), run_(random_hex()) {
   nodes_ = split(variable("NORIKV_TEST_NODES"));
   const std::string shards = variable("NORIKV_TEST_SHARDS");
   const ServerKind kind = named_kind();
@@ -129,7 +131,13 @@ void Endpoint::find_out() {
 }
 
 ClientOptions Endpoint::options() const {
-  ClientOptions options{.nodes = nodes_, .total_shards = total_shards_, .timeout = 30s};
+  ClientOptions options{.nodes = nodes_, .total_shards = total_shards_};
+  if (plain_url_) {
+    std::string url;
+    for (const std::string& node : nodes_) url += (url.empty() ? "norikv://" : ",") + node;
+    options = options_from_url(url).value();
+  }
+  options.timeout = 30s;
   if (disposable_) options.limits.entry_bytes = max_key_size + max_value_size;
   return options;
 }

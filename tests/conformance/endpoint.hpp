@@ -37,7 +37,8 @@ class Endpoint {
  public:
   [[nodiscard]] static Endpoint& instance();
 
-  /// Client options with a generous timeout. `LimitOptions::entry_bytes` is raised only for a disposable server.
+  /// Client options with a generous timeout. `LimitOptions::entry_bytes` is raised only for a disposable server. With
+  /// NORIKV_TEST_PLAIN_URL=1 the others are those of a URL without parameters, which lacks the number of shards.
   [[nodiscard]] ClientOptions options() const;
   [[nodiscard]] const std::vector<std::string>& nodes() const noexcept { return nodes_; }
   [[nodiscard]] std::uint32_t total_shards() const noexcept { return total_shards_; }
@@ -46,9 +47,10 @@ class Endpoint {
   /// The shards that `key` uses: the first four, because a server reserves 256 MiB for each shard that is touched.
   [[nodiscard]] std::vector<std::uint32_t> shards() const;
   /// The key's shard in the largest likely cluster. Jump hash moves keys only to new shards, so it is the same in every
-  /// smaller cluster that has this shard, and a wrong number of shards touches no additional ones.
+  /// smaller cluster that has this shard, and a wrong number of shards touches no additional ones. A client from a
+  /// plain URL gets any keys of a server with a known number, because it would never put these into a wrong shard.
   [[nodiscard]] std::uint32_t lasting_shard(std::string_view key) const {
-    return shard_of(key, std::max(total_shards_, 1024U));
+    return shard_of(key, plain_url_ && knows_shards_ ? total_shards_ : std::max(total_shards_, 1024U));
   }
 
   /// A key that was never used before, in any of `shards()` or in the given shard.
@@ -75,6 +77,7 @@ class Endpoint {
   bool knows_shards_ = true;
   std::optional<Profile> profile_;  // unset for an external server of unknown kind
   bool restarted_ = false;
+  bool plain_url_ = false;
   bool disposable_ = true;
   std::string run_;
   std::string failure_;  // why the server is unusable; every case fails with it at once

@@ -13,6 +13,17 @@ if h2_enabled
   test('conformance over h2', conformance_tests, suite: 'conformance', timeout: 300,
     env: {'NORIKV_TEST_NODES': '', 'NORIKV_TEST_TRANSPORT': 'h2'})
 endif
+# The points about keys, values and their options, with clients from a plain URL.
+foreach profile : ['norikv', 'restarted']
+  foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
+    is_quick = (profile == 'norikv') == (transport == 'grpc') or not h2_enabled
+    test('conformance - plain URL, ' + profile + ' over ' + transport, conformance_tests, timeout: 300,
+      args: ['--filenames-as-tags', '[#cold_test],[#storage_test],[#options_test]'],
+      suite: ['conformance', 'plain-url'] + (is_quick ? [] : ['long']),
+      env: {'NORIKV_TEST_NODES': '', 'NORIKV_TEST_PLAIN_URL': '1', 'NORIKV_TEST_PROFILE': profile,
+            'NORIKV_TEST_TRANSPORT': transport})
+  endforeach
+endforeach
 foreach profile : ['replicated', 'restarted']
   test('conformance - ' + profile, conformance_tests, suite: ['conformance', 'long'], timeout: 300,
     env: {'NORIKV_TEST_NODES': '', 'NORIKV_TEST_PROFILE': profile})

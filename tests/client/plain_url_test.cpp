@@ -1,0 +1,192 @@
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <norikv/testing/proxy.hpp>
+#include <norikv/url.hpp>
+
+#include "client/guest.hpp"
+
+// A client from a plain URL does not know the number of shards, and must work as well as one that does. These cases
+// take real time, because they are about the default timeouts.
+namespace norikv::plain_url_test {
+
+using namespace norikv::test;
+using testing::Fault;
+
+namespace {
+
+enum class History { is_new, restarted };
+
+/// A restarted cluster has data, closed shards, and other versions for puts than for gets.
+Cluster start_after(History history, ClusterConfig config) {
+  config.election = 5ms;
+  config.opening = history == History::restarted ? 50ms : 0ms;
+  Cluster cluster = start(config);
+  if (history == History::is_new) return cluster;
+  {
+    Guest guest{cluster};
+    std::vector<PutOutcome> puts(config.total_shards);
+    for (std::uint32_t shard = 0; shard < config.total_shards; ++shard)
+      guest->put(key_of(shard, config.total_shards), "old", puts[shard].callback());
+    REQUIRE(guest.wait(puts));
+  }
+  cluster.stop(0);
+  REQUIRE(cluster.restart(0));
+  return cluster;
+}
+
+ClientOptions options_of(const std::string& url) { return options_from_url(url).value(); }
+
+[[nodiscard]] bool finds_shards(Guest& guest, std::uint32_t total) {
+  return guest.loop().run_until(
+      [&] { return guest->cluster()->total_shards == total && !guest->cluster()->total_shards_in_doubt; }, 20s);
+}
+
+/// Keeps the latest value and the latest error of a key.
+struct Watcher {
+  Watcher(Guest& guest, const std::string& key, WatchOptions options = {})
+      : subscription(guest->watch(key, options).subscribe([this](const KeyEvent& event) {
+          if (event.after) value = event.after->value;
+          if (event.error) error = event.error;
+        })) {}
+  Watcher(const Watcher&) = delete;
+  Watcher& operator=(const Watcher&) = delete;
+
+  std::string value;
+  std::optional<Error> error;
+  Subscription subscription;
+};
+
+/// Writes as long as the client has room.
+struct Producer {
+  void produce() {
+    for (; submitted < total && client.has_room(); ++submitted) {
+      client.put("item " + std::to_string(submitted), "value", [this](const Result<Written>& written) {
+        ++answered;
+        if (!written && failed++ == 0) first_error = written.error().describe();
+      });
+    }
+    if (submitted == total) return;
+    client.when_room(1, [this](const Result<void>& room) {
+      if (room) produce();
+    });
+  }
+
+  Client& client;
+  int total = 0;
+  int submitted = 0, answered = 0, failed = 0;
+  std::string first_error{};
+};
+
+}  // namespace
+
+TEST_CASE("A producer that follows has_room from the start has no put refused or timed out") {
+  const Cluster cluster = start_after(GENERATE(History::is_new, History::restarted),
+                                      {.commit_delay = true, .write_loss = testing::WriteLoss::measured});
+  Guest guest{options_of(cluster.plain_url())};
+  Producer producer{guest.client(), 600};
+  producer.produce();
+  CHECK(producer.submitted < producer.total);  // the server may have a single shard
+  REQUIRE(guest.loop().run_until([&] { return producer.answered == producer.total; }, 60s));
+  INFO(producer.first_error);
+  CHECK(producer.failed == 0);
+  CHECK(cluster.counters().overlapping_openings == 0);
+}
+
+TEST_CASE("A dead member in the views does not keep the client from finding the number of shards") {
+  const auto [history, state] =
+      GENERATE(std::pair{History::is_new, MemberState::failed}, std::pair{History::restarted, MemberState::left});
+  Cluster cluster = start_after(history, {.total_shards = 5, .view_interval = 100ms});
+  cluster.set_member("gone", state);
+  Guest guest{options_of(cluster.plain_url())};
+  for (const std::string& key : keys_of(4, 3, 5)) REQUIRE(ended(guest.put(key, "value")) == "ok");
+  CHECK(finds_shards(guest, 5));
+}
+
+TEST_CASE("An error names no shard that may not exist, and no option that the URL has not set") {
+  Cluster cluster = start();
+  cluster.stop(0);
+  Guest guest{options_of(cluster.plain_url())};
+  const auto found = guest.get(key_of(700, 1024), {.timeout = 300ms});
+  REQUIRE_FALSE(found);
+  const std::string message = found.error().describe();
+  INFO(message);
+  CHECK(message.find("shard 700") == std::string::npos);
+  CHECK(message.find("total_shards") == std::string::npos);
+  CHECK(found.error().shard == 700);
+}
+
+TEST_CASE("A watcher that starts before the server has its first value as soon as a get has it") {
+  Cluster cluster = start();
+  const std::string key = key_of(3);
+  cluster.seed(key, "value");
+  cluster.stop(0);
+  Guest guest{options_of(cluster.plain_url())};
+  const Watcher watcher{guest, key};
+  REQUIRE(guest.loop().run_until([&] { return watcher.error.has_value(); }));
+  CHECK(watcher.error->cause == ErrorCause::connection_refused);
+  REQUIRE(cluster.restart(0));
+  // The get must not open the watcher's shard. A poll that waits for another program to open it takes at least 5 s.
+  REQUIRE(ended(guest.get(key_of(0, 1024))) == "ok");
+  CHECK(guest.loop().run_until([&] { return watcher.value == "value"; }, 3s));
+}
+
+TEST_CASE("Gets, puts and watches succeed while every answer takes longer than attempt_timeout") {
+  Cluster cluster = start();
+  cluster.seed("watched", "old");
+  Guest watching{options_of(cluster.plain_url())};
+  const Watcher watcher{watching, "watched", {100ms}};
+  REQUIRE(watching.loop().run_until([&] { return watcher.value == "old"; }));
+
+  const Fault slow = cluster.delay(RetryOptions{}.attempt_timeout + 200ms);
+  cluster.seed("watched", "new");
+  Client client = made(create(watching.loop().loop(), options_of(cluster.plain_url() + "?timeout=12s")));
+  const GetOutcome found;
+  const PutOutcome written;
+  client.get(key_of(0, 1024), found.callback());
+  client.put(key_of(1, 1024), "value", written.callback());
+  REQUIRE(watching.loop().run_until([&] { return found.came() && written.came(); }, 60s));
+  CHECK(ended(found) == "ok");
+  CHECK(ended(written) == "ok");
+  cluster.seed("watched", "newer");
+  CHECK(watching.loop().run_until([&] { return watcher.value == "newer"; }, 5s));
+}
+
+TEST_CASE("A watch reports a refused token as a get does") {
+  Cluster cluster = start();
+  cluster.seed("key", "value");
+  Guest guest{options_of(cluster.plain_url())};
+  const Watcher watcher{guest, "key", {100ms}};
+  REQUIRE(guest.loop().run_until([&] { return watcher.value == "value"; }));
+  cluster.require_tokens(testing::RequiredTokens{{"secret"}});
+  cluster.end_streams(0);
+  REQUIRE(guest.loop().run_until([&] { return watcher.error.has_value(); }));
+  const auto found = guest.get("key");
+  REQUIRE(ended(found) == "unauthenticated");
+  INFO(watcher.error->describe());
+  CHECK(watcher.error->code == found.error().code);
+  CHECK(watcher.error->cause == found.error().cause);
+}
+
+TEST_CASE("Small puts succeed while the polls of large values need more than the link carries") {
+  Cluster cluster = start({.total_shards = 1});
+  testing::Proxy proxy = testing::Proxy::start(cluster.addresses()[0]).value();
+  Guest guest{options_of("norikv://" + proxy.address())};
+  std::deque<Watcher> watchers;
+  for (int i = 0; i < 24; ++i) {
+    cluster.seed("large " + std::to_string(i), std::string(100'000, 'v'));
+    watchers.emplace_back(guest, "large " + std::to_string(i), WatchOptions{200ms});
+  }
+  const auto has_value = [](const Watcher& each) { return !each.value.empty(); };
+  REQUIRE(guest.loop().run_until([&] { return std::ranges::all_of(watchers, has_value); }, 30s));
+  const Fault narrow = proxy.throttle(1'000'000);
+  guest.loop().run_for(300ms);  // every poll is due
+  for (const char* value : {"one", "two"}) CHECK(ended(guest.put("small", value)) == "ok");
+}
+
+}  // namespace norikv::plain_url_test
