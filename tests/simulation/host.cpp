@@ -31,7 +31,7 @@ Host::Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& t
       trace_(trace),
       guarantees_(scenario, agenda, index),
       policy_(scenario, agenda, index),
-      mutant_(mutation, scenario, policy_, session_),
+      mutant_(judges_policy_ ? mutation : nullptr, scenario, policy_, session_),
       session_(mutant_.options(), scenario.seed * 31 + index),
       admission_(mutant_.options().limits, session_.leader_table(), scenario.options.nodes.size()),
       network_(scenario, index, agenda, trace, servers, *this),
@@ -47,7 +47,7 @@ void Host::start() {
 void Host::on_reply(core::Reply reply) {
   loop_.post([this, reply = std::move(reply)]() mutable {
     guarantees_.answered(reply);
-    const OperationRecord* const operation = policy_.replied(reply);
+    const OperationRecord* const operation = judges_policy_ ? policy_.replied(reply) : nullptr;
     trace_("client {}: call {} is answered: status {} {}{}{}{}", index_, number(reply.id), reply.status, reply.message,
            list_of(reply.metadata), reply.sent == core::Sent::unknown ? "" : " (not carried out)",
            operation == nullptr ? "" : brought_by(operation->last_answered()));
@@ -60,7 +60,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
   loop_.post([this, id, view = std::move(view)] {
     wire::LeaderView told = view;
     mutant_.change(told);
-    if (session_closing_) return session_.on_view(id, std::move(told), agenda_.now());
+    if (session_closing_ || !judges_policy_) return session_.on_view(id, std::move(told), agenda_.now());
     const std::shared_ptr<const ClusterView> before = session_.cluster();
     session_.on_view(id, std::move(told), agenda_.now());
     if (replaced_.count(id) != 0) {
@@ -76,7 +76,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
 void Host::on_stream_end(core::StreamEnd end) {
   loop_.post([this, end = std::move(end)] {
     // The status of a cancelled stream is ignored.
-    if (end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
+    if (judges_policy_ && end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
     if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
     session_.on_stream_end(end, agenda_.now());
   });
@@ -104,29 +104,33 @@ void Host::apply(const Step& input) {
   Mutation::Actions actions{std::make_move_iterator(taken.begin()), std::make_move_iterator(taken.end())};
   mutant_.change(actions);
   for (core::Action& action : actions) {
-    if (auto* call = std::get_if<core::Call>(&action)) {
-      mutant_.send(*call);
-      const std::size_t node = node_of(call->address);
-      const ObservedOperation* const owner = guarantees_.sent(*call, node);
-      OperationRecord* const operation = owner == nullptr ? nullptr : &policy_.operation(owner->number);
-      policy_.started(*call, operation, node, *before, *session_.cluster(), session_.cluster_state());
-    }
-    if (const auto* watch = std::get_if<core::StartWatch>(&action)) {
-      policy_.watches(node_of(watch->address), *session_.cluster());
-      policy_.stream_opens(*watch);
-    }
-    if (const auto* retain = std::get_if<core::Retain>(&action))
-      policy_.retains(retain->addresses, *session_.cluster());
-    if (const auto* given_up = std::get_if<core::CancelCall>(&action)) policy_.given_up(given_up->id);
-    if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) replaced_.insert(replaced->id);
+    check(action, *before);
     checked_.push_back(std::move(action));
   }
-  policy_.believes(*before, *session_.cluster());
+  if (judges_policy_) policy_.believes(*before, *session_.cluster());
   if (trace_.on()) trace_beliefs(*before, *session_.cluster());
 }
 
+void Host::check(core::Action& action, const ClusterView& before) {
+  if (auto* call = std::get_if<core::Call>(&action)) {
+    mutant_.send(*call);
+    const std::size_t node = node_of(call->address);
+    const ObservedOperation* const owner = guarantees_.sent(*call, node);
+    OperationRecord* const operation = owner == nullptr ? nullptr : &policy_.operation(owner->number);
+    if (judges_policy_) policy_.started(*call, operation, node, before, *session_.cluster(), session_.cluster_state());
+  }
+  if (!judges_policy_) return;
+  if (const auto* watch = std::get_if<core::StartWatch>(&action)) {
+    policy_.watches(node_of(watch->address), *session_.cluster());
+    policy_.stream_opens(*watch);
+  }
+  if (const auto* retain = std::get_if<core::Retain>(&action)) policy_.retains(retain->addresses, *session_.cluster());
+  if (const auto* given_up = std::get_if<core::CancelCall>(&action)) policy_.given_up(given_up->id);
+  if (const auto* replaced = std::get_if<core::CancelWatch>(&action)) replaced_.insert(replaced->id);
+}
+
 void Host::trace_beliefs(const ClusterView& before, const ClusterView& after) {
-  for (std::uint32_t shard = 0; shard < after.shards.size(); ++shard) {
+  for (std::uint32_t shard = 0; shard < std::min(before.shards.size(), after.shards.size()); ++shard) {
     const ShardView& is = after.shards[shard];
     if (is.leader == before.shards[shard].leader && is.source == before.shards[shard].source) continue;
     trace_("client {}: believes that node {} leads shard {} ({})", index_, believed_leader(after, shard), shard,
@@ -186,7 +190,7 @@ void Host::deliver(core::Delivery& delivery) {
     policy_.topology(*event);
   } else if (auto* warning = std::get_if<WarningEvent>(&delivery)) {
     guarantees_.warning(*warning);
-    policy_.warning(*warning);
+    if (judges_policy_) policy_.warning(*warning);
   } else if (const auto* observation = std::get_if<core::Observation>(&delivery)) {
     observe(*observation);
   } else if (const auto* request = std::get_if<core::AskToken>(&delivery)) {
@@ -269,6 +273,7 @@ void Host::check_released() {
   nothing(admission_.operations(), "admitted operations");
   nothing(admission_.bytes(), "admitted bytes");
   check_observations();
+  if (judges_policy_) policy_.at_end();
 }
 
 void Host::check_observations() const {

@@ -27,6 +27,9 @@
 namespace norikv::simulation {
 
 /// One client with a session and no flow. It shows each input and output of the session to the checks.
+///
+/// `Policy` follows each operation in one shard, so it judges only a client that knows the number of shards. A client
+/// from a URL is judged by the guarantees, and is not mutated.
 class Host final : private NetworkSink, private test::Driver::Host {
  public:
   Host(const Scenario& scenario, std::size_t index, Agenda& agenda, Trace& trace, Servers& servers,
@@ -81,6 +84,8 @@ class Host final : private NetworkSink, private test::Driver::Host {
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool closed() { return closing_ && session_.closed() && session_.deliveries().empty(); }
 
+  /// The numbers of the operations whose callback has not run.
+  [[nodiscard]] std::vector<std::uint64_t> pending_operations() const;
   [[nodiscard]] const Guarantees& guarantees() const { return guarantees_; }
   [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] Network& network() { return network_; }
@@ -100,6 +105,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
   void deliver(core::Delivery& delivery) override;
 
   void enter(Step input);
+  void check(core::Action& action, const ClusterView& before);
   void trace_beliefs(const ClusterView& before, const ClusterView& after);
   void on_idle();
   [[nodiscard]] std::size_t node_of(const std::string& address) const;
@@ -108,6 +114,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
   void run_update(core::Decide& decide);
   void ask_source(const core::AskToken& request);
   tl::expected<Token, std::string> some_token();
+  [[nodiscard]] std::uint32_t assumed_shard(const OperationRecord& record) const;
   OperationRecord& add(OperationRecord record);
   void encode(const Ask& ask, OperationRecord& record);
   core::Request request_of(OperationRecord& operation, const core::Ticket& ticket, Decision decide);
@@ -130,7 +137,8 @@ class Host final : private NetworkSink, private test::Driver::Host {
   Agenda& agenda_;
   Trace& trace_;
   Guarantees guarantees_;
-  Policy policy_;
+  Policy policy_;  // it holds the records of all operations, also if it judges none
+  const bool judges_policy_ = !scenario_.from_url;
   Mutant mutant_;
   core::Session session_;
   flow::Admission admission_;

@@ -39,7 +39,7 @@ std::uint64_t Host::submit(Ask ask) {
   record.looks = ask.looks;
   record.max_rounds = ask.max_rounds;
   record.key = ask.key;
-  record.shard = wire::is_vector(ask.method) ? 0 : shard_of(ask.key, scenario_.options.total_shards);
+  record.shard = wire::is_vector(ask.method) ? 0 : shard_of(ask.key, scenario_.cluster.total_shards);
   record.value = ask.value;
   if (ask.ttl) record.ttl = kept_for(*ask.ttl);
   record.consistency = ask.consistency;
@@ -52,7 +52,7 @@ std::uint64_t Host::submit(Ask ask) {
   record.wanted = ask.version;
   if (ask.version) record.expected = ask.expected;
   const std::size_t bytes = ask.key.size() + 20;
-  const auto ticket = admission_.try_admit(bytes, record.shard);
+  const auto ticket = admission_.try_admit(bytes, assumed_shard(record));
   if (!ticket) {
     record.refused = true;
     OperationRecord& refused = add(std::move(record));
@@ -87,10 +87,23 @@ std::uint64_t Host::submit(Ask ask) {
   return operation.number;
 }
 
+/// The record has the server's shard, which the client may not know.
+std::uint32_t Host::assumed_shard(const OperationRecord& record) const {
+  return record.is_vector() || record.is_snapshot() ? record.shard : shard_of(record.key, session_.total_shards());
+}
+
+std::vector<std::uint64_t> Host::pending_operations() const {
+  std::vector<std::uint64_t> numbers;
+  for (const ObservedOperation* operation : guarantees_.operations()) {
+    if (operation->pending()) numbers.push_back(operation->number);
+  }
+  return numbers;
+}
+
 OperationRecord& Host::add(OperationRecord record) {
   OperationRecord& operation = policy_.add(std::move(record));
   guarantees_.submitted(operation);
-  policy_.submitted(operation);
+  if (judges_policy_) policy_.submitted(operation);
   return operation;
 }
 
@@ -124,7 +137,7 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
   core::Request request;
   request.id = operation.id;
   request.method = operation.method;
-  request.shard = operation.shard;
+  request.shard = assumed_shard(operation);
   if (!operation.is_snapshot()) request.key = key_hash(operation.key);
   request.trace = std::make_shared<const TraceContext>(TraceContext{trace_of(operation.number), {}});
   request.payload = operation.payload;
@@ -186,7 +199,7 @@ void Host::tell(OperationRecord& operation, const Then& then, Result& result, Ke
     trace_("client {}: operation {} ends: {}", index_, operation.number,
            result ? outcome(operation) : result.error().describe());
     guarantees_.told(operation, result ? std::nullopt : std::optional(std::move(result.error())));
-    policy_.told(operation);
+    if (judges_policy_) policy_.told(operation);
     if (then) then(operation);
   });
 }
@@ -262,7 +275,7 @@ Host::Called& Host::expect_callback(std::string what) {
 void Host::drain() {
   Called* const called = &expect_callback("drain");
   // A drain completes after all operations that were submitted before it.
-  const std::vector<std::uint64_t> before = policy_.pending_operations();
+  const std::vector<std::uint64_t> before = pending_operations();
   enter([this, called, before] {
     session_.drain([this, called, before] {
       in_callback([&] {

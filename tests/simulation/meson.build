@@ -12,7 +12,8 @@ guarantees = static_library('guarantees', 'guarantees/effects.cpp', 'guarantees/
 simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.cpp', 'host.cpp', 'host_users.cpp',
   'meaning.cpp', 'mutations.cpp', 'network.cpp', 'scenario.cpp', 'servers.cpp', 'users.cpp', 'world.cpp',
   'policy/cluster_view.cpp', 'policy/errors.cpp', 'policy/openings.cpp', 'policy/policy.cpp', 'policy/queues.cpp',
-  'policy/retries.cpp', 'policy/routing.cpp', 'policy/tokens.cpp', include_directories: tests_include, build_by_default: false,
+  'policy/retries.cpp', 'policy/routing.cpp', 'policy/tokens.cpp', url_parser_sources,
+  include_directories: tests_include, build_by_default: false,
   override_options: ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
 

@@ -6,6 +6,7 @@
 #include <norikv/observer.hpp>
 
 #include "testing/model/cluster_model.hpp"
+#include "url/parse.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -263,6 +264,9 @@ bool Scenario::writes_are_safe() const {
 std::string Scenario::describe() const {
   return std::string{testing::to_string(cluster.profile)} + ", " + std::to_string(cluster.nodes) + " nodes, " +
          std::to_string(cluster.total_shards) + " shards, " + std::to_string(clients) + " clients, " +
+         (from_url                                    ? "from a plain URL, "
+          : options.shard_count == ShardCount::pinned ? "pinned, "
+                                                      : "") +
          std::to_string(options.writes.in_flight_per_shard) + " writes in flight, confirm " +
          std::string{to_string(options.writes.confirm)} + ", latency " + util::to_text(latency) + " + " +
          util::to_text(jitter) + (options.connection.watch_topology ? "" : ", without topology streams") +
@@ -272,6 +276,23 @@ std::string Scenario::describe() const {
          (faults.proxy_before + faults.proxy_after > 0 ? ", with a proxy" : "") +
          (cluster.opening > Duration{0} ? ", openings of " + util::to_text(cluster.opening) : "") +
          (faults.dropping_shard ? ", with a shard that drops writes" : "");
+}
+
+void draw_origin_of_options(Scenario& scenario) {
+  ClientOptions& options = scenario.options;
+  Dice dice{scenario.seed, 17};
+  scenario.from_url = dice.chance(0.25);
+  if (scenario.from_url) {
+    std::string text;
+    for (const std::string& node : options.nodes) text += (text.empty() ? "norikv://" : ",") + node;
+    std::shared_ptr<Observer> observer = options.observer;
+    options = url::parse(text).value().options;
+    options.observer = std::move(observer);
+    scenario.translated = 0;
+  } else if (options.shard_count == ShardCount::automatic && options.total_shards == scenario.cluster.total_shards &&
+             dice.chance(0.2)) {
+    options.shard_count = ShardCount::pinned;
+  }
 }
 
 Scenario draw_scenario(std::uint64_t seed) {
@@ -286,6 +307,7 @@ Scenario draw_scenario(std::uint64_t seed) {
   draw_client(scenario, dice);
   draw_users(scenario, dice);
   draw_features(scenario);
+  draw_origin_of_options(scenario);
   return scenario;
 }
 

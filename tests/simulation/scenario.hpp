@@ -89,6 +89,7 @@ struct Scenario {
   std::uint64_t seed = 0;
   testing::ClusterConfig cluster;
   ClientOptions options;
+  bool from_url = false;  ///< The options are those of a plain URL, which lacks the number of shards.
   Faults faults;
   Dialects dialects;
   TokenBehaviour tokens;  ///< In use if the options have a source.
@@ -122,6 +123,8 @@ struct Scenario {
 };
 
 [[nodiscard]] Scenario draw_scenario(std::uint64_t seed);
+/// Gives a quarter of the scenarios the options of a plain URL, and pins the right number of shards in some others.
+void draw_origin_of_options(Scenario& scenario);
 /// "127.0.0.1:7447" and up.
 [[nodiscard]] std::string address_of_node(std::size_t node);
 /// None if it is no address of a node.

@@ -186,7 +186,7 @@ Duration Users::some_timeout() {
 }
 
 void Users::cancel_some() {
-  const std::vector<std::uint64_t>& pending = host_.policy().pending_operations();
+  const std::vector<std::uint64_t> pending = host_.pending_operations();
   if (!pending.empty()) host_.cancel(pending[dice_.below(pending.size())]);
 }
 

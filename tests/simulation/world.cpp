@@ -101,10 +101,7 @@ class World {
     const Effects effects{operations};
     for (const std::unique_ptr<Host>& host : hosts_) host->guarantees().at_end(effects);
     check_histories(operations, effects);
-    for (const std::unique_ptr<Host>& host : hosts_) {
-      host->check_released();
-      host->policy().at_end();
-    }
+    for (const std::unique_ptr<Host>& host : hosts_) host->check_released();
     check_openings();
   }
 

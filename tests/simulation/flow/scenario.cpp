@@ -82,6 +82,7 @@ FlowScenario draw_flow_scenario(std::uint64_t seed) {
   draw_servers(scenario, dice);
   draw_options(scenario, dice);
   draw_wrong_shards(scenario, Dice{seed, 1005});
+  draw_origin_of_options(scenario);
   draw_sizes(scenario, dice);
   if (scenario.health == Health::faulty) draw_failures(scenario.faults, dice);
   if (scenario.health != Health::dies && dice.chance(0.3)) scenario.longest_pause = dice.chance(0.5) ? 1s : 15s;
