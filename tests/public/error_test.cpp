@@ -1,3 +1,4 @@
+#include <norikv/detail/option_names.hpp>
 #include <norikv/error.hpp>
 
 #include <set>
@@ -180,6 +181,31 @@ TEST_CASE("Phases and advices have names") {
   CHECK(to_string(Advice::do_not_retry) == "do_not_retry");
   CHECK(to_string(Advice::retry_now) == "retry_now");
   CHECK(to_string(Advice::retry_later) == "retry_later");
+}
+
+TEST_CASE("A message names options as each front end sets them") {
+  using enum detail::FrontEnd;
+  const std::string message = "correct ClientOptions::total_shards, or use Client::connect";
+  CHECK(with_option_names(message, url) == "correct the URL parameter shards, or use a URL without shards");
+  CHECK(with_option_names(message, command) == "correct --shards, or use --shards auto");
+  CHECK(with_option_names(message, node) == "correct totalShards, or use Client.connect");
+  CHECK(with_option_names("PutOptions::ttl is 0 s", url) == "PutOptions::ttl is 0 s");
+  CHECK(with_option_names("RetryOptions::not_leader.base is 0 s", node) == "retry.notLeader.base is 0 s");
+}
+
+TEST_CASE("An option that a URL sets is named as its parameter, also for the command and for Node") {
+  using enum detail::FrontEnd;
+  const std::string message = "ClientOptions::total_shards, TlsOptions::ca";
+  CHECK(with_option_names(message, command, "a?shards=4") == "the URL parameter shards, --tls-ca");
+  CHECK(with_option_names(message, node, "a?timeout=1s&tls_ca=f") == "totalShards, the URL parameter tls_ca");
+  CHECK(with_option_names("ClientOptions::timeout", node, "a?connect_timeout=1s") == "timeout");
+}
+
+TEST_CASE("Only whole option names are replaced") {
+  using enum detail::FrontEnd;
+  CHECK(with_option_names("(TlsOptions) TlsOptions::key", node) == "(tls) tls.key");
+  for (const char* text : {"TlsOptions::keys", "MyTlsOptions::key", "input_many", "put_many2", ""})
+    CHECK(with_option_names(text, node) == text);
 }
 
 }  // namespace norikv::error_test
