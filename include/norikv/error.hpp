@@ -120,6 +120,9 @@ struct Error {
   std::uint32_t attempts_made = 0;          ///< Total number of attempts.
   bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
   ErrorCause cause = ErrorCause::none;      ///< The likely cause. Branch on this, not on the text of `message`.
+  /// `shard` follows from a number of shards that is still in doubt, and the server may have no such shard. Then
+  /// neither `message` nor `describe` names it.
+  bool shard_may_not_exist = false;
 
   /// Whether and when to retry.
   [[nodiscard]] NORIKV_EXPORT Advice advice() const noexcept;

@@ -18,6 +18,11 @@ std::vector<LeaderChange> known_leaders(const ClusterView& view) {
   return leaders;
 }
 
+/// Whether the client has the shard only because of a number of shards that it doubts, or has just corrected.
+bool may_not_exist(std::uint32_t shard, const ClusterView& view) {
+  return shard >= view.total_shards || (view.total_shards_in_doubt && !view.shards[shard].listed);
+}
+
 }  // namespace
 
 void Events::replay(EventSlot<TopologyEvent>& slot, const State& state) {
@@ -53,6 +58,7 @@ void Events::end() {
 
 void Events::publish(TopologyEvent event) {
   for (const LeaderChange& change : event.leaders_changed) {
+    if (may_not_exist(change.shard, *event.after)) continue;
     log(LogLevel::debug, [&] {
       return "shard " + std::to_string(change.shard) + ": leader " +
              (change.before.empty() ? "unknown" : change.before) + " -> " +

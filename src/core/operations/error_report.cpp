@@ -43,6 +43,7 @@ Error without_words(const ErrorFacts& facts) {
   error.code = code_of(facts);
   error.node = facts.node;
   error.shard = facts.shard;
+  error.shard_may_not_exist = facts.shard_may_not_exist;
   error.phase = facts.phase;
   error.attempts = facts.attempts;
   error.attempts_made = facts.attempts_made;

@@ -12,7 +12,8 @@
 
 #include "core/operations/status_policy.hpp"
 
-// The one place that chooses the cause and the words of an operation's error. The other parts only collect facts.
+// Chooses the cause and the words of the error of an operation in the session, whose parts only collect facts. Work
+// that fails before it reaches the session gets its error in src/flow or src/client.
 namespace norikv::core {
 
 /// The event that has ended an operation.
@@ -51,6 +52,7 @@ struct ErrorFacts {
   Ending ending = Ending::attempt_failed;
   Verdict verdict{};
   std::uint32_t shard = 0;
+  bool shard_may_not_exist = false;  ///< The number of shards is in doubt, and may be too small for `shard`.
   Phase phase = Phase::queued;
   bool writes = false;
   std::optional<Version> expected{};  ///< The version that a put requires.

@@ -150,4 +150,15 @@ TEST_CASE("A deadline that was noticed late names the blocked loop") {
   CHECK(says(report_error(facts), "2 s late"));
 }
 
+TEST_CASE("An error does not name a shard that may not exist, and keeps it as a member") {
+  ErrorFacts facts = timeout({follower("a:1")});
+  facts.shard = 934;
+  CHECK(report_error(facts).describe().find("shard 934") != std::string::npos);
+  facts.shard_may_not_exist = true;
+  const Error error = report_error(facts);
+  CHECK(error.describe().find("934") == std::string::npos);
+  CHECK(error.shard == 934U);
+  CHECK(error.shard_may_not_exist);
+}
+
 }  // namespace norikv::core_error_report_test
