@@ -21,6 +21,7 @@
 #include "client/shutdown.hpp"
 #include "client/stream_mover.hpp"
 #include "client/tls_renewal.hpp"
+#include "client/wording.hpp"
 #include "core/session.hpp"
 #include "core/transport.hpp"
 #include "flow/admission.hpp"
@@ -71,6 +72,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void close(Duration grace, Task callback);
   void set_ref(bool keep_alive);
   Result<void> set_tls(const TlsOptions& options);
+  /// Call it before the user has the client.
+  void use_url_names() noexcept { wording_.use_url_names(); }
 
   template <class Event>
   std::shared_ptr<Slot> subscribe(UniqueFunction<void(const Event&)> on_event, UniqueFunction<void()> on_end);
@@ -141,10 +144,10 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   void deliver(core::Deferred& deferred);
   void deliver(core::Decide& decide) { flow_.submitter().decide(decide, updater_); }
   [[nodiscard]] Result<Change> run_update(core::Decide& decide) const;
-  void deliver(TopologyEvent& event) { events_.publish(std::move(event)); }
-  void deliver(ConnectionEvent& event) { events_.publish(event); }
+  void deliver(TopologyEvent& event);
+  void deliver(ConnectionEvent& event);
   void deliver(MemberEvent& event) { events_.publish(event); }
-  void deliver(WarningEvent& event) { events_.publish(event); }
+  void deliver(WarningEvent& event);
   void deliver(core::Observation& observation) { observer_.notify(observation); }
   void deliver(core::AskToken& request);
   void on_token(core::AskId id, tl::expected<Token, std::string> answer);
@@ -175,6 +178,7 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   flow::Admission admission_;
   std::atomic<std::uint64_t> next_operation_{1};
   SharedView view_;
+  Wording wording_;
 
   // the loop's thread
   std::unique_ptr<loop::EventLoop> loop_;  // kept until the last owner is gone

@@ -181,6 +181,12 @@ std::uint64_t ClientCore::start_bulk(flow::BulkOrder order, ScopeMember* member)
                                  "too many bulk calls are pending (LimitOptions); wait for one, or use a source"));
     order.entries = std::vector<KeyValue>{};
   }
+  if (wording_.has_url_names() && order.callback) {
+    order.callback = [this, callback = std::move(order.callback)](BulkResult result) mutable {
+      wording_.apply(result);
+      callback(std::move(result));
+    };
+  }
   const std::uint64_t id = order.refusal ? 0 : order.id;
   enter([this, member, order = std::move(order)](Context context) mutable {
     if (context == Context::after_close || shutdown_.begun()) refuse_with(order, closed_error());

@@ -101,7 +101,9 @@ std::shared_ptr<Slot> ClientCore::subscribe(UniqueFunction<void(const Event&)> o
   enter([this, slot](Context context) {
     if (context == Context::after_close) return slot->end();
     // Undelivered events are older than the replayed state, so add the subscriber only after they are delivered.
-    session_.defer([this, slot, view = session_.cluster(), streams = session_.connection_states()] {
+    std::vector<ConnectionEvent> states = session_.connection_states();
+    for (ConnectionEvent& state : states) wording_.apply(state.detail);
+    session_.defer([this, slot, view = session_.cluster(), streams = std::move(states)] {
       if (shutdown_.stage >= Shutdown::Stage::dropping_connections)
         return slot->end();  // the publishers end, or have ended
       if (!slot->active.load(std::memory_order_relaxed)) return slot->release();

@@ -1,4 +1,5 @@
 #include <norikv/client.hpp>
+#include <norikv/detail/option_names.hpp>
 #include <norikv/token_file.hpp>
 #include <norikv/url.hpp>
 
@@ -10,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "client/client_core.hpp"
 #include "client/transports.hpp"
 #include "client/validation.hpp"
 #include "url/parse.hpp"
@@ -20,13 +22,12 @@ namespace {
 
 struct PemParameter {
   std::string_view name;
-  std::string_view field;  ///< As the errors of `Client::create` call it.
   Pem TlsOptions::*pem;
 };
 
-constexpr std::array pem_parameters{PemParameter{"tls_ca", "TlsOptions::ca ", &TlsOptions::ca},
-                                    PemParameter{"tls_cert", "TlsOptions::certificate ", &TlsOptions::certificate},
-                                    PemParameter{"tls_key", "TlsOptions::key ", &TlsOptions::key}};
+constexpr std::array pem_parameters{PemParameter{"tls_ca", &TlsOptions::ca},
+                                    PemParameter{"tls_cert", &TlsOptions::certificate},
+                                    PemParameter{"tls_key", &TlsOptions::key}};
 
 /// Does not open the files, because a pipe can be read only once.
 std::optional<Error> check_readable(const TlsOptions& tls) {
@@ -39,12 +40,12 @@ std::optional<Error> check_readable(const TlsOptions& tls) {
   return std::nullopt;
 }
 
-/// `Client::create` checks the content of the files, and names fields that the user of a URL has not set.
-Error with_parameter_name(Error error) {
-  for (const PemParameter& parameter : pem_parameters) {
-    if (error.message.starts_with(parameter.field))
-      error.message.replace(0, parameter.field.size(), url::about(parameter.name) + ": it ");
-  }
+/// Words an error of `Client::create`, which checks the content of the files, like the other errors of a URL.
+Error with_parameter_names(Error error) {
+  const detail::OptionName* const first = detail::option_at(error.message);
+  if (first != nullptr && !first->parameter.empty())
+    error.message.replace(0, first->cpp.size(), url::about(first->parameter) + ": it");
+  error.message = detail::with_option_names(error.message, detail::FrontEnd::url);
   return error;
 }
 
@@ -73,13 +74,17 @@ Result<ClientOptions> options_from_url(std::string_view url) {
 Result<Client> Client::from_url(uv_loop_s* loop, std::string_view url) {
   Result<ClientOptions> options = options_from_url(url);
   if (!options) return tl::make_unexpected(std::move(options.error()));
-  return create(loop, std::move(*options)).map_error(with_parameter_name);
+  Result<Client> client = create(loop, std::move(*options)).map_error(with_parameter_names);
+  if (client) client->core()->use_url_names();
+  return client;
 }
 
 Result<Client> Client::from_url(std::string_view url) {
   Result<ClientOptions> options = options_from_url(url);
   if (!options) return tl::make_unexpected(std::move(options.error()));
-  return create(std::move(*options)).map_error(with_parameter_name);
+  Result<Client> client = create(std::move(*options)).map_error(with_parameter_names);
+  if (client) client->core()->use_url_names();
+  return client;
 }
 
 }  // namespace norikv
