@@ -20,6 +20,7 @@ namespace norikv {
 /// | `shards` | pins the number of shards; without it the client finds the number |
 /// | `key_prefix` | `ClientOptions::key_prefix` |
 /// | `writes` | `combined`, the default: `pipelined` with `WriteOptions::combine`; `pipelined`; `ordered` per shard |
+/// | `confirm` | `automatic`, the default, `always` or `never`: see `Confirm` |
 /// | `tls_ca`, `tls_cert`, `tls_key` | the files of `TlsOptions` |
 /// | `tls_server_name` | `TlsOptions::server_name` |
 /// | `token_file` | as `token_from_file`, which reads the file during this call |

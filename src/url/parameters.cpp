@@ -64,8 +64,19 @@ Problem set_key_prefix(Settings& settings, const std::string& value) {
 Problem set_writes(Settings& settings, const std::string& value) {
   if (value != "combined" && value != "pipelined" && value != "ordered")
     return "the value must be combined, pipelined or ordered";
-  settings.options.writes = value == "combined" ? combined : value == "pipelined" ? pipelined : WriteOptions{};
+  WriteOptions preset = value == "combined" ? combined : value == "pipelined" ? pipelined : WriteOptions{};
+  preset.confirm = settings.options.writes.confirm;  // the parameters may come in any order
+  settings.options.writes = preset;
   return std::nullopt;
+}
+
+Problem set_confirm(Settings& settings, const std::string& value) {
+  for (const Confirm confirm : {Confirm::automatic, Confirm::always, Confirm::never}) {
+    if (value != to_string(confirm)) continue;
+    settings.options.writes.confirm = confirm;
+    return std::nullopt;
+  }
+  return "the value must be automatic, always or never";
 }
 
 Problem set_path(std::string& field, const std::string& value) {
@@ -103,6 +114,7 @@ constexpr std::array all_parameters{
     Parameter{"shards", set_shards},
     Parameter{"key_prefix", set_key_prefix},
     Parameter{"writes", set_writes},
+    Parameter{"confirm", set_confirm},
     Parameter{"tls_ca", set_pem_file<&TlsOptions::ca>},
     Parameter{"tls_cert", set_pem_file<&TlsOptions::certificate>},
     Parameter{"tls_key", set_pem_file<&TlsOptions::key>},

@@ -40,6 +40,7 @@ std::string written(const url::Settings& settings) {
   if (options.shard_count == ShardCount::pinned) add("shards", std::to_string(options.total_shards));
   add("key_prefix", options.key_prefix);
   add("writes", options.writes.combine ? "combined" : options.writes.in_flight_per_shard > 1 ? "pipelined" : "ordered");
+  add("confirm", to_string(options.writes.confirm));
   const TlsOptions tls = options.tls.value_or(TlsOptions{});
   add("tls_ca", tls.ca.file);
   add("tls_cert", tls.certificate.file);

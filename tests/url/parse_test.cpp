@@ -75,6 +75,14 @@ TEST_CASE("The parameter `writes` turns combining off, or gives the order per sh
   CHECK(options_of("a?writes=combined").writes.combine);
 }
 
+TEST_CASE("The parameter `confirm` holds before and after `writes`") {
+  CHECK(options_of("a").writes.confirm == Confirm::automatic);
+  CHECK(options_of("a?confirm=automatic").writes.confirm == Confirm::automatic);
+  CHECK(options_of("a?confirm=always&writes=ordered").writes.confirm == Confirm::always);
+  CHECK(options_of("a?writes=pipelined&confirm=never").writes.confirm == Confirm::never);
+  CHECK(options_of("a?confirm=never").writes.combine);
+}
+
 TEST_CASE("The error for a wrong parameter begins with its name") {
   for (const std::string pair : {"timeout=2",
                                  "timeout=0s",
@@ -94,6 +102,7 @@ TEST_CASE("The error for a wrong parameter begins with its name") {
                                  "key_prefix=%-1",
                                  "key_prefix=a?timeout=1s",
                                  "writes=fast",
+                                 "confirm=true",
                                  "tls_ca=f",
                                  "tls_server_name=n",
                                  "token_file=t",
