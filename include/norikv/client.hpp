@@ -175,7 +175,10 @@ class Client {
   /// outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result.
   /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
   /// - Two updates of one version can both succeed, and one is lost. That is rare unless they store identical bytes, as
-  ///   plain counters do: include a writer id in the value.
+  ///   plain counters do. A new client can't tell its own bytes from another program's, so short programs that run at
+  ///   the same time lose up to two thirds of a plain counter's increments. Let each value name its writer.
+  /// - After a pause of the server an update can be applied twice: the client takes a stored write for lost, and calls
+  ///   `function` again. Where that matters, record an id of the change in the value, and keep a value that has it.
   /// - Two updates of a missing key can both succeed, because the server has no such condition: create the key first.
   /// - An update can undo a put or remove of the same commit that has given up (see `put`).
   /// Errors: as `put`; `precondition_failed` if no round succeeded; `invalid_argument` if `function` returns an invalid

@@ -101,8 +101,8 @@ enum class ShardCount : std::uint8_t {
 };
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
-/// verify that the write was stored. Servers whose versions have a nonzero term do not lose acknowledged writes.
-/// In a series of repeatable writes, as in `put_many`, most do without the first read.
+/// verify that the write was stored. In a series of repeatable writes, as in `put_many`, most do without the first
+/// read. A nonzero term does not prove that a server keeps its writes: use `always` unless you know that it does.
 enum class Confirm : std::uint8_t {
   automatic,  ///< Confirm while acknowledgements carry term 0, as with NoriKV 0.1.0, which loses writes.
   always,     ///< Confirm regardless of the term.
