@@ -68,4 +68,9 @@ class Admin {
   std::weak_ptr<detail::ClientCore> core_;
 };
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ShardReplica& replica);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ShardInfo& shard);
+}  // namespace detail
+
 }  // namespace norikv

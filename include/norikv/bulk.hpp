@@ -122,4 +122,11 @@ struct BulkResult {
 
 using BulkCallback = UniqueFunction<void(BulkResult)>;
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkProgress& progress);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult& result);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult::Failed& entry);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult::NotTried& entry);
+}  // namespace detail
+
 }  // namespace norikv

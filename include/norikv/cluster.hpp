@@ -123,6 +123,18 @@ struct LeaderChange {
 /// Whether an event reports the current state (the first one of a subscription) or a change.
 enum class EventKind : std::uint8_t { replay, change };
 
+/// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
+template <class = void>
+[[nodiscard]] constexpr std::string_view to_string(EventKind kind) noexcept {
+  switch (kind) {
+    case EventKind::replay:
+      return "replay";
+    case EventKind::change:
+      return "change";
+  }
+  return "unknown";
+}
+
 /// The cluster changed. `before` and `after` are never null; in a replay both are the current state.
 struct NORIKV_EXPORT TopologyEvent {
   EventKind kind = EventKind::change;
@@ -215,5 +227,17 @@ struct NORIKV_EXPORT WarningEvent {
   std::uint64_t operations[2] = {0, 0};
   std::string message;  ///< One human-readable line.
 };
+
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const NodeView& node);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const MemberView& member);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LeaderChange& change);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const TopologyEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LeadershipEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const MemberEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ConnectionEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LoadEvent& event);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const WarningEvent& event);
+}  // namespace detail
 
 }  // namespace norikv

@@ -135,6 +135,19 @@ struct Error {
 template <class T>
 using Result = tl::expected<T, Error>;
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Error& error);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Attempt& attempt);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VersionMismatch& mismatch);
+[[nodiscard]] inline std::string print_text(Print tag, const Result<void>& result) {
+  return result ? "ok" : print_text(tag, result.error());
+}
+template <printable T>
+[[nodiscard]] std::string print_text(Print tag, const Result<T>& result) {
+  return result ? print_text(tag, *result) : print_text(tag, result.error());
+}
+}  // namespace detail
+
 }  // namespace norikv
 
 template <>

@@ -283,6 +283,18 @@ struct UpdateOptions {
 /// How many nodes `wait_ready` waits for.
 enum class Need : std::uint8_t { any_node, all_nodes };
 
+/// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
+template <class = void>
+[[nodiscard]] constexpr std::string_view to_string(Need need) noexcept {
+  switch (need) {
+    case Need::any_node:
+      return "any_node";
+    case Need::all_nodes:
+      return "all_nodes";
+  }
+  return "unknown";
+}
+
 struct ReadyOptions {
   std::optional<Duration> timeout{};  ///< Overrides ClientOptions::timeout. Must be positive.
   Need need = Need::any_node;

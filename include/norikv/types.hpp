@@ -7,7 +7,9 @@
 #include <string_view>
 #include <utility>
 
+#include <norikv/detail/printable.hpp>
 #include <norikv/detail/standard.hpp>
+#include <norikv/export.hpp>
 
 namespace norikv {
 
@@ -100,6 +102,22 @@ enum class ShardCount : std::uint8_t {
   trusted,  ///< As `automatic`, but the client trusts 1,024 too. `Client::connect` sets this with the number it found.
 };
 
+/// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
+template <class = void>
+[[nodiscard]] constexpr std::string_view to_string(ShardCount count) noexcept {
+  switch (count) {
+    case ShardCount::automatic:
+      return "automatic";
+    case ShardCount::pinned:
+      return "pinned";
+    case ShardCount::unknown:
+      return "unknown";
+    case ShardCount::trusted:
+      return "trusted";
+  }
+  return "unknown";
+}
+
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
 /// verify that the write was stored. In a series of repeatable writes, as in `put_many`, most do without the first
 /// read. A nonzero term does not prove that a server keeps its writes: use `always` unless you know that it does.
@@ -175,5 +193,13 @@ class IdempotencyKey {
   std::string text_;
   bool automatic_ = false;
 };
+
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Version& version);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Entry& entry);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Written& written);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Removed& removed);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Precondition& condition);
+}  // namespace detail
 
 }  // namespace norikv

@@ -47,4 +47,9 @@ struct Updated {
 using UpdateFunction = UniqueFunction<Change(const std::optional<Entry>&)>;
 using UpdateCallback = UniqueFunction<void(Result<Updated>)>;
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Change& change);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Updated& updated);
+}  // namespace detail
+
 }  // namespace norikv

@@ -194,4 +194,13 @@ class Vectors {
   std::weak_ptr<detail::ClientCore> core_;
 };
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const IndexCreated& index);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const IndexDropped& index);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VectorInserted& vector);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VectorRemoved& vector);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VectorMatch& match);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VectorMatches& found);
+}  // namespace detail
+
 }  // namespace norikv

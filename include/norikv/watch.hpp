@@ -97,4 +97,8 @@ class NORIKV_EXPORT Observable<KeyEvent> {
   WatchOptions options_;
 };
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const KeyEvent& event);
+}  // namespace detail
+
 }  // namespace norikv

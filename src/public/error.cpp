@@ -88,7 +88,7 @@ class Category final : public std::error_category {
   }
 };
 
-std::string to_text(Version version) { return fmt::format("{}:{}", version.term, version.index); }
+std::string to_text(Version version) { return detail::Printable{version}.text; }
 
 /// Whether the error is that of an interrupted operation, so that its phase is worth reporting.
 bool has_phase(const Error& error) noexcept {

@@ -63,6 +63,8 @@ def plain_name(symbol):
     if described := re.fullmatch(r"(?:vtable|typeinfo|typeinfo name) for (.+)", symbol):
         return described[1] + "::"
     depth, name = 0, ""
+    if symbol.split("(")[0].endswith("::operator<<"):
+        return symbol.split("(")[0]
     for character in symbol.removesuffix("[abi:cxx11]").split("(")[0]:
         depth += (character == "<") - (character == ">")
         if depth == 0 and character != ">":

@@ -17,8 +17,8 @@ import report  # noqa: E402
 FLAGS = ["-std=c++20", "-fno-exceptions", "-fno-rtti", "-Wall", "-Wextra", "-Wshadow", "-Wpedantic", "-Werror", "-fsyntax-only", "-x", "c++"]
 FOREIGN = re.compile(r"\b(uv_\w+|grpc\w*|protobuf|nghttp2\w*|fmt)\b")
 ALLOWED_FOREIGN = {"uv_loop_s", "uv_handle_s"}
-# The only public header that requires a third-party library.
-ALLOWED_INCLUDES = {"norikv/prometheus.hpp": "prometheus/"}
+# The only public headers that use a third-party library. No other header includes them.
+ALLOWED_INCLUDES = {"norikv/prometheus.hpp": "prometheus/", "norikv/format.hpp": "fmt/"}
 HEADERS = sorted((ROOT / "include").rglob("*.hpp"))
 include_paths = []
 
@@ -115,6 +115,14 @@ class Headers(unittest.TestCase):
             void f(norikv::Client& client) { client.members().subscribe({}); client.watch("key").subscribe({}); }""")
         self.assertEqual(len(re.findall(r"error: .*no event arrives unless you keep the Subscription", done.stderr)), 2, done.stderr)
 
+    def test_enumerations_print(self):
+        """every enumeration of the client prints"""
+        found = [n for h in (ROOT / "include/norikv").glob("*.hpp") for n in re.findall(r"^enum class (\w+)", h.read_text(), re.MULTILINE)]
+        self.assertGreater(len(found), 20)
+        done = compile_alone("c++", "#include <norikv/norikv.hpp>\nvoid print(std::ostream& out) { out" +
+                             "".join(f" << norikv::{each}{{}}" for each in found) + "; }")
+        self.assertEqual(done.stderr, "")
+
     def test_option_names(self):
         """the table of option names has every name that a message uses, and no other"""
         used = {found for found, _ in options_in_messages()}
@@ -136,7 +144,8 @@ class Headers(unittest.TestCase):
 
     def test_names(self):
         """no name of libuv, gRPC or protobuf stands in a public header but two forward declarations"""
-        self.assertEqual({name(h): n for h in HEADERS if (n := foreign_names(h.read_text()))}, {})
+        found = {name(h): set(n) for h in HEADERS if (n := foreign_names(h.read_text()))}
+        self.assertEqual(found, {"norikv/format.hpp": {"fmt"}})
 
     def test_bad_header_is_found(self):
         """a header that would break a user is found"""

@@ -35,8 +35,8 @@ LAYERS = {
     "src/prometheus": ([], ["prometheus/"]),
     "src/cli": (["src/util"], ["CLI/", "fmt/", "nlohmann/", "uv.h"]),
 }
-# The only public header that requires a third-party library.
-FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"]}
+# The only public headers that use a third-party library.
+FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"], "include/norikv/format.hpp": ["fmt/"]}
 # Only these may include the headers of norikv-testing.
 USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
 # What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.

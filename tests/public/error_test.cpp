@@ -1,11 +1,43 @@
 #include <norikv/detail/option_names.hpp>
 #include <norikv/error.hpp>
+#include <norikv/format.hpp>
+#include <norikv/norikv.hpp>
 
+#include <iomanip>
 #include <set>
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include "support/catch.hpp"
+
+// What programs have defined for themselves before the library could print.
+namespace own_printing {
+
+std::ostream& operator<<(std::ostream& stream, const norikv::Error&) { return stream << "own error"; }
+
+template <class Enumeration>
+requires std::is_enum_v<Enumeration> std::ostream& operator<<(std::ostream& stream, Enumeration value) {
+  return stream << "own " << static_cast<int>(value);
+}
+
+std::string_view to_string(norikv::Need) { return "own need"; }
+
+std::string line() {
+  std::ostringstream stream;
+  stream << norikv::Error{} << ", " << norikv::ErrorCode::closed << ", " << to_string(norikv::Need::any_node) << ", "
+         << norikv::Version{1, 2};
+  return stream.str();
+}
+
+}  // namespace own_printing
+
+template <>
+struct fmt::formatter<norikv::Removed> : fmt::formatter<int> {
+  auto format(const norikv::Removed&, fmt::format_context& context) const {
+    return fmt::formatter<int>::format(7, context);
+  }
+};
 
 namespace norikv::error_test {
 
@@ -20,6 +52,13 @@ Error make(ErrorCode code, std::string message = {}) {
   error.code = code;
   error.message = std::move(message);
   return error;
+}
+
+template <class T>
+std::string streamed(const T& value) {
+  std::ostringstream stream;
+  stream << value;
+  return stream.str();
 }
 
 }  // namespace
@@ -206,6 +245,42 @@ TEST_CASE("Only whole option names are replaced") {
   CHECK(with_option_names("(TlsOptions) TlsOptions::key", node) == "(tls) tls.key");
   for (const char* text : {"TlsOptions::keys", "MyTlsOptions::key", "input_many", "put_many2", ""})
     CHECK(with_option_names(text, node) == text);
+}
+
+TEST_CASE("Errors, results, values and enumerators print to a stream") {
+  const Error error = make(ErrorCode::closed, "gone");
+  CHECK(streamed(error) == "closed: gone");
+  CHECK(streamed(ErrorCode::deadline_exceeded) == "deadline_exceeded");
+  CHECK(streamed(ShardCount::pinned) == "pinned");
+  CHECK(streamed(Version{3, 14}) == "3:14");
+  CHECK(streamed(Entry{std::string("a\"\n\0", 4), {0, 5}}) == R"("a\"\x0a\x00" at version 0:5)");
+  CHECK(streamed(Result<Written>{Written{{0, 5}}}) == "written at version 0:5");
+  CHECK(streamed(Result<Written>{tl::make_unexpected(error)}) == "closed: gone");
+  CHECK(streamed(Result<std::optional<Entry>>{}) == "none");
+  CHECK(streamed(Result<void>{}) == "ok");
+  CHECK(streamed(Updated{Version{0, 2}, true, 3}) == "stored at version 0:2 in round 3");
+  CHECK(streamed(VersionMismatch{Version{0, 1}, {}}) == "expected 0:1, found none");
+  CHECK(streamed(KeyEvent{KeyChange::removed, "k"}) == "\"k\" removed: none");
+  CHECK(streamed(ShardInfo{3, {{"a", true}, {"b", false}}}) == "shard 3: [a (leader), b]");
+  BulkResult load;
+  load.succeeded = 2;
+  CHECK(streamed(load) == "2 succeeded, 0 failed");
+  load.failed.push_back({2, "k", error});
+  CHECK(streamed(load) == "2 succeeded, 1 failed, 0 not tried; first failure: closed: gone");
+  CHECK((std::ostringstream{} << std::setw(5) << Version{1, 2}).str() == "  1:2");
+}
+
+TEST_CASE("Formatters print the same as streams, with the specifications of a string") {
+  const Error error = make(ErrorCode::closed, "gone");
+  CHECK(fmt::format("{} {:>6} {}", error, Phase::sent, Result<void>{}) == "closed: gone   sent ok");
+#ifdef NORIKV_HAS_STD_FORMAT
+  CHECK(std::format("{} {:>6} {}", error, Phase::sent, Result<void>{}) == "closed: gone   sent ok");
+#endif
+}
+
+TEST_CASE("A program's own operators and formatters take precedence") {
+  CHECK(own_printing::line() == "own error, own 2, own need, 1:2");
+  CHECK(fmt::format("{}", Removed{}) == "7");
 }
 
 }  // namespace norikv::error_test

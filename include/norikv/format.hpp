@@ -1,0 +1,55 @@
+#pragma once
+
+/// Formatters for fmt and for `std::format`, as far as they are available. They print what `operator<<` prints, and
+/// take the format specifications of a string, such as `{:>20}`. A program's own formatter for one type takes
+/// precedence. No other header includes this one.
+#include <norikv/detail/printable.hpp>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <version>
+
+#if defined(__cpp_lib_format) || (defined(_LIBCPP_VERSION) && _LIBCPP_VERSION >= 170000)
+#define NORIKV_HAS_STD_FORMAT 1
+#include <format>
+#endif
+// A program that has included another copy of fmt, such as that of spdlog, keeps it.
+#if !defined(FMT_VERSION) && __has_include(<fmt/format.h>)
+#include <fmt/format.h>
+#endif
+
+namespace norikv::detail {
+
+template <class T>
+inline constexpr bool is_optional = false;
+template <class T>
+inline constexpr bool is_optional<std::optional<T>> = true;
+
+/// Newer versions of fmt and of the standard library have formatters for `std::optional`.
+template <class T>
+concept has_formatter = printable<T> && !is_optional<T>;
+
+}  // namespace norikv::detail
+
+/// \cond
+#ifdef NORIKV_HAS_STD_FORMAT
+template <norikv::detail::has_formatter T>
+struct std::formatter<T, char> : std::formatter<std::string_view, char> {
+  template <class Context>
+  auto format(const T& value, Context& context) const {
+    return std::formatter<std::string_view, char>::format(norikv::detail::Printable{value}.text, context);
+  }
+};
+#endif
+
+#ifdef FMT_VERSION
+template <norikv::detail::has_formatter T>
+struct fmt::formatter<T, char, void> : fmt::formatter<fmt::string_view, char> {
+  template <class Context>
+  auto format(const T& value, Context& context) const {
+    return fmt::formatter<fmt::string_view, char>::format(norikv::detail::Printable{value}.text, context);
+  }
+};
+#endif
+/// \endcond
