@@ -118,11 +118,39 @@ struct BulkResult {
   [[nodiscard]] explicit operator bool() const noexcept { return !stopped && failed.empty(); }
   /// `stopped`, or else the error of the first failed entry. Requires that not all have succeeded.
   [[nodiscard]] const Error& error() const noexcept { return stopped ? *stopped : failed.front().error; }
+
+  /// Warns of `Result<BulkResult> result = client.put_many(...)`, which is a success even if every entry has failed.
+  /// Where that is meant, write `Result<BulkResult>{value}`.
+  [[deprecated("a Result<BulkResult> is a success even if the entries have failed: use BulkResult itself")]]
+  operator Result<BulkResult>() &&;  // NOLINT(google-explicit-constructor)
 };
+
+inline BulkResult::operator Result<BulkResult>() && { return Result<BulkResult>{tl::in_place, std::move(*this)}; }
 
 using BulkCallback = UniqueFunction<void(BulkResult)>;
 
 namespace detail {
+
+template <class R, class Parameter>
+std::remove_cvref_t<Parameter> parameter_of(R (*)(Parameter));
+template <class R, class Class, class Parameter>
+std::remove_cvref_t<Parameter> parameter_of(R (Class::*)(Parameter));
+template <class R, class Class, class Parameter>
+std::remove_cvref_t<Parameter> parameter_of(R (Class::*)(Parameter) const);
+
+/// Looks only at the declaration, because a trial call would instantiate a generic callback with another type.
+template <class F, class T>
+concept has_parameter_of_type = std::same_as<decltype(detail::parameter_of(std::declval<F>())), T> ||
+    std::same_as<decltype(detail::parameter_of(&F::operator())), T>;
+
+template <class F, class T>
+concept wraps_parameter = has_parameter_of_type<F, Result<T>> || has_parameter_of_type<F, std::optional<T>>;
+
+template <class F>
+inline constexpr bool hides_failures<void(BulkResult), F> = wraps_parameter<F, BulkResult>;
+template <class F, class T>
+inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> = wraps_parameter<F, std::vector<Result<T>>>;
+
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkProgress& progress);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult& result);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult::Failed& entry);

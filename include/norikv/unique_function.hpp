@@ -13,6 +13,14 @@ namespace norikv {
 template <class Signature>
 class UniqueFunction;
 
+namespace detail {
+
+/// Whether a callable wraps the outcome that it is given in a type that always looks like a success. See bulk.hpp.
+template <class Signature, class F>
+inline constexpr bool hides_failures = false;
+
+}  // namespace detail
+
 /// A move-only function wrapper, used for all callbacks and tasks of this library.
 ///
 /// It is empty if constructed from an empty `std::function` or a null function pointer. Callables of up to
@@ -27,18 +35,18 @@ class UniqueFunction<R(Args...)> {
   UniqueFunction() noexcept = default;
   UniqueFunction(std::nullptr_t) noexcept {}  // NOLINT(google-explicit-constructor)
 
+  // clang-format off
   template <class F, class Decayed = std::decay_t<F>>
-  requires(!std::is_same_v<Decayed, UniqueFunction> && std::is_invocable_r_v<R, Decayed&, Args...>)
-      UniqueFunction(F&& callable) {  // NOLINT(google-explicit-constructor)
-    if (is_empty<Decayed>(callable)) return;
-    if constexpr (fits<Decayed>) {
-      ::new (static_cast<void*>(storage_)) Decayed(std::forward<F>(callable));
-      table_ = &inline_table<Decayed>;
-    } else {
-      ::new (static_cast<void*>(storage_)) Decayed*(new Decayed(std::forward<F>(callable)));
-      table_ = &heap_table<Decayed>;
-    }
-  }
+  requires(!std::is_same_v<Decayed, UniqueFunction> && !detail::hides_failures<R(Args...), Decayed> &&
+           std::is_invocable_r_v<R, Decayed&, Args...>)
+  UniqueFunction(F&& callable) { store(std::forward<F>(callable)); }  // NOLINT(google-explicit-constructor)
+
+  // The warning is on a constructor, because it must arise in the program: compilers drop those in system headers.
+  template <class F, class Decayed = std::decay_t<F>>
+  requires(detail::hides_failures<R(Args...), Decayed> && std::is_invocable_r_v<R, Decayed&, Args...>)
+  [[deprecated("this callback sees every failure as a success: take BulkResult, or the vector of get_many, directly")]]
+  UniqueFunction(F&& callable) { store(std::forward<F>(callable)); }  // NOLINT(google-explicit-constructor)
+  // clang-format on
 
   UniqueFunction(UniqueFunction&& other) noexcept { take(other); }
   UniqueFunction& operator=(UniqueFunction&& other) noexcept {
@@ -103,6 +111,18 @@ class UniqueFunction<R(Args...)> {
                                        },
                                        [](void* from, void* to) noexcept { ::new (to) F*(*static_cast<F**>(from)); },
                                        [](void* self) noexcept { delete *static_cast<F**>(self); }};
+
+  template <class F, class Decayed = std::decay_t<F>>
+  void store(F&& callable) {
+    if (is_empty<Decayed>(callable)) return;
+    if constexpr (fits<Decayed>) {
+      ::new (static_cast<void*>(storage_)) Decayed(std::forward<F>(callable));
+      table_ = &inline_table<Decayed>;
+    } else {
+      ::new (static_cast<void*>(storage_)) Decayed*(new Decayed(std::forward<F>(callable)));
+      table_ = &heap_table<Decayed>;
+    }
+  }
 
   void take(UniqueFunction& other) noexcept {
     table_ = std::exchange(other.table_, nullptr);

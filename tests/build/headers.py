@@ -115,6 +115,24 @@ class Headers(unittest.TestCase):
             void f(norikv::Client& client) { client.members().subscribe({}); client.watch("key").subscribe({}); }""")
         self.assertEqual(len(re.findall(r"error: .*no event arrives unless you keep the Subscription", done.stderr)), 2, done.stderr)
 
+    def test_wrapped_bulk_result(self):
+        """the compiler warns where a failed bulk call would look like a success, and nowhere else"""
+        wrong = ["c.put_many({}, [](Result<BulkResult>) {});", "c.remove_many({}, {}, [](const Result<BulkResult>&) mutable {});",
+                 "c.put_many({}, function);", "c.put_many({}, std::function<void(Result<BulkResult>)>{});",
+                 "c.put_many({}, [](std::optional<BulkResult>) {});", "c.get_many({}, [](Result<Found>) {});",
+                 "Result<BulkResult> waited = blocking::Client{c}.put_many({});",
+                 "Result<BulkResult> later = future::put_many(c, {}).get();"]
+        right = ["c.put_many({}, [](auto result) { return result.succeeded; });", "c.put_many({}, [](const BulkResult&) {});",
+                 "c.get_many({}, [](const auto& found) { return found.size(); });", "c.put_many({}, nullptr);",
+                 "Result<BulkResult> meant{BulkResult{}};"]
+        start = ("#include <norikv/blocking.hpp>\nusing namespace norikv; using Found = std::vector<Result<std::optional<Entry>>>;\n"
+                 "void function(Result<BulkResult>); void calls(Client& c) {\n#line 1\n")
+        # As for an installed library, warnings inside the headers are not shown.
+        done = compile_alone("c++", start + "\n".join(wrong + right) + "}", "-Wno-error", "-isystem", str(ROOT / "include"))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        warned = {int(line) for line in re.findall(r"^<stdin>:(\d+):\d+: warning: .*BulkResult", done.stderr, re.MULTILINE)}
+        self.assertEqual(warned, set(range(1, len(wrong) + 1)), done.stderr)
+
     def test_enumerations_print(self):
         """every enumeration of the client prints"""
         found = [n for h in (ROOT / "include/norikv").glob("*.hpp") for n in re.findall(r"^enum class (\w+)", h.read_text(), re.MULTILINE)]

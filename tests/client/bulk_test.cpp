@@ -28,6 +28,10 @@ std::string stopped(const BulkResult& result) {
   return result.stopped ? std::string{to_string(result.stopped->code)} : "no";
 }
 
+BulkCallback callback_of(const Outcome<BulkResult>& outcome) {
+  return [record = outcome.callback()](BulkResult result) { record(Result<BulkResult>{std::move(result)}); };
+}
+
 /// A client that admits far fewer operations than the tests have entries.
 struct Loading {
   Cluster cluster = start({.profile = Profile::replicated, .election = 5ms});
@@ -44,7 +48,7 @@ struct Loading {
   /// Starts a call, and returns when its source has been asked.
   Operation start_waiting(BulkOptions options = {}) {
     Operation call = guest->put_many([this](Supply<KeyValue> it) { supply = std::move(it); }, std::move(options),
-                                     outcome.callback());
+                                     callback_of(outcome));
     CHECK_FALSE(supply);
     await_request();
     return call;
@@ -61,7 +65,7 @@ TEST_CASE_METHOD(Loading, "A put_many stores more than the client admits, and an
   entries.emplace_back("key-0", "again");
   entries.emplace_back("key-0", std::string(max_value_size + 1, 'v'));
   BulkProgress last;
-  guest->put_many(entries, {.progress = [&](const BulkProgress& it) { last = it; }}, outcome.callback());
+  guest->put_many(entries, {.progress = [&](const BulkProgress& it) { last = it; }}, callback_of(outcome));
   const BulkResult got = result();
   CHECK(got.succeeded == 301);
   REQUIRE(got.failed.size() == 1);
@@ -78,7 +82,7 @@ TEST_CASE_METHOD(Loading, "A put_many repeats a write with an unknown outcome un
   const auto fault =
       cluster.reply_with(testing::replies::commit_timeout(), {.method = testing::Method::put, .times = 1});
   guest->put_many({{"key", "value"}}, repeatable ? BulkOptions{} : BulkOptions{.repeatable = false},
-                  outcome.callback());
+                  callback_of(outcome));
   const BulkResult got = result();
   REQUIRE(static_cast<bool>(got) == repeatable);
   if (!got) CHECK(got.error().maybe_applied);
@@ -88,7 +92,7 @@ TEST_CASE_METHOD(Loading, "A put_many waits while other operations fill the clie
   const auto slow = cluster.delay(60s, {.key = "slow"});
   Scope others;
   for (int i = 0; i < 32; ++i) guest->get("slow", {.scope = others}, {});
-  guest->put_many(numbered(3), outcome.callback());
+  guest->put_many(numbered(3), callback_of(outcome));
   guest.loop().run_for(5ms);
   CHECK_FALSE(outcome.came());
   others.end();
@@ -96,7 +100,7 @@ TEST_CASE_METHOD(Loading, "A put_many waits while other operations fill the clie
 }
 
 TEST_CASE_METHOD(Loading, "Other operations go on beside an endless put_many, which can be cancelled") {
-  const Operation call = guest->put_many(endless(), outcome.callback());
+  const Operation call = guest->put_many(endless(), callback_of(outcome));
   REQUIRE(guest.loop().run_until([&] { return cluster.counters().puts > 50; }));
   CHECK(ended(guest.put("other", "value")) == "ok");
   call.cancel();
@@ -109,7 +113,7 @@ TEST_CASE_METHOD(Loading, "Other operations go on beside an endless put_many, wh
 
 TEST_CASE_METHOD(Loading, "An endless put_many ends if the cluster is dead") {
   cluster.stop(0);
-  guest->put_many(endless(), {.timeout = 200ms}, outcome.callback());
+  guest->put_many(endless(), {.timeout = 200ms}, callback_of(outcome));
   const BulkResult got = result();
   CHECK(got.stopped);
   CHECK(got.not_tried.size() > got.failed.size());
@@ -123,7 +127,7 @@ TEST_CASE_METHOD(Loading, "An endless source of invalid keys is read over many t
     if (++pulled == 1) guest->post([&] { in_first_turn = pulled, took = std::chrono::steady_clock::now() - began; });
     return std::string(2000, 'k');
   };
-  guest->remove_many(source, {.max_failures = 1000}, outcome.callback());
+  guest->remove_many(source, {.max_failures = 1000}, callback_of(outcome));
   CHECK(result().failed.size() == 1000);
   // A step also ends when its time is up, which a busy machine can cause.
   CHECK((in_first_turn == 256 || (in_first_turn < 256 && took >= flow::BulkTable::longest_step)));
@@ -136,7 +140,7 @@ TEST_CASE_METHOD(Loading, "A plain source can report an error") {
     error.code = ErrorCode::data_loss;
     return tl::make_unexpected(error);
   };
-  guest->remove_many(source, outcome.callback());
+  guest->remove_many(source, callback_of(outcome));
   const BulkResult got = result();
   CHECK((got.succeeded == 2 && stopped(got) == "data_loss"));
 }
@@ -178,13 +182,13 @@ TEST_CASE_METHOD(Loading, "A source may answer later and from another thread, an
 
 TEST_CASE_METHOD(Loading, "A put_many goes on during the grace period of a close, and a later one is rejected") {
   const Outcome<BulkResult> late;
-  guest->put_many(numbered(100), outcome.callback());
+  guest->put_many(numbered(100), callback_of(outcome));
   guest->close({.grace = 60s}, {});
-  guest->put_many(numbered(1), late.callback());
+  guest->put_many(numbered(1), callback_of(late));
   CHECK(result().succeeded == 100);
   CHECK(stopped(*late.result()) == "closed");
   REQUIRE(guest.loop().run_until_idle());
-  guest->remove_many({"a", "b"}, outcome.callback());
+  guest->remove_many({"a", "b"}, callback_of(outcome));
   CHECK(stopped(*outcome.result()) == "closed");
 }
 
@@ -202,7 +206,7 @@ TEST_CASE_METHOD(Loading, "A source that ends its scope is not called again, and
     if (++calls == 3) scope.end();
     return KeyValue{"key", "value"};
   };
-  guest->put_many(source, {.scope = scope}, outcome.callback());
+  guest->put_many(source, {.scope = scope}, callback_of(outcome));
   REQUIRE(guest.loop().run_until([&] { return scope.operations() == 0; }));
   CHECK(calls == 3);
   CHECK_FALSE(outcome.came());
@@ -210,19 +214,19 @@ TEST_CASE_METHOD(Loading, "A source that ends its scope is not called again, and
 
 TEST_CASE_METHOD(Loading, "Invalid options and too many calls stop a bulk call before its first entry") {
   for (const BulkOptions& options : {BulkOptions{.timeout = 0s}, {.ttl = -1s}, {.max_failures = 0}}) {
-    guest->put_many(endless(), options, outcome.callback());
+    guest->put_many(endless(), options, callback_of(outcome));
     const BulkResult got = result();
     CHECK((stopped(got) == "invalid_argument" && got.taken == 0));
   }
   for (int i = 0; i < 32; ++i) guest->put_many(numbered(1), {});
-  CHECK(guest->put_many(numbered(1), outcome.callback()).id() == 0);
+  CHECK(guest->put_many(numbered(1), callback_of(outcome)).id() == 0);
   CHECK(stopped(result()) == "overloaded");
 }
 
 TEST_CASE_METHOD(Loading, "Containers of any size are taken, but not any number of them") {
   Guest small{{.nodes = cluster.addresses(), .total_shards = 4, .limits = {.bytes = 100}}};
   const std::vector<Outcome<BulkResult>> calls(3);
-  for (const auto& call : calls) small->put_many(numbered(20), call.callback());
+  for (const auto& call : calls) small->put_many(numbered(20), callback_of(call));
   REQUIRE(small.wait(calls));
   CHECK(calls[1].result()->succeeded == 20);
   CHECK(stopped(*calls[2].result()) == "overloaded");
