@@ -142,12 +142,14 @@ class Client {
   [[nodiscard]] Result<void> wait_ready(ReadyOptions options = {}) {
     return detail::wait(*client_, [&] { return future::wait_ready(*client_, std::move(options)); });
   }
-  [[nodiscard]] Result<void> when_room(std::size_t operations) {
-    return detail::wait(*client_, [&] { return future::when_room(*client_, operations); });
+  [[nodiscard]] Result<void> when_room(std::size_t operations, ScopeOptions options) {
+    return detail::wait(*client_, [&] { return future::when_room(*client_, operations, std::move(options)); });
   }
-  [[nodiscard]] Result<void> drain() {
-    return detail::wait(*client_, [&] { return future::drain(*client_); });
+  [[nodiscard]] Result<void> when_room(std::size_t operations) { return when_room(operations, {}); }
+  [[nodiscard]] Result<void> drain(ScopeOptions options) {
+    return detail::wait(*client_, [&] { return future::drain(*client_, std::move(options)); });
   }
+  [[nodiscard]] Result<void> drain() { return drain({}); }
   [[nodiscard]] Result<void> close(CloseOptions options = {}) {
     return detail::wait(*client_, [&] { return future::close(*client_, options); });
   }

@@ -15,6 +15,7 @@
 #include <norikv/keys.hpp>
 #include <norikv/observable.hpp>
 #include <norikv/options.hpp>
+#include <norikv/scope.hpp>
 #include <norikv/stats.hpp>
 #include <norikv/types.hpp>
 #include <norikv/unique_function.hpp>
@@ -245,6 +246,7 @@ class Client {
   /// another operation completes, so a caller that resubmits to a full node, or with a value that does not fit yet,
   /// retries once per completion instead of spinning.
   /// Error: `closed` if the client closes first.
+  NORIKV_EXPORT void when_room(std::size_t operations, ScopeOptions options, ReadyCallback callback);
   NORIKV_EXPORT void when_room(std::size_t operations, ReadyCallback callback);
 
   /// Counters since the client was created, and current gauges. [any thread] Copies a few kilobytes, more with many
@@ -259,6 +261,8 @@ class Client {
   /// Runs `task` on the loop's thread in a later turn, in order with operations submitted by this thread. After the
   /// close callback the task is destroyed without being run.
   NORIKV_EXPORT void post(Task task);
+  /// The same, but the task does not run if the scope has ended by then.
+  NORIKV_EXPORT void post_scoped(ScopeRef scope, Task task);
   /// Whether this is the loop's thread. False before the loop's first turn.
   [[nodiscard]] NORIKV_EXPORT bool on_loop_thread() const noexcept;
 
@@ -275,6 +279,7 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT Result<void> set_tls(TlsOptions options);
 
   /// A barrier: calls back after the callbacks of all earlier operations. New operations are still accepted.
+  NORIKV_EXPORT void drain(ScopeOptions options, Task callback);
   NORIKV_EXPORT void drain(Task callback);
 
   /// Closes the client. New operations are rejected; pending ones have `grace` to finish and then fail with `closed`.
@@ -283,6 +288,8 @@ class Client {
   /// `max_duration`). Do not resubmit from a callback that received `closed`: that would loop forever.
   NORIKV_EXPORT void close(CloseOptions options, Task callback);
   NORIKV_EXPORT void close(Task callback = {});
+  /// If the scope ends first, the client still closes, and then destroys the callback without calling it.
+  NORIKV_EXPORT void close(CloseOptions options, ScopeOptions scope_options, Task callback);
 
  private:
   struct Impl;

@@ -144,22 +144,27 @@ template <class Outcome, class Submit>
       });
 }
 
+[[nodiscard]] inline auto when_room(Client& client, std::size_t operations, detail::Given<ScopeOptions> options) {
+  return detail::operation<Result<void>>(
+      [&client, operations, options = ScopeOptions(std::move(options))](auto callback) mutable {
+        client.when_room(operations, std::move(options), std::move(callback));
+        return Operation{};
+      });
+}
 [[nodiscard]] inline auto when_room(Client& client, std::size_t operations) {
-  return detail::operation<Result<void>>([&client, operations](auto callback) {
-    client.when_room(operations, std::move(callback));
+  return when_room(client, operations, {});
+}
+
+/// Succeeds unless its scope ends.
+[[nodiscard]] inline auto drain(Client& client, detail::Given<ScopeOptions> options) {
+  return detail::operation<Result<void>>([&client, options = ScopeOptions(std::move(options))](auto callback) mutable {
+    client.drain(std::move(options), [callback = std::move(callback)]() mutable { callback({}); });
     return Operation{};
   });
 }
+[[nodiscard]] inline auto drain(Client& client) { return drain(client, {}); }
 
-/// `drain` and `close` always succeed.
-[[nodiscard]] inline auto drain(Client& client) {
-  return detail::operation<Result<void>>([&client](auto callback) {
-    client.drain([callback = std::move(callback)]() mutable { callback({}); });
-    return Operation{};
-  });
-}
-
-/// The resumed coroutine may destroy the client, like a close callback.
+/// Always succeeds. The resumed coroutine may destroy the client, like a close callback.
 [[nodiscard]] inline auto close(Client& client, CloseOptions options = {}) {
   return detail::operation<Result<void>>([&client, options](auto callback) {
     client.close(options, [callback = std::move(callback)]() mutable { callback({}); });

@@ -42,6 +42,25 @@ struct EventBuffer {
   std::coroutine_handle<> waiting;
 };
 
+/// A subscriber that ends the buffer when the client destroys it, because the end of a scope calls no `on_end`. It
+/// does not do so after its `Events` is gone, which resumes no coroutine.
+template <class Event>
+class ScopedFeed {
+ public:
+  ScopedFeed(std::shared_ptr<EventBuffer<Event>> buffer, std::weak_ptr<void> owner) noexcept
+      : buffer_(std::move(buffer)), owner_(std::move(owner)) {}
+  ScopedFeed(ScopedFeed&&) noexcept = default;
+  ScopedFeed& operator=(ScopedFeed&&) = delete;
+  ~ScopedFeed() {
+    if (!owner_.expired()) buffer_->push(nullptr);
+  }
+  void operator()(const Event& event) const { buffer_->push(&event); }
+
+ private:
+  std::shared_ptr<EventBuffer<Event>> buffer_;
+  std::weak_ptr<void> owner_;
+};
+
 template <class Event>
 class NextEvent {
  public:
@@ -88,6 +107,14 @@ class Events {
                                      [buffer = buffer_] { buffer->push(nullptr); });
   }
 
+  /// The same, but the events also end when the scope does, as if the client had closed.
+  template <class = void>  // so that `Events(source, {})` is not ambiguous
+  Events(const Observable<Event>& source, ScopeOptions options, std::size_t capacity = 256)
+      : owner_mark_(std::make_shared<bool>()) {
+    buffer_->capacity = std::max<std::size_t>(capacity, 1);
+    subscription_ = source.subscribe(std::move(options), detail::ScopedFeed<Event>{buffer_, owner_mark_});
+  }
+
   /// Yields a `std::optional<Event>`, which is empty once the client has closed and the buffer is empty. A coroutine
   /// that has to wait resumes on the loop's thread. A second one that waits at the same time terminates the process.
   [[nodiscard]] auto next() { return detail::NextEvent<Event>{buffer_}; }
@@ -101,6 +128,7 @@ class Events {
  private:
   std::shared_ptr<detail::EventBuffer<Event>> buffer_ = std::make_shared<detail::EventBuffer<Event>>();
   Subscription subscription_;
+  std::shared_ptr<void> owner_mark_;  // for a `ScopedFeed`; destroyed before the subscription ends
 };
 
 }  // namespace norikv::coro

@@ -116,16 +116,23 @@ template <class Outcome, class Submit>
   return detail::of<Result<void>>([&](auto callback) { client.wait_ready(std::move(options), std::move(callback)); });
 }
 
-[[nodiscard]] inline std::future<Result<void>> when_room(Client& client, std::size_t operations) {
-  return detail::of<Result<void>>([&](auto callback) { client.when_room(operations, std::move(callback)); });
-}
-
-/// `drain` and `close` always succeed.
-[[nodiscard]] inline std::future<Result<void>> drain(Client& client) {
+[[nodiscard]] inline std::future<Result<void>> when_room(Client& client, std::size_t operations, ScopeOptions options) {
   return detail::of<Result<void>>(
-      [&](auto callback) { client.drain([callback = std::move(callback)]() mutable { callback({}); }); });
+      [&](auto callback) { client.when_room(operations, std::move(options), std::move(callback)); });
+}
+[[nodiscard]] inline std::future<Result<void>> when_room(Client& client, std::size_t operations) {
+  return when_room(client, operations, {});
 }
 
+/// Succeeds unless its scope ends.
+[[nodiscard]] inline std::future<Result<void>> drain(Client& client, ScopeOptions options) {
+  return detail::of<Result<void>>([&](auto callback) {
+    client.drain(std::move(options), [callback = std::move(callback)]() mutable { callback({}); });
+  });
+}
+[[nodiscard]] inline std::future<Result<void>> drain(Client& client) { return drain(client, {}); }
+
+/// Always succeeds.
 [[nodiscard]] inline std::future<Result<void>> close(Client& client, CloseOptions options = {}) {
   return detail::of<Result<void>>(
       [&](auto callback) { client.close(options, [callback = std::move(callback)]() mutable { callback({}); }); });

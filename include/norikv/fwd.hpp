@@ -11,6 +11,7 @@ class Client;
 class Operation;
 class Scope;
 class ScopeRef;
+class ScopedSubscription;
 class Subscription;
 class Vectors;
 template <class Event>
@@ -23,6 +24,7 @@ struct PutOptions;
 struct GetOptions;
 struct RemoveOptions;
 struct BulkOptions;
+struct ScopeOptions;
 struct WatchOptions;
 struct TlsOptions;
 struct TokenOptions;

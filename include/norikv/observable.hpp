@@ -1,8 +1,10 @@
 #pragma once
 
 #include <memory>
+#include <utility>
 
 #include <norikv/export.hpp>
+#include <norikv/scope.hpp>
 #include <norikv/unique_function.hpp>
 
 namespace norikv {
@@ -37,6 +39,21 @@ class [[nodiscard("no event arrives unless you keep the Subscription, or detach 
   std::shared_ptr<detail::Slot> slot_;
 };
 
+/// The handle of a subscription that ends with its scope. Like an `Operation` it may be dropped: destroying it does not
+/// unsubscribe, unless it was moved into a plain `Subscription`.
+class ScopedSubscription : public Subscription {
+ public:
+  ScopedSubscription() noexcept = default;
+  explicit ScopedSubscription(Subscription subscription) noexcept : Subscription(std::move(subscription)) {}
+  ScopedSubscription(ScopedSubscription&&) noexcept = default;
+  ScopedSubscription& operator=(ScopedSubscription&& other) noexcept {
+    if (this != &other) detach();
+    Subscription::operator=(std::move(other));
+    return *this;
+  }
+  ~ScopedSubscription() { detach(); }
+};
+
 /// A source of events. Cheap to copy. It stays valid, but emits nothing, after the client is destroyed.
 template <class Event>
 class NORIKV_EXPORT Observable {
@@ -46,8 +63,17 @@ class NORIKV_EXPORT Observable {
   /// call. On a client that has finished closing `on_end` is called at once.
   Subscription subscribe(UniqueFunction<void(const Event&)> on_event, UniqueFunction<void()> on_end = {}) const;
 
+  /// The same, until the scope ends: that unsubscribes, and `on_end` is not called. The handle need not be kept.
+  template <class = void>  // so that `subscribe({}, {})` is not ambiguous
+  ScopedSubscription subscribe(ScopeOptions options, UniqueFunction<void(const Event&)> on_event,
+                               UniqueFunction<void()> on_end = {}) const {
+    return ScopedSubscription{subscribe_in(std::move(options.scope), std::move(on_event), std::move(on_end))};
+  }
+
  private:
   friend class Client;
+  Subscription subscribe_in(ScopeRef scope, UniqueFunction<void(const Event&)> on_event,
+                            UniqueFunction<void()> on_end) const;
   explicit Observable(std::shared_ptr<detail::ClientCore> core) noexcept : core_(std::move(core)) {}
   std::shared_ptr<detail::ClientCore> core_;
 };

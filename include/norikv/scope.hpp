@@ -26,6 +26,7 @@ class ShardFinder;
 /// - A scope that has ended takes no new operation: nothing is sent, and the callback is destroyed uncalled.
 /// - The operations of a scope may belong to several clients, and it may outlive them. For `drain`, `close` and
 ///   `stats` they are operations like all others.
+/// - Waits, posted tasks and subscriptions take a scope too: see `ScopeOptions` and `Client::post_scoped`.
 ///
 /// In a forked child, ending an inherited scope only rejects new operations; it cancels nothing. Move-only; a
 /// moved-from scope counts as ended.
@@ -42,7 +43,7 @@ class Scope {
   NORIKV_EXPORT void end() noexcept;
   /// [any thread]
   [[nodiscard]] NORIKV_EXPORT bool ended() const noexcept;
-  /// How many of its operations hold a callback that has not been destroyed yet. [any thread]
+  /// How many of its operations, waits and subscriptions still hold a callback. [any thread]
   [[nodiscard]] NORIKV_EXPORT std::size_t operations() const noexcept;
 
  private:
@@ -64,6 +65,11 @@ class ScopeRef {
   friend class detail::ShardFinder;
   [[nodiscard]] static NORIKV_EXPORT std::shared_ptr<detail::ScopeState> state_of(const Scope& scope);
   std::shared_ptr<detail::ScopeState> state_;
+};
+
+/// Options of the calls that take nothing but a scope: `when_room`, `drain`, `close` and `subscribe`.
+struct ScopeOptions {
+  ScopeRef scope{};  ///< When this scope ends, the call's functions are destroyed without being called again.
 };
 
 }  // namespace norikv

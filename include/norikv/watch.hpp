@@ -88,8 +88,17 @@ class NORIKV_EXPORT Observable<KeyEvent> {
   /// `KeyChange::rejected`. [any thread] On a client that has finished closing `on_end` is called at once.
   Subscription subscribe(UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end = {}) const;
 
+  /// The same, until the scope ends: that unsubscribes, and `on_end` is not called. The handle need not be kept.
+  template <class = void>  // so that `subscribe({}, {})` is not ambiguous
+  ScopedSubscription subscribe(ScopeOptions options, UniqueFunction<void(const KeyEvent&)> on_event,
+                               UniqueFunction<void()> on_end = {}) const {
+    return ScopedSubscription{subscribe_in(std::move(options.scope), std::move(on_event), std::move(on_end))};
+  }
+
  private:
   friend class Client;
+  Subscription subscribe_in(ScopeRef scope, UniqueFunction<void(const KeyEvent&)> on_event,
+                            UniqueFunction<void()> on_end) const;
   Observable(std::shared_ptr<detail::ClientCore> core, std::string_view key, const WatchOptions& options)
       : core_(std::move(core)), key_(key), options_(options) {}
   std::shared_ptr<detail::ClientCore> core_;

@@ -171,9 +171,13 @@ std::shared_ptr<const ClusterView> Client::cluster() const {
 
 bool Client::has_room() const noexcept { return impl_ != nullptr && impl_->core->has_room(); }
 
-void Client::when_room(std::size_t operations, ReadyCallback callback) {
+void Client::when_room(std::size_t operations, ScopeOptions options, ReadyCallback callback) {
   if (impl_ == nullptr) return fail_closed(callback);
-  impl_->core->when_room(operations, std::move(callback));
+  impl_->core->when_room(operations, std::move(options.scope), std::move(callback));
+}
+
+void Client::when_room(std::size_t operations, ReadyCallback callback) {
+  when_room(operations, {}, std::move(callback));
 }
 
 Stats Client::stats() const { return impl_ == nullptr ? Stats{} : impl_->core->stats(); }
@@ -190,6 +194,11 @@ void Client::post(Task task) {
   if (impl_ != nullptr) impl_->core->post(std::move(task));
 }
 
+void Client::post_scoped(ScopeRef scope, Task task) {
+  detail::ClientCore::tie_task(scope, task);
+  post(std::move(task));
+}
+
 bool Client::on_loop_thread() const noexcept { return impl_ != nullptr && impl_->core->on_loop_thread(); }
 
 bool Client::owns(const uv_handle_s* handle) const noexcept { return impl_ != nullptr && impl_->core->owns(handle); }
@@ -199,10 +208,12 @@ Result<void> Client::set_tls(TlsOptions options) {
   return impl_->core->set_tls(options);
 }
 
-void Client::drain(Task callback) {
-  if (impl_ != nullptr) return impl_->core->drain(std::move(callback));
+void Client::drain(ScopeOptions options, Task callback) {
+  if (impl_ != nullptr) return impl_->core->drain(std::move(options.scope), std::move(callback));
   if (callback) callback();
 }
+
+void Client::drain(Task callback) { drain({}, std::move(callback)); }
 
 void Client::close(CloseOptions options, Task callback) {
   if (impl_ != nullptr) return impl_->core->close(options.grace, std::move(callback));
@@ -211,65 +222,15 @@ void Client::close(CloseOptions options, Task callback) {
 
 void Client::close(Task callback) { close({}, std::move(callback)); }
 
+void Client::close(CloseOptions options, ScopeOptions scope_options, Task callback) {
+  detail::ClientCore::tie_task(scope_options.scope, callback);
+  close(options, std::move(callback));
+}
+
 std::shared_ptr<detail::ClientCore> Client::core() const { return impl_ == nullptr ? nullptr : impl_->core; }
 
 void Operation::cancel() const noexcept {
   if (const auto core = core_.lock()) core->cancel(id_);
 }
-
-// --- Subscription and Observable ---
-
-Subscription::Subscription() noexcept = default;
-Subscription::Subscription(Subscription&&) noexcept = default;
-
-Subscription& Subscription::operator=(Subscription&& other) noexcept {
-  if (this != &other) {
-    unsubscribe();
-    slot_ = std::move(other.slot_);
-  }
-  return *this;
-}
-
-Subscription::~Subscription() { unsubscribe(); }
-
-void Subscription::unsubscribe() noexcept {
-  const std::shared_ptr<detail::Slot> slot = std::move(slot_);
-  if (slot == nullptr || !slot->active.exchange(false, std::memory_order_relaxed)) return;
-  if (const auto core = slot->owner.lock()) core->unsubscribe(slot);
-}
-
-void Subscription::detach() noexcept { slot_.reset(); }
-
-bool Subscription::active() const noexcept { return slot_ != nullptr && slot_->active.load(std::memory_order_relaxed); }
-
-template <class Event>
-Subscription Observable<Event>::subscribe(UniqueFunction<void(const Event&)> on_event,
-                                          UniqueFunction<void()> on_end) const {
-  Subscription subscription;
-  if (core_ == nullptr) {
-    if (on_end) on_end();
-  } else {
-    subscription.slot_ = core_->subscribe<Event>(std::move(on_event), std::move(on_end));
-  }
-  return subscription;
-}
-
-Subscription Observable<KeyEvent>::subscribe(UniqueFunction<void(const KeyEvent&)> on_event,
-                                             UniqueFunction<void()> on_end) const {
-  Subscription subscription;
-  if (core_ == nullptr) {
-    if (on_end) on_end();
-  } else {
-    subscription.slot_ = core_->watch(key_, options_, std::move(on_event), std::move(on_end));
-  }
-  return subscription;
-}
-
-template class Observable<TopologyEvent>;
-template class Observable<LeadershipEvent>;
-template class Observable<ConnectionEvent>;
-template class Observable<MemberEvent>;
-template class Observable<LoadEvent>;
-template class Observable<WarningEvent>;
 
 }  // namespace norikv

@@ -65,8 +65,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   /// Cancels in the given order, which must be newest first, so that none is sent when an older one leaves its queue.
   void cancel(std::vector<Tied> tied);
   void wait_ready(ReadyOptions options, ReadyCallback callback);
-  void when_room(std::size_t operations, ReadyCallback callback);
-  void drain(Task callback);
+  void when_room(std::size_t operations, ScopeRef scope, ReadyCallback callback);
+  void drain(ScopeRef scope, Task callback);
   void post(Task task);
   Result<void> set_nodes(std::vector<std::string> nodes);
   void close(Duration grace, Task callback);
@@ -80,6 +80,13 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   std::shared_ptr<Slot> watch(std::string key, const WatchOptions& options,
                               UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end);
   void unsubscribe(std::shared_ptr<Slot> slot);
+
+  /// Wraps the task so that it is skipped once the scope has ended. The result is empty without a scope.
+  static std::weak_ptr<ScopedTask> tie_task(ScopeRef& scope, Task& task);
+  /// A place in the scope for a subscription; null without a scope.
+  [[nodiscard]] static std::shared_ptr<ScopeMember> new_member(ScopeRef scope);
+  /// Unsubscribes when the scope of `member` ends.
+  void end_with_scope(std::shared_ptr<ScopeMember> member, std::weak_ptr<Slot> slot);
 
   [[nodiscard]] std::shared_ptr<const ClusterView> cluster() const { return view_.cluster(); }
   [[nodiscard]] bool has_room() const noexcept { return admission_.has_room(); }
@@ -121,6 +128,8 @@ class ClientCore final : public std::enable_shared_from_this<ClientCore>,
   static ScopeMember* tie_to(ScopeRef& scope, Callback& callback);
   /// Adds an operation to its scope. False if that has ended: then the operation must not start. [loop thread]
   [[nodiscard]] bool join(ScopeMember* member, Tied tied);
+  /// Runs `discard` in a later delivery when the scope of `member` ends, or if it has ended. [loop thread]
+  void discard_with_scope(ScopeMember& member, const std::function<void()>& discard);
   /// Ends an operation whose scope ended before the operation reached the session. [loop thread]
   void reject_for_ended_scope(const core::Request& request, core::Callback callback);
   [[nodiscard]] std::shared_ptr<const TraceContext> trace() const noexcept;

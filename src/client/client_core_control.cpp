@@ -27,10 +27,16 @@ void ClientCore::run_after_close(Task& callback) {
   if ((forked() || !shutdown_.run_last(callback)) && callback) callback();
 }
 
-void ClientCore::drain(Task callback) {
-  enter([this, callback = std::move(callback)](Context context) mutable {
-    if (context == Context::on_loop) return session_.drain(std::move(callback));
-    run_after_close(callback);
+void ClientCore::drain(ScopeRef scope, Task callback) {
+  std::weak_ptr<ScopedTask> tied = tie_task(scope, callback);
+  enter([this, tied = std::move(tied), callback = std::move(callback)](Context context) mutable {
+    if (context == Context::after_close) return run_after_close(callback);
+    if (const auto scoped = tied.lock()) {
+      discard_with_scope(*scoped->member, [tied] {
+        if (const auto waiting = tied.lock()) waiting->discard();
+      });
+    }
+    session_.drain(std::move(callback));
   });
 }
 
@@ -119,6 +125,17 @@ void ClientCore::unsubscribe(std::shared_ptr<Slot> slot) {
     if (context == Context::after_close) return;  // closing has already released the slot
     if (watches_ != nullptr) watches_->remove(*slot);
     events_.remove(*slot);
+  });
+}
+
+void ClientCore::end_with_scope(std::shared_ptr<ScopeMember> member, std::weak_ptr<Slot> slot) {
+  enter([this, member = std::move(member), slot = std::move(slot)](Context context) {
+    if (context == Context::after_close) return;
+    discard_with_scope(*member, [this, slot] {
+      const std::shared_ptr<Slot> subscribed = slot.lock();
+      if (subscribed != nullptr && subscribed->active.exchange(false, std::memory_order_relaxed))
+        unsubscribe(subscribed);
+    });
   });
 }
 

@@ -78,7 +78,23 @@ std::uint64_t ClientCore::update(std::string_view key, const UpdateOptions& opti
 // --- scopes and cancellation ---
 
 bool ClientCore::join(ScopeMember* member, Tied tied) {
-  return member == nullptr || member->join(weak_from_this(), this, tied);
+  return member == nullptr || member->join(weak_from_this(), this, std::move(tied));
+}
+
+void ClientCore::discard_with_scope(ScopeMember& member, const std::function<void()>& discard) {
+  if (!join(&member, {Tied::Kind::other, 0, discard})) session_.defer(discard);
+}
+
+std::weak_ptr<ScopedTask> ClientCore::tie_task(ScopeRef& scope, Task& task) {
+  if (scope.state_ == nullptr) return {};
+  auto scoped = std::make_shared<ScopedTask>();
+  scoped->member.emplace(std::move(scope.state_));
+  scoped->task = std::exchange(task, [scoped] { scoped->run(); });
+  return scoped;
+}
+
+std::shared_ptr<ScopeMember> ClientCore::new_member(ScopeRef scope) {
+  return scope.state_ == nullptr ? nullptr : std::make_shared<ScopeMember>(std::move(scope.state_));
 }
 
 void ClientCore::reject_for_ended_scope(const core::Request& request, core::Callback callback) {
@@ -100,6 +116,8 @@ void ClientCore::cancel(std::vector<Tied> tied) {
     for (const Tied& it : tied) {
       if (it.kind == Tied::Kind::readiness) {
         session_.cancel_wait(it.id);
+      } else if (it.kind == Tied::Kind::other) {
+        session_.defer(it.discard);
       } else {
         flow_.cancel(it.id, now());
       }

@@ -29,13 +29,15 @@ void ClientCore::filled_up() {
   });
 }
 
-void ClientCore::when_room(std::size_t operations, ReadyCallback callback) {
+void ClientCore::when_room(std::size_t operations, ScopeRef scope, ReadyCallback callback) {
   if (!callback) return;
-  enter([this, operations, caller = this_caller(), callback = std::move(callback)](Context context) mutable {
+  ScopeMember* const member = tie_to(scope, callback);
+  enter([this, operations, member, caller = this_caller(), callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return fail(callback, closed_error());
     if (shutdown_.begun()) return session_.deliver({std::move(callback), Result<void>{tl::make_unexpected(closed())}});
     const auto thread = caller == this_caller() ? std::nullopt : std::optional{caller};
-    flow_.waiters().add(operations, thread, std::move(callback));
+    const std::uint64_t id = flow_.waiters().add(operations, thread, std::move(callback));
+    if (member != nullptr) discard_with_scope(*member, [this, id] { flow_.waiters().discard(id); });
   });
 }
 

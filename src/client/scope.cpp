@@ -57,7 +57,7 @@ bool ScopeMember::join(std::weak_ptr<ClientCore> core, const ClientCore* identit
   joined_ = true;
   core_ = std::move(core);
   identity_ = identity;
-  tied_ = tied;
+  tied_ = std::move(tied);
   previous_ = std::exchange(scope_->last_, this);
   (previous_ != nullptr ? previous_->next_ : scope_->first_) = this;
   return true;

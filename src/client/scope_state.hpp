@@ -3,13 +3,16 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
 #include <norikv/fwd.hpp>
 #include <norikv/scope.hpp>
+#include <norikv/unique_function.hpp>
 
 #include "util/fork.hpp"
 
@@ -17,11 +20,13 @@ namespace norikv::detail {
 
 class ScopeState;
 
-/// What is tied to a scope: an operation, or a wait for readiness.
+/// What is tied to a scope: an operation, a wait for readiness, or something else that has a function to discard it.
 struct Tied {
-  enum class Kind : std::uint8_t { operation, readiness };
+  enum class Kind : std::uint8_t { operation, readiness, other };
   Kind kind = Kind::operation;
   std::uint64_t id = 0;
+  /// Destroys the user's callback. It runs among the deliveries, and must do nothing if the callback is gone by then.
+  std::function<void()> discard{};
 };
 
 /// A callback's node in its scope's intrusive list. The callback owns it, so a completed operation unlinks itself. It
@@ -93,5 +98,19 @@ template <class Argument>
   ScopeMember* const member = &scoped->member;
   return {[scoped = std::move(scoped)](Argument result) { (*scoped)(std::move(result)); }, member};
 }
+
+/// A user's task and its place in a scope. The task can be discarded while its wrapper still waits in a queue.
+struct ScopedTask {
+  void run() {
+    if (member && member->leave() && task) task();
+  }
+  void discard() {
+    task = {};
+    member.reset();
+  }
+
+  std::optional<ScopeMember> member;
+  UniqueFunction<void()> task;
+};
 
 }  // namespace norikv::detail

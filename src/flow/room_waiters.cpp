@@ -5,9 +5,20 @@
 
 namespace norikv::flow {
 
-void RoomWaiters::add(std::size_t operations, std::optional<Reservations::Caller> thread, ReadyCallback callback) {
+std::uint64_t RoomWaiters::add(std::size_t operations, std::optional<Reservations::Caller> thread,
+                               ReadyCallback callback) {
   if (thread) reservations_.cancel(*thread);
-  waiters_.push_back({std::min(operations, most_), thread, std::move(callback)});
+  waiters_.push_back({++last_id_, std::min(operations, most_), thread, std::move(callback)});
+  wake();
+  return last_id_;
+}
+
+void RoomWaiters::discard(std::uint64_t id) {
+  const auto found = std::ranges::lower_bound(waiters_, id, {}, &Waiter::id);
+  if (found == waiters_.end() || found->id != id) return;
+  // The callback is destroyed last, because that can resume a coroutine that waits again.
+  const ReadyCallback callback = std::move(found->callback);
+  waiters_.erase(found);
   wake();
 }
 

@@ -22,8 +22,10 @@ class RoomWaiters {
       : most_(limits.operations), session_(session), admission_(admission), clock_(clock) {}
 
   /// `thread`: the thread that waits, unless it is the loop's. It can only submit after its callback has returned, so
-  /// the room is reserved for it.
-  void add(std::size_t operations, std::optional<Reservations::Caller> thread, ReadyCallback callback);
+  /// the room is reserved for it. Returns the waiter's id.
+  std::uint64_t add(std::size_t operations, std::optional<Reservations::Caller> thread, ReadyCallback callback);
+  /// Removes a waiter that is still there, and destroys its callback.
+  void discard(std::uint64_t id);
   /// Delivers the callback of the first waiter, if it has room.
   void wake();
   /// Ends all waits: with success as far as there is room, and the others with `error`.
@@ -46,6 +48,7 @@ class RoomWaiters {
 
  private:
   struct Waiter {
+    std::uint64_t id = 0;
     std::size_t operations = 0;
     std::optional<Reservations::Caller> thread;
     ReadyCallback callback;
@@ -58,7 +61,8 @@ class RoomWaiters {
   core::Session& session_;
   Admission& admission_;
   const Clock& clock_;
-  std::deque<Waiter> waiters_;
+  std::deque<Waiter> waiters_;  // with rising ids
+  std::uint64_t last_id_ = 0;
   Reservations reservations_;
   std::optional<Reservations::Caller> calling_;  // the thread whose callback is running
   bool is_waking_ = false;                       // a delivery will call the first waiter

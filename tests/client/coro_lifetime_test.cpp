@@ -83,4 +83,34 @@ TEST_CASE("Closing the client resumes a coroutine that waits for an event") {
   CHECK_FALSE(result_of<std::optional<WarningEvent>>(guest, warnings.next()));
 }
 
+TEST_CASE("A coroutine that waits for room or a drain resumes with cancelled when the scope ends") {
+  const Cluster cluster = start({.election = 60s});
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 60s, .limits = {.operations = 8}}};
+  guest->get(key_of(1), {});
+  Scope scope;
+  const ScopeOptions options{.scope = scope};
+  std::array tasks{await<Result<void>>(coro::when_room(guest.client(), 8, options)),
+                   await<Result<void>>(coro::drain(guest.client(), options))};
+  for (auto& task : tasks) task.start();
+  REQUIRE(guest.ready());
+  scope.end();
+  for (auto& task : tasks) {
+    REQUIRE(guest.loop().run_until([&] { return task.ended(); }));
+    CHECK(ended(task.take_result()) == "cancelled");
+  }
+}
+
+TEST_CASE("Events in a scope end when it does") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  Scope scope;
+  coro::Events loads{guest->load(), {.scope = scope}};
+  CHECK(result_of<std::optional<LoadEvent>>(guest, loads.next()).has_value());
+  auto waiting = await<std::optional<LoadEvent>>(loads.next());
+  waiting.start();
+  scope.end();
+  REQUIRE(guest.loop().run_until([&] { return waiting.ended(); }));
+  CHECK_FALSE(waiting.take_result().has_value());
+}
+
 }  // namespace norikv::coro_lifetime_test

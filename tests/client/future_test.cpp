@@ -1,3 +1,4 @@
+#include <norikv/blocking.hpp>
 #include <norikv/future.hpp>
 
 #include <array>
@@ -94,6 +95,22 @@ TEST_CASE("A future of an operation that is refused gets the error") {
   CHECK(ended(future::get(client, std::string(max_key_size + 1, 'k')).get()) == "invalid_argument");
   const Client other = std::move(client);
   CHECK(ended(future::get(client, "key").get()) == "closed");  // moved from
+}
+
+TEST_CASE("The futures of when_room and drain end with cancelled when their scope does") {
+  const Cluster cluster = start_without_leaders();
+  Client client =
+      made(create({.nodes = cluster.addresses(), .total_shards = 4, .timeout = 60s, .limits = {.operations = 8}}));
+  client.get(key_of(1), {});
+  Scope scope;
+  auto room = future::when_room(client, 8, {.scope = scope});
+  auto drained = future::drain(client, {.scope = scope});
+  scope.end();
+  CHECK(ended(room.get()) == "cancelled");
+  CHECK(ended(drained.get()) == "cancelled");
+  blocking::Client waiting{client};
+  CHECK(ended(waiting.when_room(8, {.scope = scope})) == "cancelled");
+  CHECK(ended(waiting.drain({.scope = scope})) == "cancelled");
 }
 
 }  // namespace norikv::future_test

@@ -503,4 +503,100 @@ TEST_CASE("Many scopes that end while others go on take only their own operation
   REQUIRE(wait_for_all_destroyed(guest, staying));
 }
 
+TEST_CASE("Waits, tasks and subscriptions of a scope call back as always while it lasts") {
+  const Cluster cluster = start();
+  Callbacks once, events, ends;
+  Guest guest{cluster};
+  const Scope scope;
+  guest->when_room(1, {.scope = scope}, once.make());
+  guest->drain({.scope = scope}, once.make());
+  guest->post_scoped(scope, once.make());
+  guest->load().subscribe({.scope = scope}, events.make(), ends.make());
+  guest->watch("key").subscribe({.scope = scope}, events.make(), ends.make());
+  REQUIRE(guest.loop().run_until([&] { return once.all_destroyed() && events.called() == 2; }));
+  CHECK(once.called() == 3);
+  CHECK(scope.operations() == 2);
+  guest->close({}, {.scope = scope}, once.make());
+  REQUIRE(wait_for_all_destroyed(guest, once));
+  CHECK(once.called() == 4);
+  CHECK(ends.called() == 2);
+  CHECK(scope.operations() == 0);
+}
+
+TEST_CASE("A scope that ends discards its waits, tasks and subscriptions, while other operations go on") {
+  const Cluster cluster = start_without_leaders();
+  Callbacks callbacks, pending;
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 60s, .limits = {.operations = 8}}};
+  REQUIRE(guest.ready());
+  guest->get(key_of(1), pending.make());
+  Scope scope;
+  const bool ends_first = GENERATE(false, true);
+  if (ends_first) scope.end();
+  guest->when_room(8, {.scope = scope}, callbacks.make());
+  guest->drain({.scope = scope}, callbacks.make());
+  guest->post_scoped(scope, callbacks.make());
+  guest->topology().subscribe({.scope = scope}, callbacks.make(), callbacks.make());
+  const ScopedSubscription watched = guest->watch(key_of(2)).subscribe({.scope = scope}, callbacks.make());
+  // It would fit, but waits behind the first one.
+  const ReadyOutcome next;
+  guest->when_room(1, next.callback());
+  scope.end();
+  CHECK_FALSE(callbacks.all_destroyed());
+  REQUIRE(wait_for_all_destroyed(guest, callbacks));
+  REQUIRE(guest.wait(next));
+  CHECK(callbacks.called() == 0);
+  CHECK(pending.called() == 0);
+  CHECK_FALSE(watched.active());
+  CHECK(scope.operations() == 0);
+}
+
+TEST_CASE("A subscriber that ends its scope gets no further event and no end, and the close goes on") {
+  const Cluster cluster = start({.nodes = 3, .election = 5ms});
+  Callbacks callbacks;
+  Guest guest{cluster};
+  Scope scope;
+  // A subscription begins with one event for each node.
+  guest->connections().subscribe({.scope = scope}, callbacks.make([&] {
+    guest->close({}, {.scope = scope}, callbacks.make());
+    scope.end();
+  }),
+                                 callbacks.make());
+  REQUIRE(guest.loop().run_until([&] { return scope.ended(); }));
+  REQUIRE(guest.loop().run_until_idle());
+  CHECK(callbacks.called() == 1);
+  CHECK(callbacks.all_destroyed());
+  CHECK(ended(guest.get("key")) == "closed");
+}
+
+TEST_CASE("A scoped subscription can end before its scope, by its handle or as a plain Subscription") {
+  const Cluster cluster = start();
+  Callbacks callbacks;
+  Guest guest{cluster};
+  const Scope scope;
+  guest->warnings().subscribe({.scope = scope}, callbacks.make()).unsubscribe();
+  { const Subscription owned = guest->warnings().subscribe({.scope = scope}, callbacks.make()); }
+  REQUIRE(wait_for_all_destroyed(guest, callbacks));
+  CHECK(scope.operations() == 0);
+}
+
+TEST_CASE("Waits and subscriptions whose scope ends on another thread are destroyed on the loop's") {
+  const Cluster cluster = start();
+  Callbacks callbacks;
+  Guest guest{cluster};
+  std::atomic<bool> done = false;
+  std::thread other{[&] {
+    for (int i = 0; i < 200; ++i) {
+      const Scope scope;
+      guest->when_room(1, {.scope = scope}, callbacks.make());
+      guest->drain({.scope = scope}, callbacks.make());
+      guest->post_scoped(scope, callbacks.make());
+      guest->load().subscribe({.scope = scope}, callbacks.make(), callbacks.make());
+    }
+    done = true;
+  }};
+  CHECK(guest.loop().run_until([&] { return done && callbacks.all_destroyed(); }, 60s));
+  other.join();
+  CHECK(callbacks.destroyed_elsewhere() == 0);
+}
+
 }  // namespace norikv::scope_test
