@@ -188,9 +188,9 @@ class Client {
                                  UpdateCallback callback);
   NORIKV_EXPORT Operation update(std::string_view key, UpdateFunction function, UpdateCallback callback);
 
-  /// The Vector service: include `norikv/vectors.hpp`. NoriKV 0.1.0 does not have it.
+  /// The Vector service: see `norikv/vectors.hpp`. NoriKV 0.1.0 does not have it.
   [[nodiscard]] NORIKV_EXPORT Vectors vectors() const;
-  /// The Admin service: include `norikv/admin.hpp`.
+  /// The Admin service: see `norikv/admin.hpp`.
   [[nodiscard]] NORIKV_EXPORT Admin admin() const;
 
   /// Calls back once enough nodes (`ReadyOptions::need`) have responded; in the next loop turn if they already have.
@@ -221,8 +221,8 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT Observable<LoadEvent> load() const;
   /// Lost writes and misconfiguration. No replay.
   [[nodiscard]] NORIKV_EXPORT Observable<WarningEvent> warnings() const;
-  /// The state of `key`, and then its changes: include `norikv/watch.hpp`, which has the rules. The client polls, so it
-  /// can miss a value that is replaced within one interval.
+  /// The state of `key`, and then its changes: `norikv/watch.hpp` has the rules. The client polls, so it can
+  /// miss a value that is replaced within one interval.
   [[nodiscard]] NORIKV_EXPORT Observable<KeyEvent> watch(std::string_view key, const WatchOptions& options) const;
   [[nodiscard]] NORIKV_EXPORT Observable<KeyEvent> watch(std::string_view key) const;
 
@@ -288,6 +288,10 @@ class Client {
   /// `max_duration`). Do not resubmit from a callback that received `closed`: that would loop forever.
   NORIKV_EXPORT void close(CloseOptions options, Task callback);
   NORIKV_EXPORT void close(Task callback = {});
+  template <class = void>  // so that `close({})` is not ambiguous
+  void close(CloseOptions options) {
+    close(options, Task{});
+  }
   /// If the scope ends first, the client still closes, and then destroys the callback without calling it.
   NORIKV_EXPORT void close(CloseOptions options, ScopeOptions scope_options, Task callback);
 
@@ -299,3 +303,8 @@ class Client {
 };
 
 }  // namespace norikv
+
+// The types that `admin`, `vectors` and `watch` return. They come last, because they include this header.
+#include <norikv/admin.hpp>
+#include <norikv/vectors.hpp>
+#include <norikv/watch.hpp>
