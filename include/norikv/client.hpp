@@ -20,6 +20,7 @@
 #include <norikv/types.hpp>
 #include <norikv/unique_function.hpp>
 #include <norikv/update.hpp>
+#include <norikv/url.hpp>
 
 struct uv_loop_s;
 struct uv_handle_s;
@@ -92,9 +93,15 @@ class Client {
   /// `unavailable` if the loop, a handle or the thread can't be created.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(ClientOptions options);
 
-  /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp.
+  /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp. The errors and events of this
+  /// client name the URL's parameters instead of the fields of `ClientOptions`.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(uv_loop_s* loop, std::string_view url);
   [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(std::string_view url);
+  /// A null pointer, such as `std::getenv` returns for a variable that is not set, is an error like an empty URL.
+  [[nodiscard]] static Result<Client> from_url(uv_loop_s* loop, const char* url) {
+    return from_url(loop, UrlText{url}.view());
+  }
+  [[nodiscard]] static Result<Client> from_url(const char* url) { return from_url(UrlText{url}.view()); }
 
   /// `find_total_shards`, then `create` with that number in the place of `ClientOptions::total_shards`.
   static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,

@@ -22,5 +22,9 @@ struct TokenFileOptions {
 /// Errors: `invalid_argument` if the file can't be read or holds no valid token; `deadline_exceeded` after `wait`.
 [[nodiscard]] NORIKV_EXPORT Result<TokenSource> token_from_file(const std::string& path,
                                                                 const TokenFileOptions& options = {});
+/// A null pointer, such as `std::getenv` returns for a variable that is not set, is an error like a missing file.
+[[nodiscard]] inline Result<TokenSource> token_from_file(const char* path, const TokenFileOptions& options = {}) {
+  return token_from_file(std::string{path == nullptr ? "" : path}, options);
+}
 
 }  // namespace norikv

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <concepts>
 #include <string_view>
+#include <utility>
 
 #include <norikv/error.hpp>
 #include <norikv/export.hpp>
@@ -8,10 +10,31 @@
 
 namespace norikv {
 
+/// A URL as an argument. It is like a `std::string_view`, but also takes a null pointer, such as `std::getenv` returns
+/// for a variable that is not set. That counts as an empty URL, which is an error.
+class UrlText {
+ public:
+  UrlText() noexcept = default;
+  // NOLINTBEGIN(google-explicit-constructor, bugprone-forwarding-reference-overload)
+  template <std::convertible_to<std::string_view> Text>
+  UrlText(Text&& text) : view_(view_of(std::forward<Text>(text))) {}
+  // NOLINTEND(google-explicit-constructor, bugprone-forwarding-reference-overload)
+  /// `{data, size}` and `{begin, end}`.
+  template <class Begin, class End>
+  requires std::constructible_from<std::string_view, Begin, End> UrlText(Begin begin, End end) : view_(begin, end) {}
+
+  [[nodiscard]] std::string_view view() const noexcept { return view_; }
+
+ private:
+  static std::string_view view_of(const char* text) noexcept { return text == nullptr ? "" : text; }
+  static std::string_view view_of(std::string_view text) noexcept { return text; }
+  std::string_view view_;
+};
+
 /// The options that a URL such as `norikv://a:7447,b?timeout=2s` stands for. [any thread]
 ///
 /// The scheme is `norikv://`, which may be left out, or `norikvs://` for TLS. A node is `host`, `host:port`,
-/// `[::1]:port` or `unix:/path`; the default port is 7447. Values and socket paths are percent-decoded.
+/// `[::1]:port`, `unix:/path` or `unix:///path`; the default port is 7447. Values and socket paths are percent-decoded.
 ///
 /// | parameter | value |
 /// |---|---|
@@ -26,8 +49,11 @@ namespace norikv {
 /// | `token_file` | as `token_from_file`, which reads the file during this call |
 /// | `token_in_plaintext` | `true` sends the token without TLS too |
 ///
+/// A `key_prefix` that looks like a mistake is refused: one with `${`, a quote, a backslash, `://`, white space at its
+/// end, or a separator such as `;` before a parameter's name and `=`. Percent-encoding gives any prefix.
+///
 /// Error: `invalid_argument`, naming the part or parameter that is wrong, or whose file can't be read. It quotes no
 /// value, because that might be a secret.
-[[nodiscard]] NORIKV_EXPORT Result<ClientOptions> options_from_url(std::string_view url);
+[[nodiscard]] NORIKV_EXPORT Result<ClientOptions> options_from_url(UrlText url);
 
 }  // namespace norikv

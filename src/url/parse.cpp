@@ -134,7 +134,7 @@ Problem read_parameters(std::string_view query, Settings& settings) {
 }
 
 Problem check_characters(std::string_view url) {
-  if (url.empty()) return "it is empty; write norikv://host:port";
+  if (url.empty()) return "it is empty or not set; write norikv://host:port";
   if (url.find('#') != nowhere) return "it contains a #; write %23 for the sign";
   const auto control = std::ranges::find_if(url, [](unsigned char c) { return c < ' ' || c == 0x7f; });
   if (control == url.end()) return std::nullopt;

@@ -51,8 +51,8 @@ Error with_parameter_names(Error error) {
 
 }  // namespace
 
-Result<ClientOptions> options_from_url(std::string_view url) {
-  auto settings = url::parse(url);
+Result<ClientOptions> options_from_url(UrlText url) {
+  auto settings = url::parse(url.view());
   if (!settings) return tl::make_unexpected(client::invalid(settings.error()));
   ClientOptions& options = settings->options;
   const TransportKind transport = options.connection.transport;

@@ -145,4 +145,22 @@ TEST_CASE("The warning about a wrong number of shards in a URL names the paramet
   CHECK(loop.run_until_idle(60s));
 }
 
+TEST_CASE("The result of getenv for a variable that is not set is an error") {
+  const char* const unset = nullptr;
+  testing::LoopRunner loop;
+  for (const Error& error : {options_from_url(unset).error(), Client::from_url(unset).error(),
+                             Client::from_url(loop.loop(), unset).error(), blocking::Client::from_url(unset).error()}) {
+    CHECK(error.code == ErrorCode::invalid_argument);
+    CHECK(says(error.message, "not set"));
+  }
+  CHECK(token_from_file(unset).error().code == ErrorCode::invalid_argument);
+}
+
+TEST_CASE("A URL can be any text, and options_from_url can be passed as a function") {
+  CHECK(Result<std::string>{"a"}.and_then(options_from_url));
+  CHECK(options_from_url({"a,,", 1}));
+  CHECK_FALSE(options_from_url({}));
+  CHECK_FALSE(Client::from_url({}));
+}
+
 }  // namespace norikv::url_client_test
