@@ -1,4 +1,4 @@
-url_parser_sources = files('parameters.cpp', 'parse.cpp')
+url_parser_sources = files('mistakes.cpp', 'parameters.cpp', 'parse.cpp')
 norikv_url = static_library('norikv_url', url_parser_sources, files('token_file.cpp', 'url.cpp'),
   include_directories: [public_include, source_include], cpp_args: layer_args, pic: true,
   dependencies: norikv_client_dep, override_options: layer_options)

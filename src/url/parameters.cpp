@@ -112,7 +112,7 @@ constexpr std::array all_parameters{
     Parameter{"connect_timeout", set_connect_timeout},
     Parameter{"transport", set_transport},
     Parameter{"shards", set_shards},
-    Parameter{"key_prefix", set_key_prefix},
+    Parameter{"key_prefix", set_key_prefix, true},
     Parameter{"writes", set_writes},
     Parameter{"confirm", set_confirm},
     Parameter{"tls_ca", set_pem_file<&TlsOptions::ca>},

@@ -17,6 +17,8 @@ struct Parameter {
   std::string_view name;
   /// Applies a value, which is decoded and not empty.
   Problem (*apply)(Settings& settings, const std::string& value);
+  /// Nothing would reveal a wrong value later, so one that looks like a mistake is refused.
+  bool takes_any_text = false;
 };
 
 [[nodiscard]] std::span<const Parameter> parameters();

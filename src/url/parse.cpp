@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "url/mistakes.hpp"
 #include "url/parameters.hpp"
 #include "util/address.hpp"
 #include "util/given_text.hpp"
@@ -27,12 +28,6 @@ std::vector<std::string_view> split(std::string_view text, char separator) {
   return parts;
 }
 
-std::string lower_case(std::string_view text) {
-  std::string lower{text};
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 std::optional<std::string> percent_decoded(std::string_view text) {
   std::string bytes;
   for (std::size_t sign = 0; (sign = text.find('%')) != nowhere; text.remove_prefix(sign + 3)) {
@@ -47,37 +42,64 @@ std::optional<std::string> percent_decoded(std::string_view text) {
 
 // --- the scheme and the nodes ---
 
+bool is_scheme(std::string_view lower) { return lower == "norikv" || lower == "norikvs"; }
+
+/// Whether the text begins like `norikv:db` or `norikv//db`. A host may be named norikv, as in `norikv:7447`.
+bool has_broken_scheme(std::string_view text) {
+  const std::string first = util::lower_case(text.substr(0, text.find(',')));
+  const std::size_t end = first.find_first_of(":/");
+  return end != nowhere && is_scheme(first.substr(0, end)) &&
+         first.find_first_not_of("0123456789/ ", end + 1) != nowhere;
+}
+
 /// Removes the scheme from `text`, if there is one.
 Problem take_scheme(std::string_view& text, Settings& settings) {
   const std::size_t end = text.find("://");
-  if (end == nowhere) return std::nullopt;
-  const std::string scheme = lower_case(text.substr(0, end));
-  if (scheme != "norikv" && scheme != "norikvs") return "it must begin with norikv://, or with norikvs:// for TLS";
-  if (scheme == "norikvs") settings.options.tls.emplace();
-  text.remove_prefix(end + 3);
-  return std::nullopt;
+  const std::string scheme = util::lower_case(text.substr(0, end));
+  if (end != nowhere && is_scheme(scheme)) {
+    if (scheme == "norikvs") settings.options.tls.emplace();
+    text.remove_prefix(end + 3);
+    return std::nullopt;
+  }
+  // Otherwise a :// can be part of a node, as in `a,unix:///path`.
+  const bool has_other_scheme = end != nowhere && scheme != "unix" && scheme.find_first_of(",:") == nowhere;
+  if (!has_other_scheme && !has_broken_scheme(text)) return std::nullopt;
+  return find_leftover(scheme).value_or("it must begin with norikv://, or with norikvs:// for TLS");
+}
+
+using Address = tl::expected<std::string, std::string>;
+
+Address wrong(std::string why) { return tl::make_unexpected(std::move(why)); }
+
+Address socket_address(std::string_view path) {
+  if (path.starts_with("///")) path.remove_prefix(2);  // the form of gRPC and Docker
+  if (path.starts_with("//")) return wrong("a socket has no host; write unix:/path");
+  if (Problem problem = find_unseparated_parameter(path)) return wrong(std::move(*problem));
+  const std::optional<std::string> decoded = percent_decoded(path);
+  if (!decoded) return wrong(bad_escape);
+  std::string address = "unix:" + *decoded;
+  // The client would trim it, and dial another path.
+  if (util::trimmed(address) != address) return wrong("the path ends with white space");
+  return address;
+}
+
+Address host_address(std::string_view node) {
+  if (Problem problem = find_mistake_in_node(node)) return wrong(std::move(*problem));
+  if (node.ends_with('/')) node.remove_suffix(1);
+  if (node.find('/') != nowhere)
+    return wrong("a path has no meaning; write ?key_prefix=NAME to share a server, or unix:/path for a socket");
+  std::string address{node};
+  if (node.find(':') == nowhere || node.ends_with(']')) address += default_port;
+  return address;
 }
 
 /// The node as `ClientOptions::nodes` takes it.
-tl::expected<std::string, std::string> address_of(std::string_view node) {
-  const auto wrong = [](std::string why) { return tl::make_unexpected(std::move(why)); };
+Address address_of(std::string_view node) {
   if (node.empty()) return wrong("it is missing; write norikv://host:port");
-  if (node.find("://") != nowhere) return wrong("only the first node has a scheme; write norikv://a:7447,b:7447");
-  std::optional<std::string> address;
-  if (node.starts_with("unix:")) {
-    address = percent_decoded(node);
-    if (!address) return wrong(bad_escape);
-    // The client would trim it, and dial another path.
-    if (util::trimmed(*address) != *address) return wrong("the path ends with white space");
-  } else {
-    if (node.ends_with('/')) node.remove_suffix(1);
-    if (node.find('/') != nowhere)
-      return wrong("a path has no meaning; write ?key_prefix=NAME to share a server, or unix:/path for a socket");
-    address = node;
-    if (node.find(':') == nowhere || node.ends_with(']')) *address += default_port;
-  }
+  Address address = node.starts_with("unix:") ? socket_address(node.substr(5)) : host_address(node);
+  if (!address) return address;
   if (auto parsed = util::parse_address(*address); !parsed) return wrong(std::move(parsed.error()));
-  return std::move(*address);
+  return address;
 }
 
 Problem read_nodes(std::string_view text, Settings& settings) {
@@ -99,7 +121,7 @@ Problem read_nodes(std::string_view text, Settings& settings) {
 /// Whether it looks like the name of a parameter, and not like a token that was put in its place.
 bool may_be_quoted(std::string_view name) {
   return !name.empty() && name.size() <= 32 &&
-         lower_case(name).find_first_not_of("abcdefghijklmnopqrstuvwxyz_-.") == nowhere;
+         util::lower_case(name).find_first_not_of("abcdefghijklmnopqrstuvwxyz_-.") == nowhere;
 }
 
 std::string unknown_parameter(std::string_view name, std::size_t position) {
@@ -114,8 +136,11 @@ Problem read_value(const Parameter& parameter, std::string_view text, Settings& 
   // An empty value usually comes from a variable that is not set. For a key prefix that would go unnoticed.
   if (text.empty()) return "it has no value";
   if (text.find('?') != nowhere) return "the value contains a ?; write & between parameters, or %3F for the sign";
+  const Problem mistake = find_mistake_in_value(text);
+  if (mistake && parameter.takes_any_text) return *mistake + "; percent-encode a character that is meant";
   const std::optional<std::string> value = percent_decoded(text);
-  return value ? parameter.apply(settings, *value) : bad_escape;
+  const Problem problem = value ? parameter.apply(settings, *value) : bad_escape;
+  return problem && mistake ? mistake : problem;
 }
 
 Problem read_parameters(std::string_view query, Settings& settings) {

@@ -67,6 +67,8 @@ Parsed parse_address(std::string_view text) {
   }
   if (text.find("://") != std::string_view::npos) return wrong("this is a URL, not an address; write host:port");
   if (text.find(',') != std::string_view::npos) return wrong("several nodes in one entry; use one entry per node");
+  if (text.starts_with('[') && text.find('%') != std::string_view::npos)
+    return wrong("an IPv6 address with a zone (after %) is not supported");
   const auto odd =
       std::ranges::find_if_not(text, [](char c) { return is_in_names(c) || c == ':' || c == '[' || c == ']'; });
   if (odd != text.end())

@@ -22,6 +22,13 @@ inline constexpr std::string_view white_space = " \t\r\n\v\f";
   return text.substr(0, text.find_last_not_of(white_space) + 1);
 }
 
+/// Changes only the letters of ASCII, whatever the locale.
+[[nodiscard]] inline std::string lower_case(std::string_view text) {
+  std::string lower{text};
+  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return lower;
+}
+
 /// Returns an error message if `text` can't be sent as a token. The message calls the token `name`, and reveals only
 /// the first invalid character and its position.
 [[nodiscard]] inline std::optional<std::string> wrong_in_token(std::string_view text, std::string_view name) {

@@ -51,16 +51,17 @@ std::string written(const url::Settings& settings) {
   return text;
 }
 
-void check_accepted(const url::Settings& settings, std::size_t size) {
+void check_accepted(const url::Settings& settings, const std::string& text) {
   const ClientOptions& options = settings.options;
   require(!options.nodes.empty());
   require(std::set(options.nodes.begin(), options.nodes.end()).size() == options.nodes.size());
   for (const std::string& node : options.nodes) require(util::parse_address(node).has_value());
   require(options.timeout > Duration{0} && options.timeout <= max_duration);
   require(options.total_shards >= 1 && options.total_shards <= 1U << 20);
-  require(options.key_prefix.size() <= std::min(size, max_key_size));
+  require(options.key_prefix.size() <= std::min(text.size(), max_key_size));
   require(settings.token_file.find('\0') == std::string::npos);
   require(settings.token_file.empty() || options.tls || options.tokens.allow_plaintext);
+  require(options.key_prefix.find_first_of("\"'\\") == std::string::npos || text.find('%') != std::string::npos);
   const auto again = url::parse(written(settings));
   require(again && written(*again) == written(settings));
 }
@@ -77,7 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string text{fuzz::text_of(data, size)};
   for (const std::string& given : {text, text + "s3cret"}) {
     const auto settings = url::parse(given);
-    settings ? check_accepted(*settings, given.size()) : check_error(settings.error());
+    settings ? check_accepted(*settings, given) : check_error(settings.error());
   }
   return 0;
 }

@@ -57,7 +57,7 @@ TEST_CASE("Each parameter of a URL sets its option") {
   CHECK(options.shard_count == ShardCount::pinned);
   CHECK(options.key_prefix == std::string("a+b=&\0\xff", 7));
   CHECK(options_of("a?shards=7").total_shards == 7);
-  CHECK(options_of("a?key_prefix=http://b@c/").key_prefix == "http://b@c/");
+  CHECK(options_of("a?key_prefix=http:%2F/b@c/").key_prefix == "http://b@c/");
   CHECK(options_of("a?token_file=t&token_in_plaintext=true").tokens.allow_plaintext);
 
   const auto secure = url::parse("norikvs://a?tls_ca=1&tls_cert=2&tls_key=3&tls_server_name=n&token_file=/my%20t");
@@ -145,6 +145,58 @@ TEST_CASE("A URL with a secret is refused, and the error does not repeat it") {
   }
   CHECK(error_of("norikv://me:x@a").find("token_file") != std::string::npos);
   CHECK(error_of("a?token=x").find("holds no secrets") != std::string::npos);
+}
+
+TEST_CASE("A socket may be written with three slashes, as any node") {
+  CHECK(options_of("unix:///run/a").nodes == Nodes{"unix:/run/a"});
+  CHECK(options_of("norikv://unix:///run/a?timeout=1s").nodes == Nodes{"unix:/run/a"});
+  CHECK(options_of("b,unix:///run/a").nodes == Nodes{"b:7447", "unix:/run/a"});
+}
+
+TEST_CASE("A host may be named like the scheme") {
+  CHECK(options_of("norikv").nodes == Nodes{"norikv:7447"});
+  CHECK(options_of("norikv/").nodes == Nodes{"norikv:7447"});
+  CHECK(options_of("norikv:1 ,norikvs:2/").nodes == Nodes{"norikv:1", "norikvs:2"});
+}
+
+TEST_CASE("The error for a usual mistake in a URL names that mistake") {
+  const std::vector<std::pair<std::string, std::string>> mistakes{
+      {"\"norikv://db:7447\"", "quote"},
+      {"'db:7447'", "quote"},
+      {"norikv://db?timeout=2s\"", "quote"},
+      {"norikv://${HOST}:7447", "variable"},
+      {"norikv://db?shards=${SHARDS}", "variable"},
+      {"norikv://db\\?timeout=2s", "backslash"},
+      {"unix://run/a", "write unix:/path"},
+      {"unix:/run/a&timeout=2s", "write ? before"},
+      {"norikv://db:tcp://10.0.0.1:7447", "the port is a URL"},
+      {"db:tcp://10.0.0.1:7447", "the port is a URL"},
+      {"norikv://tcp://10.0.0.1:7447", "one scheme"},
+      {"norikv://[fe80::1%25eth0]:7447", "zone"},
+      {"norikv://[fe80::1%eth0]", "zone"},
+      {"norikv:db:7447", "begin with norikv://"},
+      {"norikvs:/db", "begin with norikv://"},
+      {"norikv//db", "begin with norikv://"},
+      {"norikv://db&timeout=2s", "write ? before"},
+      {"norikv://db/timeout=2s", "write ? before"},
+      {"norikv://a:1;b:2", "comma"},
+      {"norikv://db?timeout=2s;shards=4", "& between"}};
+  for (const auto& [text, part] : mistakes) {
+    CAPTURE(text, error_of(text));
+    CHECK(error_of(text).find(part) != std::string::npos);
+  }
+}
+
+TEST_CASE("A key prefix that looks like a mistake is refused, unless it is percent-encoded") {
+  for (const std::string rest : {";timeout=2s", ",Shards=4", "; writes=ordered", "|confirm=never", " &timeout=2s",
+                                 "\\&timeout=2s", "\"", "'", "\xe2\x80\x9d", "\xc2\xa0", ",norikv://b", "${STAGE}:"}) {
+    CAPTURE(rest);
+    CHECK(error_of("a?key_prefix=shop:" + rest).starts_with("URL parameter key_prefix: it "));
+  }
+  CHECK(options_of("a?key_prefix=%24{a}%22%5C%3Btimeout=%20").key_prefix == "${a}\"\\;timeout= ");
+  for (const std::string prefix : {"a;b,c d:", "{user}$:", "logs/shards=4/", "a;my_timeout=1", "a;timeout"})
+    CHECK(options_of("a?key_prefix=" + prefix).key_prefix == prefix);
+  CHECK(options_of("a?token_in_plaintext=true&token_file=/it's\\here").tokens.allow_plaintext);
 }
 
 }  // namespace norikv::url_parse_test

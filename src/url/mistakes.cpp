@@ -1,0 +1,65 @@
+#include "url/mistakes.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "util/given_text.hpp"
+
+namespace norikv::url {
+namespace {
+
+constexpr std::size_t nowhere = std::string_view::npos;
+
+bool has(std::string_view text, std::string_view part) { return text.find(part) != nowhere; }
+
+bool has_quote(std::string_view text) {
+  // The last four are the typographic quotes in UTF-8.
+  constexpr std::array quotes{"\"", "'", "`", "\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c", "\xe2\x80\x9d"};
+  return std::ranges::any_of(quotes, [text](const char* quote) { return has(text, quote); });
+}
+
+}  // namespace
+
+Problem find_leftover(std::string_view text) {
+  if (has(text, "${")) return "it contains ${, so a variable was not replaced";
+  if (has_quote(text)) return "it contains a quote";
+  if (has(text, "\\")) return "it contains a backslash";
+  return std::nullopt;
+}
+
+Problem find_unseparated_parameter(std::string_view text) {
+  const std::string lower = util::lower_case(text);
+  for (const Parameter& parameter : parameters()) {
+    // Not `:` or `/`, which are usual in keys, as in `logs/shards=4/`.
+    for (const char separator : {';', ',', ' ', '|', '&'}) {
+      if (has(lower, separator + std::string{parameter.name} + "="))
+        return "it contains the parameter " + std::string{parameter.name} +
+               ": write ? before the first parameter, and & between them";
+    }
+  }
+  return std::nullopt;
+}
+
+Problem find_mistake_in_value(std::string_view text) {
+  if (Problem problem = find_leftover(text)) return problem;
+  if (Problem problem = find_unseparated_parameter(text)) return problem;
+  if (has(text, "://")) return "it contains ://, but all nodes come before the ?";
+  constexpr std::string_view no_break_space = "\xc2\xa0";
+  if (text.ends_with(' ') || text.ends_with(no_break_space)) return "it ends with white space";
+  return std::nullopt;
+}
+
+Problem find_mistake_in_node(std::string_view text) {
+  if (Problem problem = find_leftover(text)) return problem;
+  if (has(text, "=")) return "write ? before the first parameter, and & between them";
+  if (const std::size_t scheme_end = text.find("://"); scheme_end != nowhere) {
+    if (text.find(':') < scheme_end)
+      return "the port is a URL, such as Kubernetes puts into variables that end in _PORT; write a number";
+    return "only the first node has a scheme, and only one scheme; write norikv://a:7447,b:7447";
+  }
+  if (text.find_first_of("; ") != nowhere) return "write a comma between nodes";
+  return std::nullopt;
+}
+
+}  // namespace norikv::url
