@@ -117,18 +117,21 @@ class Headers(unittest.TestCase):
 
     def test_client_alone(self):
         """client.hpp is enough for every call of a client, in its new forms and in those with empty arguments"""
-        done = compile_alone("c++", """#include <norikv/client.hpp>
+        source = """#include <norikv/client.hpp>
             using namespace std::chrono_literals;
             void calls(norikv::Client& c) {
               c.watch("key", {.interval = 1s}).subscribe([](const norikv::KeyEvent&) {}).detach();
+              const norikv::Scope scope;
+              c.load().subscribe({.scope = scope}, [](const auto&) {});
               c.vectors().drop_index("name", {});
               c.admin().snapshot_shard(0, {});
               c.close({.grace = 2s}); c.close({}); c.close(nullptr); c.close({}, {}); c.drain({}); c.when_room(1, {});
               static_assert(std::is_same_v<decltype(c.load().subscribe({}, {})), norikv::Subscription>);
               static_assert(std::is_same_v<decltype(c.watch("key").subscribe({}, nullptr)), norikv::Subscription>);
               std::bind_front(&norikv::Client::post, &c)([] {});
-            }""")
-        self.assertEqual(done.stderr, "")
+            }"""
+        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+            self.assertEqual(compile_alone(compiler, source).stderr, "")
 
     def test_wrapped_bulk_result(self):
         """the compiler warns where a failed bulk call would look like a success, and nowhere else"""
