@@ -231,6 +231,8 @@ struct NORIKV_EXPORT WarningEvent {
 namespace detail {
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const NodeView& node);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const MemberView& member);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ShardView& shard);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ClusterView& cluster);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LeaderChange& change);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const TopologyEvent& event);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LeadershipEvent& event);

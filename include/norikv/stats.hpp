@@ -103,4 +103,10 @@ struct Stats {
   std::uint64_t replaced_writes_given_up = 0;
 };
 
+namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const LatencyHistogram& latency);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const NodeStats& node);
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const Stats& stats);
+}  // namespace detail
+
 }  // namespace norikv

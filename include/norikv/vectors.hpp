@@ -195,6 +195,7 @@ class Vectors {
 };
 
 namespace detail {
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VectorIndex& index);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const IndexCreated& index);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const IndexDropped& index);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const VectorInserted& vector);

@@ -3,6 +3,7 @@
 #include <norikv/cluster.hpp>
 #include <norikv/detail/printable.hpp>
 #include <norikv/error.hpp>
+#include <norikv/stats.hpp>
 #include <norikv/types.hpp>
 #include <norikv/update.hpp>
 #include <norikv/vectors.hpp>
@@ -11,7 +12,6 @@
 #include <ostream>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <fmt/format.h>
 
@@ -32,10 +32,10 @@ std::string text(const T& value) {
   return Printable{value}.text;
 }
 
-template <class T>
-std::string listed(const std::vector<T>& values) {
+template <class Container>
+std::string listed(const Container& values) {
   std::string list;
-  for (const T& value : values) list.append(list.empty() ? "" : ", ").append(text(value));
+  for (const auto& value : values) list.append(list.empty() ? "" : ", ").append(text(value));
   return "[" + list + "]";
 }
 
@@ -121,6 +121,17 @@ std::string print_text(Print, const MemberView& member) {
   return one_line(member.id) + in_brackets(member.address) + ": " + text(member.state);
 }
 
+std::string print_text(Print, const ShardView& shard) {
+  const std::string leader = shard.leader < 0 ? "no known leader" : fmt::format("led by node {}", shard.leader);
+  return leader + (shard.listed ? "" : ", not listed");
+}
+
+std::string print_text(Print, const ClusterView& cluster) {
+  const std::string shards =
+      cluster.total_shards_in_doubt ? "an unknown number of" : std::to_string(cluster.total_shards);
+  return shards + " shards on " + listed(cluster.nodes);
+}
+
 std::string print_text(Print, const LeaderChange& change) {
   return fmt::format("shard {}: {} -> {}", change.shard, or_none(change.before), or_none(change.after));
 }
@@ -148,7 +159,29 @@ std::string print_text(Print, const KeyEvent& event) {
   return in_quotes(event.key) + " " + text(event.change) + ": " + (event.error ? text(event.error) : text(event.after));
 }
 
+// --- statistics ---
+
+std::string print_text(Print, const LatencyHistogram& latency) {
+  if (latency.count == 0) return "none";
+  return fmt::format("{} (median {}, at most {})", latency.count, util::to_text(latency.quantile(0.5)),
+                     util::to_text(latency.max));
+}
+
+std::string print_text(Print, const NodeStats& node) {
+  return fmt::format("{}: {}, {} in flight, {} of {} attempts failed", one_line(node.node), text(node.health),
+                     node.in_flight, node.failures, node.attempts);
+}
+
+std::string print_text(Print, const Stats& stats) {
+  return fmt::format("{} succeeded, {} failed, {} pending; reads: {}; writes: {}", stats.succeeded, stats.failed,
+                     stats.operations, text(stats.reads), text(stats.writes));
+}
+
 // --- the services Vector and Admin ---
+
+std::string print_text(Print, const VectorIndex& index) {
+  return fmt::format("{} dimensions, {}, {}", index.dimensions, text(index.distance), text(index.type));
+}
 
 std::string print_text(Print, const IndexCreated& index) { return index.created ? "created" : "not created"; }
 std::string print_text(Print, const IndexDropped& index) { return index.dropped ? "dropped" : "not dropped"; }

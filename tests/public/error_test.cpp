@@ -262,6 +262,8 @@ TEST_CASE("Errors, results, values and enumerators print to a stream") {
   CHECK(streamed(VersionMismatch{Version{0, 1}, {}}) == "expected 0:1, found none");
   CHECK(streamed(KeyEvent{KeyChange::removed, "k"}) == "\"k\" removed: none");
   CHECK(streamed(ShardInfo{3, {{"a", true}, {"b", false}}}) == "shard 3: [a (leader), b]");
+  CHECK(streamed(Stats{}) == "0 succeeded, 0 failed, 0 pending; reads: none; writes: none");
+  CHECK(streamed(ClusterView{.nodes = {}, .shards = {}, .total_shards = 4}) == "4 shards on []");
   BulkResult load;
   load.succeeded = 2;
   CHECK(streamed(load) == "2 succeeded, 0 failed");
