@@ -9,9 +9,7 @@
 namespace norikv::url {
 namespace {
 
-constexpr std::size_t nowhere = std::string_view::npos;
-
-bool has(std::string_view text, std::string_view part) { return text.find(part) != nowhere; }
+bool has(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
 
 bool has_quote(std::string_view text) {
   // The last four are the typographic quotes in UTF-8.
@@ -53,12 +51,12 @@ Problem find_mistake_in_value(std::string_view text) {
 Problem find_mistake_in_node(std::string_view text) {
   if (Problem problem = find_leftover(text)) return problem;
   if (has(text, "=")) return "write ? before the first parameter, and & between them";
-  if (const std::size_t scheme_end = text.find("://"); scheme_end != nowhere) {
+  if (const std::size_t scheme_end = text.find("://"); scheme_end != text.npos) {
     if (text.find(':') < scheme_end)
       return "the port is a URL, such as Kubernetes puts into variables that end in _PORT; write a number";
     return "only the first node has a scheme, and only one scheme; write norikv://a:7447,b:7447";
   }
-  if (text.find_first_of("; ") != nowhere) return "write a comma between nodes";
+  if (text.find_first_of("; ") != text.npos) return "write a comma between nodes";
   return std::nullopt;
 }
 

@@ -90,4 +90,21 @@ TEST_CASE("At level error the log does not tell what is wrong with a stream") {
   CHECK(lines.empty());
 }
 
+TEST_CASE("The log names no shard that the server does not have, while the client finds their number") {
+  const Cluster cluster = start();
+  Lines lines;
+  ClientOptions options = logging(cluster, lines, LogLevel::debug);
+  options.total_shards = 1024;
+  options.shard_count = ShardCount::unknown;
+  Guest guest{options};
+  for (int i = 0; i < 20; ++i) REQUIRE(guest.get("key" + std::to_string(i)));
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->total_shards == 4; }, 60s));
+  REQUIRE(guest.close());
+  CHECK(has(lines, LogLevel::debug, "shard 0: leader"));
+  for (const auto& [level, line] : lines) {
+    CAPTURE(line);
+    if (line.starts_with("shard ")) CHECK(std::stoi(line.substr(6)) < 4);
+  }
+}
+
 }  // namespace norikv::log_test
