@@ -303,6 +303,7 @@ class Client {
   NORIKV_EXPORT void close(CloseOptions options, ScopeOptions scope_options, Task callback);
 
  private:
+  friend class detail::ShardFinder;
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;

@@ -48,6 +48,12 @@ void ClientCore::post(Task task) {
   });
 }
 
+void ClientCore::count_shards() {
+  enter([this](Context context) {
+    if (context == Context::on_loop) session_.count_shards();
+  });
+}
+
 Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
   if (forked()) return tl::make_unexpected(closed_by_fork());
   if (std::optional<Error> wrong = client::check_nodes(nodes)) return tl::make_unexpected(std::move(*wrong));

@@ -9,15 +9,16 @@
 #include <norikv/client.hpp>
 #include <norikv/detail/found_shards.hpp>
 
+#include "client/client_core.hpp"
 #include "client/scope_state.hpp"
-#include "connect/shard_counter.hpp"
+#include "core/shards/shard_search.hpp"
 #include "util/descriptors.hpp"
 #include "util/text.hpp"
 
 namespace norikv {
 namespace {
 
-// A view that changes nothing raises no event, so the cluster is polled. The server sends one view a second.
+// Neither the end of a doubt nor that of a scope raises an event, so both are polled.
 constexpr std::uint64_t poll_milliseconds = 20;
 
 tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why, ErrorCause cause = ErrorCause::none) {
@@ -34,9 +35,9 @@ tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why, ErrorC
 
 namespace detail {
 
-/// Executes the steps of a `ShardCounter` with a temporary client. Owns itself until the client and its timer are
-/// closed, and calls back only then. [loop thread]
-class ShardFinder final : public Observer {
+/// Waits until a temporary client is no longer in doubt about the number of shards. Owns itself until the client and
+/// its timer are closed, and calls back only then. [loop thread]
+class ShardFinder {
  public:
   static void start(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how, ShardCountCallback callback) {
     const auto finder = std::make_shared<ShardFinder>();
@@ -51,33 +52,21 @@ class ShardFinder final : public Observer {
     finder->open(loop, std::move(options));
   }
 
-  void on_attempt_end(const AttemptEnd& end) override {
-    if (result_ || end.operation != read_.id() || (end.error && *end.error != ErrorCode::not_leader)) return;
-    const std::shared_ptr<const ClusterView> cluster = client_->cluster();
-    const NodeView* const node = cluster->node(end.node);
-    if (node == nullptr) return;
-    if (end.error) return counter_.on_refusal(*node, TimePoint::clock::now());
-    counter_.on_answer(*node, TimePoint::clock::now());
-  }
-
  private:
-  using Counter = connecting::ShardCounter;
-
   void open(uv_loop_s* loop, ClientOptions options) {
     if (timeout_ <= Duration{0})
       return finish(not_counted(ErrorCode::invalid_argument, "ConnectOptions::timeout must be positive"));
     if (!options.connection.watch_topology)
       return finish(not_counted(ErrorCode::invalid_argument, "ConnectionOptions::watch_topology is off"));
     options.total_shards = 1;
-    options.shard_count = ShardCount::pinned;
-    options.key_prefix.clear();  // the search chooses its keys by their hashes
-    // The client can't know which reads open a shard, and the server starts over if such a read is cancelled.
-    options.retry.attempt_timeout = timeout_;
-    options.log = {};  // it would warn of the wrong number of shards
-    options.observer = self_;
+    options.shard_count = ShardCount::unknown;
+    options.key_prefix.clear();
+    options.log = {};
+    options.observer = nullptr;
     Result<Client> made = Client::create(loop, std::move(options));
     if (!made) return finish(tl::make_unexpected(std::move(made.error())));
     client_ = std::move(*made);
+    client_->core()->count_shards();
     streams_ = client_->connections().subscribe([this](const ConnectionEvent& event) {
       if (!event.detail.empty()) stream_error_ = "; " + event.node + ": " + event.detail;
     });
@@ -93,7 +82,7 @@ class ShardFinder final : public Observer {
     client_->wait_ready({.timeout = std::min(left, answer_timeout_)}, [this, is_last](Result<void> ready) {
       if (ready) {
         ready_at_ = TimePoint::clock::now();
-        return;
+        return test_reads();
       }
       if (ready.error().code == ErrorCode::deadline_exceeded && !is_last && !result_) return await_node();
       const bool refused = ready.error().code == ErrorCode::unauthenticated;
@@ -102,36 +91,37 @@ class ShardFinder final : public Observer {
     });
   }
 
-  void poll() {
-    if (scope_ != nullptr && scope_->ended()) return finish(not_counted(ErrorCode::cancelled, "cancelled"));
-    if (!ready_at_) return;
-    const Counter::Step step = counter_.next(*client_->cluster());
-    if (const auto* found = std::get_if<Counter::Found>(&step)) return finish(found->shards);
-    if (std::holds_alternative<Counter::TooMany>(step))
-      return finish(not_counted(ErrorCode::not_supported, "the server has more than this client supports"));
-
-    const TimePoint now = TimePoint::clock::now();
-    const Duration passed = now - started_;
-    if (!counter_.has_begun() && (now - *ready_at_ >= answer_timeout_ || passed >= timeout_))
-      return finish(
-          not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
-    if (passed >= timeout_) {
-      return finish(not_counted(
-          ErrorCode::deadline_exceeded,
-          "out of time after " + util::to_text(timeout_) + ", waiting for " +
-              (counter_.has_answer() ? "topology views" : "a read; the server may lack the disk space for a shard") +
-              stream_error_));
-    }
-    if (const auto* next = std::get_if<Counter::Read>(&step)) read(next->key);
-  }
-
-  void read(const std::string& key) {
-    reading_ = Scope{};
-    read_ = client_->get(key, {.timeout = max_duration, .scope = reading_}, [this](Result<std::optional<Entry>> found) {
-      if (found || counter_.has_answer()) return;
+  /// The search repeats a failed read without a word, so this read reports a failure that no repetition would cure.
+  void test_reads() {
+    client_->get(core::key_of_shard_0, {.timeout = max_duration}, [this](Result<std::optional<Entry>> found) {
+      if (found) return;
       finish(not_counted(found.error().code, "a read at " + found.error().node + " failed: " + found.error().message,
                          found.error().cause));
     });
+  }
+
+  void poll() {
+    if (scope_ != nullptr && scope_->ended()) return finish(not_counted(ErrorCode::cancelled, "cancelled"));
+    if (!ready_at_) return;
+    const std::shared_ptr<const ClusterView> cluster = client_->cluster();
+    std::optional<std::uint32_t> highest;
+    for (const NodeView& node : cluster->nodes) highest = std::max(highest, node.highest_shard);
+    if (highest >= core::ShardSearch::max_shards)
+      return finish(not_counted(ErrorCode::not_supported, "the server has more than this client supports"));
+    if (!cluster->total_shards_in_doubt) return finish(cluster->total_shards);
+
+    const TimePoint now = TimePoint::clock::now();
+    const bool is_out_of_time = now - started_ >= timeout_;
+    if (!highest && (is_out_of_time || now - *ready_at_ >= answer_timeout_))
+      return finish(
+          not_counted(ErrorCode::unavailable, "no node has sent a topology view with shards" + stream_error_));
+    if (is_out_of_time) {
+      return finish(not_counted(ErrorCode::deadline_exceeded,
+                                "out of time after " + util::to_text(timeout_) +
+                                    ", waiting for topology views or for a read; the server may lack the disk space "
+                                    "for a shard" +
+                                    stream_error_));
+    }
   }
 
   void finish(Result<std::uint32_t> result) {
@@ -169,9 +159,6 @@ class ShardFinder final : public Observer {
   Subscription streams_;
   std::string stream_error_;
   std::optional<TimePoint> ready_at_;
-  Counter counter_;
-  Operation read_;
-  Scope reading_;
   std::optional<Result<std::uint32_t>> result_;
 };
 

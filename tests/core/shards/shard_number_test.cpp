@@ -171,6 +171,59 @@ TEST_CASE("A trusted 1,024 begins without doubt, and is corrected after a restar
   CHECK(world.number.total() == 4);
 }
 
+TEST_CASE("The first view after an answer proves no number of shards, nor do several that arrive together") {
+  ShardNumber number{1024, ShardCount::unknown};
+  TimePoint now = TimePoint{} + 1h;
+  wire::LeaderView view;
+  view.shards = {{0}};
+  const auto is_proven_after = [&](Duration time) {
+    ++view.epoch;
+    number.on_view(0, view, true, now += time);
+    return !number.in_doubt();
+  };
+  REQUIRE_FALSE(is_proven_after(0s));
+  std::uint64_t key = 1;
+  while (jump_hash(key, 2) != 1) ++key;
+  number.on_served(0, key, now, now);
+  if (GENERATE(false, true)) {
+    CHECK_FALSE(is_proven_after(1s));
+  } else {
+    for (int i = 0; i < 5; ++i) CHECK_FALSE(is_proven_after(1ms));
+  }
+  CHECK(is_proven_after(1s));
+}
+
+TEST_CASE("A count needs no other requests, takes each address for one node, and starts over after a restart") {
+  for (const std::uint32_t shards : {1U, 4U, 7U, 100U, 4096U}) {
+    World world{3, 1, ShardCount::unknown};
+    world.is_one_node = false;
+    world.number.start_counting();
+    world.show();
+    world.restart(shards);
+    world.show(40);
+    CHECK_FALSE(world.number.in_doubt());
+    CHECK(world.number.total() == shards);
+  }
+}
+
+TEST_CASE("NOT_LEADER counts as an answer only in a count, among several nodes without leaders") {
+  const bool counts = GENERATE(false, true), has_peer = GENERATE(false, true), has_leader = GENERATE(false, true);
+  ShardNumber number{1, ShardCount::unknown};
+  if (counts) number.start_counting();
+  wire::LeaderView view;
+  view.shards = {{0}};
+  view.nodes.resize(has_peer ? 2 : 1);
+  view.leaders.resize(has_leader ? 1 : 0);
+  TimePoint now = TimePoint{} + 1h;
+  std::uint64_t key = 1;
+  while (jump_hash(key, 2) != 1) ++key;
+  for (view.epoch = 1; view.epoch <= 3; ++view.epoch) {
+    number.on_view(0, view, true, now += 1s);
+    number.on_refused(0, key, now, now);
+  }
+  CHECK(number.in_doubt() == !(counts && has_peer && !has_leader));
+}
+
 TEST_CASE("An answer of an earlier process proves nothing") {
   World world{64, 1024, ShardCount::automatic};
   const TimePoint asked = world.now - 1ms;
