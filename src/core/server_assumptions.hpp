@@ -22,6 +22,9 @@ inline constexpr Duration fastest_commit = std::chrono::milliseconds{40};
 /// A server that takes longer may have been frozen: the slowest put above, and a margin.
 inline constexpr Duration slowest_prompt_answer = std::chrono::milliseconds{200};
 
+/// The time that a write must have left to be answered and read back, each of which can be that slow.
+inline constexpr Duration time_for_a_write = 2 * slowest_prompt_answer;
+
 /// For so long after an acknowledgement nobody can have overwritten the write, because the next commit is at least
 /// 100 ms away (the interval less one poll).
 inline constexpr Duration read_back_window = commit_interval / 2;

@@ -5,6 +5,17 @@
 
 // Queues writes in their lane, passes events to their `WriteFsm`, and executes the steps that it returns.
 namespace norikv::core {
+namespace {
+
+/// The end of a write that has too little time left to be sent, whether it notices that in its lane or later. If it has
+/// spent the time on failed attempts, the last of them explains more than the queue.
+step::Fail too_late(const Operation& op) {
+  const bool is_failing = op.failures.count() > 0 && !op.has_recovered;
+  if (is_failing && !op.request().can_restart()) return {op.retries.last_verdict()};
+  return {verdict_of(ErrorCode::overloaded), Ending::waited_too_long};
+}
+
+}  // namespace
 
 // --- lanes ---
 
@@ -31,8 +42,10 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
     Operation& op = *operations_.find(id);
     op.is_requeued ? resume_requeued(op) : execute(op, op.write.start(write_context(now)), now);
   }
-  for (const OpId id : dequeued.late)
-    fail(*operations_.find(id), Ending::waited_too_long, verdict_of(ErrorCode::overloaded), now);
+  for (const OpId id : dequeued.late) {
+    Operation& op = *operations_.find(id);
+    execute(op, too_late(op), now);
+  }
 }
 
 void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {
@@ -45,17 +58,24 @@ void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint no
 /// The part of `advance` for a write. True if its next request may be routed now; otherwise it waits, or has ended.
 bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint now) {
   const WriteContext context = write_context(now);
-  if (op.write.awaits_proof()) return execute(op, op.write.look_for_proof(context), now), false;
+  const auto instead = [&](WriteStep&& step) {
+    execute(op, std::move(step), now);
+    return false;
+  };
+  if (op.write.awaits_proof()) return instead(op.write.look_for_proof(context));
   if (op.stage_effect() != Effect::write) return true;
-  if (std::optional<Success> result = op.write.try_give_way(context))
-    return finish(op.id(), std::move(*result), now), false;
-  if (op.is_requeued) return op.wait_for(Waits::lane), false;
-  if (!may_send(op, now)) return await_token(op), false;
+  if (std::optional<Success> result = op.write.try_give_way(context)) return instead(std::move(*result));
+  if (op.is_requeued) {
+    op.wait_for(Waits::lane);
+    return false;
+  }
+  if (!may_send(op, now)) return true;  // `advance` lets it wait for a token, before it uses up a send interval
+  if (op.write.is_too_late(context)) return instead(too_late(op));
   const auto waited = has_waited_for_slot ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
   const step::Send next = op.write.on_ready_to_send(context, waited);
-  if (next.not_before) return pause(op, *next.not_before, Waits::lane), false;
   if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
-  return true;
+  if (next.not_before) pause(op, *next.not_before, Waits::lane);
+  return !next.not_before;
 }
 
 /// The request of a stage has succeeded.

@@ -61,6 +61,9 @@ struct Request {
   [[nodiscard]] bool may_be_resent() const {
     return effect() == Effect::read || has_idempotency_key || may_apply_twice;
   }
+  /// Whether a bulk call starts it again with a new timeout if it ends unsent. That also holds for a group that
+  /// contains an entry of such a call, and does not hold for an entry that has reached the deadline of its call.
+  [[nodiscard]] bool can_restart() const { return clock_stopped.has_value(); }
   [[nodiscard]] bool is_poll() const { return origin == Origin::poll; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }

@@ -81,8 +81,6 @@ WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
   const std::uint32_t lane = request_.place().lane;
-  if (should_not_be_sent(context)) return {request_.deadline};  // it waits until its deadline timer ends it
-
   // The offset may have become uncertain while the write waited.
   if (history_.offset && !try_skip_first_read(context)) return enter(Stage::first_read);
 
@@ -110,17 +108,16 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   return enter(history_.unknown_outcome ? Stage::read_back : Stage::first_read);
 }
 
-/// A write that has waited for most of its time is not sent if the deadline would leave its outcome unknown. It ends as
-/// "not applied" instead.
-bool WriteFsm::should_not_be_sent(const WriteContext& context) const {
+/// Only a write that has waited for most of its time can be too late. Otherwise one with a short timeout would never be
+/// sent, and never correct the estimate of its duration.
+bool WriteFsm::is_too_late(const WriteContext& context) const {
   if (may_be_applied()) return false;
-  // An entry of a bulk call is then started again with a new timeout, so it can afford a wider margin. Its first read
-  // does not count as waiting, because a slow link would take that time at each start.
-  const bool is_bulk = request_.clock_stopped.has_value();
-  const TimePoint waits_since = is_bulk ? std::max(read_at_, request_.submitted) : request_.submitted;
+  // The first read of a write that can restart does not count as waiting, because a slow link would take that time at
+  // each start. A restart costs little, so such a write keeps a wider margin.
+  const TimePoint waits_since = request_.can_restart() ? std::max(read_at_, request_.submitted) : request_.submitted;
   const Duration left = request_.deadline - context.now;
   if (left >= context.now - waits_since) return false;
-  if (is_bulk && left < 2 * server::slowest_prompt_answer) return true;
+  if (request_.can_restart() && left < server::time_for_a_write) return true;
   return context.pipeline.is_too_late(request_.place().lane, left);
 }
 
@@ -224,7 +221,7 @@ WriteStep WriteFsm::on_lost(const WriteContext& context, const std::optional<Ent
 
   // On a shard that drops writes, one that the deadline interrupts would turn "not applied" into "unknown".
   const TimePoint starts = std::get<step::Send>(again).not_before.value_or(context.now);
-  const bool has_time = starts + 2 * server::slowest_prompt_answer < request_.deadline;
+  const bool has_time = starts + server::time_for_a_write < request_.deadline;
   if (losses_ >= server::losses_of_a_dropping_shard && !has_time) {
     context.confirmer.warn_dropped(request_.shard, node);
     return abort_with(Ending::not_stored);
@@ -276,10 +273,10 @@ WriteStep WriteFsm::look_for_proof(const WriteContext& context) {
   Duration longest_wait{0};
   // In doubt, the other writes of the server's shard can be in any lane.
   if (context.pipeline.taken(request_.place().lane) > 1 || possible.least < possible.most)
-    longest_wait = 2 * server::slowest_prompt_answer;
+    longest_wait = server::time_for_a_write;
   if (collision != Collision::none) longest_wait = server::longest_doubt;
   const TimePoint looks_again = context.now + server::read_back_window;
-  const TimePoint last_start = std::min(request_.deadline, context.closes) - 2 * server::slowest_prompt_answer;
+  const TimePoint last_start = std::min(request_.deadline, context.closes) - server::time_for_a_write;
   if (looks_again < std::min(history_.acknowledged->at + longest_wait, last_start)) return step::Send{looks_again};
   return *unproven_;
 }

@@ -72,6 +72,8 @@ class WriteFsm {
   enum class Waited : std::uint8_t { for_slot, otherwise };
   /// The result of a replaced write whose repetition no longer has time. Ask before `on_ready_to_send`.
   [[nodiscard]] std::optional<Success> try_give_way(const WriteContext& context);
+  /// Whether the deadline would leave the outcome of the write request unknown. Ask before `on_ready_to_send`.
+  [[nodiscard]] bool is_too_late(const WriteContext& context) const;
   /// The write request is about to be sent. The step may delay it, or go back to a read.
   [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, Waited waited);
   /// No node can take the current request now.
@@ -127,7 +129,6 @@ class WriteFsm {
   [[nodiscard]] Success give_up(const WriteContext& context) const;
 
   step::Send enter(Stage stage);
-  [[nodiscard]] bool should_not_be_sent(const WriteContext& context) const;
   [[nodiscard]] bool try_skip_first_read(const WriteContext& context);
   [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
   [[nodiscard]] bool may_be_applied() const {

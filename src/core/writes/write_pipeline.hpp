@@ -38,7 +38,7 @@ namespace norikv::core {
 /// | before submission | `depth`           | would the queue need a third of the timeout?     | `has_room` is false |
 /// | at `enter`        | `is_full`         | has the queue reached the configured limit?      | `overloaded`        |
 /// | at `enter`        | `misses_deadline` | would the write's deadline pass while it waits?  | `overloaded`        |
-/// | after its wait    | `is_too_late`     | would the deadline pass before the answer comes? | it is not sent      |
+/// | after its wait    | `is_too_late`     | would the deadline pass before the answer comes? | `overloaded`        |
 ///
 /// `depth` is the strictest. So the writes of a producer that follows `has_room` normally pass the other three, if they
 /// have the client's default timeout and no bulk call writes beside them.

@@ -644,6 +644,31 @@ TEST_CASE("An acknowledgement that waited in a blocked loop does not count as re
   CHECK(update.error().maybe_applied);
 }
 
+TEST_CASE("A write that has too little time left after its first read ends at once, as it would in the queue") {
+  Confirming script;
+  script.put(0);
+  script.before(missing());
+  script.acknowledge(4);
+  script.read_back(found("value", 4));
+  const auto put = script.put(0, {.timeout = 800ms});
+  SECTION("after waiting") {
+    script.wait(600ms);
+    script.before(missing());
+    CHECK(put.failed_with(ErrorCode::overloaded));
+  }
+  SECTION("with the error of its attempts, if these have used the time") {
+    script.before(missing());
+    const OnWire write = script.expect(a_put);
+    script.wait(600ms);
+    script.answer(write, not_sent());
+    script.claims(0, {0, 1});
+    script.wait(150ms);
+    CHECK(put.failed_with(ErrorCode::unavailable));
+  }
+  CHECK_FALSE(put.error().maybe_applied);
+  CHECK(script.quiet());
+}
+
 TEST_CASE("Vector writes are not paced, because no read-back could raise their rate") {
   Confirming script{pipelined};
   for (int i = 0; i < 100; ++i) script.insert_vector();
