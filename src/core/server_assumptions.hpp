@@ -37,6 +37,8 @@ inline constexpr Duration contention_jitter = std::chrono::milliseconds{60};
 /// tend to follow the contended writes above.
 inline constexpr Duration shortest_repetition_pause = std::chrono::milliseconds{40};
 inline constexpr Duration longest_repetition_pause = std::chrono::milliseconds{120};
+/// Measured with three programs on two keys: 1, 3 and 8 repetitions left 2, 1 and 0 of 12 anomalies.
+inline constexpr std::uint32_t most_repetitions = 8;
 
 /// For so long a read stands for the key's current state: keys change only at commits, and 14 of 15 such spans contain
 /// none.

@@ -48,6 +48,10 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
   }
 }
 
+void Session::set_awaited(OpId id, bool is_awaited) {
+  if (Operation* const op = operations_.find(id)) op->request().group.is_awaited = is_awaited;
+}
+
 void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {
   if (outcome_unknown && !writes_.unlimited()) env_.counters.writes.lanes_settling.add();
   writes_.leave(place, outcome_unknown ? WritePipeline::Leave::settle : WritePipeline::Leave::at_once, now);

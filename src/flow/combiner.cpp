@@ -58,7 +58,7 @@ void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint no
   deadlines_.emplace(request.deadline, id);
   key.members.push_back({std::move(request), std::move(callback), session_.hold()});
   members_.emplace(id, Position{&key, std::prev(key.members.end())});
-  if (!is_new) return;
+  if (!is_new) return session_.set_awaited(key.group.id, true);
   key.name = found->first;
   start_group(key, now);
 }
@@ -66,6 +66,7 @@ void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint no
 void Combiner::start_group(Key& key, TimePoint now) {
   const Request& first = key.members.front().request;
   const Request* last = &first;
+  TimePoint first_deadline = TimePoint::max();
   TimePoint deadline = first.deadline;
   std::optional<Duration> clock_stopped;
   std::uint32_t rounds = 0;
@@ -75,6 +76,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
     postpone(member, now);
     if (member.request.clock_stopped) clock_stopped = member.request.clock_stopped;
     last = &member.request;
+    first_deadline = std::min(first_deadline, last->deadline);
     deadline = std::max(deadline, last->deadline);
     rounds = std::max(rounds, rounds_left(*last));
   }
@@ -84,22 +86,11 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.submitted = first.submitted;
   request.deadline = deadline;
   request.clock_stopped = clock_stopped;
-  request.combined = &key;
+  request.group = {first_deadline, !key.members.back().grouped};
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
-}
-
-void Combiner::Key::add_to(core::RepetitionBudget& budget, double delay, double next_delay) const {
-  const Request* leading = nullptr;  // the first member of a later group
-  for (const Member& member : members) {
-    if (!member.grouped && (leading == nullptr || !combines(*leading, member.request))) {
-      leading = &member.request;
-      delay = next_delay++;
-    }
-    budget.add(member.request.submitted, member.request.deadline, delay);
-  }
 }
 
 core::Callback Combiner::callback_of(Key& key, const Request& request) {
@@ -309,6 +300,8 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
   }
   session_.refuse({}, error, member.request.kind(), now);  // counts it
   finish(position, tl::make_unexpected(std::move(error)));
+  const Key& key = *position.key;
+  session_.set_awaited(key.group.id, !key.members.empty() && !key.members.back().grouped);
 }
 
 }  // namespace norikv::flow

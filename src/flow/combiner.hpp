@@ -75,9 +75,7 @@ class Combiner {
     bool withdrawn = false;  // cancelled from here
     std::optional<Round> round{};
   };
-  struct Key final : core::CombinedWrites {
-    void add_to(core::RepetitionBudget& budget, double delay, double next_delay) const override;
-
+  struct Key {
     std::string name;
     Members members;
     Members::iterator next = members.end();  // whose function runs next

@@ -46,19 +46,19 @@ using Values = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE("A replaced group is repeated before the writes behind it, which count as one write however many they are") {
-  Contended world{1};
+TEST_CASE("A replaced group gives way to the combined writes behind it, and the last group is repeated") {
+  Contended world{2};
   for (int i = 0; i <= 100; ++i) world.put(std::to_string(i));
   world.run_all();
-  CHECK(world.sent == Values{"0", "0", "100"});
+  CHECK(world.sent == Values{"0", "100", "100"});
 }
 
-TEST_CASE("A replaced group gives way to a combined write behind it that has little time") {
+TEST_CASE("A replaced group does not give way to a write that has stopped waiting") {
   Contended world{1};
   world.put("first");
-  world.put("urgent", 600ms);
+  world.submit(core::Effect::write, {"0", "brief"}, 50ms, [](const Error* error) { CHECK(error != nullptr); });
   world.run_all();
-  CHECK(world.sent == Values{"first", "urgent"});
+  CHECK(world.sent == Values{"first", "first"});
 }
 
 TEST_CASE("A replaced group gives up before its member with the least time times out") {

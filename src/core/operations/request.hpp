@@ -54,7 +54,11 @@ struct Request {
   /// for which neither `drain` nor the loop waits.
   enum class Origin : std::uint8_t { user, bulk, group, poll };
   Origin origin = Origin::user;
-  const CombinedWrites* combined = nullptr;  ///< Of a group; it outlives the operation.
+  /// What a group of combined writes has to consider before it repeats itself.
+  struct Group {
+    TimePoint first_deadline = TimePoint::max();  ///< Of its members; `deadline` is the last one.
+    bool is_awaited = false;                      ///< A later write of the key waits outside the session.
+  } group;
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
   /// Whether it may be sent again after an attempt with an unknown outcome.
@@ -73,7 +77,7 @@ struct Request {
   [[nodiscard]] Place place() const {
     return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key};
   }
-  [[nodiscard]] QueuedWrite as_queued() const { return {id, place(), deadline, is_exclusive(), submitted, combined}; }
+  [[nodiscard]] QueuedWrite as_queued() const { return {id, place(), deadline, is_exclusive()}; }
   /// Whether the option `repeatable` can apply.
   [[nodiscard]] bool is_plain_write() const {
     return (method == wire::Method::put || method == wire::Method::remove) && !has_condition() && !user_idempotency_key;

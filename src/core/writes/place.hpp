@@ -21,16 +21,12 @@ struct Place {
   friend bool operator==(const Place&, const Place&) = default;
 };
 
-class CombinedWrites;
-
 /// What the queue of a shard knows about a write.
 struct QueuedWrite {
   OpId id{};
   Place place;
   TimePoint deadline = TimePoint::max();
   bool exclusive = false;
-  TimePoint submitted{};
-  const CombinedWrites* combined = nullptr;
 };
 
 struct PlaceHash {

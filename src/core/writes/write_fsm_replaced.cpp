@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "core/server_assumptions.hpp"
 #include "core/writes/write_fsm.hpp"
 
@@ -22,8 +24,7 @@ WriteStep WriteFsm::repeat_replaced(const WriteContext& context, const std::opti
   const TimePoint sends =
       context.now + server::shortest_repetition_pause +
       context.env.random.jitter(server::longest_repetition_pause - server::shortest_repetition_pause);
-  if (repetitions_ == RepetitionBudget::most_repetitions || !has_time_to_repeat(context, sends))
-    return give_up(context);
+  if (repetitions_ == server::most_repetitions || !has_time_to_repeat(context, sends)) return give_up(context);
   ++repetitions_;
   renew_idempotency_key(context);
   history_ = {};
@@ -32,11 +33,11 @@ WriteStep WriteFsm::repeat_replaced(const WriteContext& context, const std::opti
   return step::Send{sends};
 }
 
+/// The write could succeed at once instead, so its repetition must endanger neither itself nor another write.
 bool WriteFsm::has_time_to_repeat(const WriteContext& context, TimePoint sends) const {
-  RepetitionBudget budget{sends, context.pipeline.sequential_write(request_.place().lane), context.closes,
-                          context.env.options.limits.operations};
-  context.pipeline.add_to(budget, request_.as_queued());
-  return budget.suffices();
+  if (request_.group.is_awaited || context.pipeline.is_awaited(request_.place())) return false;
+  const Duration left = std::min({request_.deadline, request_.group.first_deadline, context.closes}) - sends;
+  return left >= std::max(sends - request_.submitted, server::time_for_a_write);
 }
 
 std::optional<Success> WriteFsm::try_give_way(const WriteContext& context) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::core {
 
 WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now, Limits limits) {
@@ -138,10 +140,9 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
   };
   // A queue must drain in a third of the timeout, which leaves the rest for repetitions.
   // A single write waits only for the rest of a commit interval, but each write of a queue waits for a whole one.
-  const bool waits_for_commits = capacity_.write_duration(slowest_).value_or(Duration::max()) >= server::fastest_commit;
-  const std::size_t of_key =
-      within(timeout / 3,
-             waits_for_commits ? sequential_write(slowest_) : std::max(write_duration(slowest_), options_.spacing));
+  Duration one_write = capacity_.write_duration(slowest_).value_or(server::commit_interval);
+  if (one_write >= server::fastest_commit) one_write = std::max(one_write, server::commit_interval);
+  const std::size_t of_key = within(timeout / 3, std::max(one_write, options_.spacing));
   const std::size_t spaced = within(timeout / 3, options_.spacing);
   std::size_t of_shard = spaced;
   if (!unlimited()) {
@@ -154,53 +155,6 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
   const std::size_t paced = within(server::commit_interval + timeout / 24, pace_.distance());
   if (options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never) of_shard = std::min(of_shard, paced);
   return {of_shard, of_key, std::min({paced, spaced, of_key * pipelined.in_flight_per_shard}), options_.combine};
-}
-
-Duration WritePipeline::sequential_write(std::uint32_t lane) const {
-  return std::max({write_duration(lane), server::commit_interval, options_.spacing});
-}
-
-/// The repetition delays three queues: that of its key, that of its shard's place, and that of the lane.
-void WritePipeline::add_to(RepetitionBudget& budget, const Write& repeated) const {
-  const auto add = [&](const Write& write, double delay, double next_delay) {
-    if (write.combined != nullptr) return write.combined->add_to(budget, delay, next_delay);
-    budget.add(write.submitted, write.deadline, delay);
-  };
-  const Lane& lane = lanes_.at(repeated.place.lane);
-  const std::list<Write>& of_key = places_.at(key_place(repeated.place)).waiting;
-  // A write in shard order that waits for the key also holds up all later writes in shard order.
-  const auto of_shard = places_.find(Place{repeated.place.lane});
-  const bool holds_up_shard = of_shard != places_.end() &&
-                              (in_shard_order(repeated.place) || std::ranges::any_of(of_key, [&](const Write& each) {
-                                 return in_shard_order(each.place);
-                               }));
-  const std::size_t in_shard = holds_up_shard ? of_shard->second.waiting.size() : 0;
-  const auto next_delay = static_cast<double>(std::max(of_key.size(), in_shard) + 1);
-  add(repeated, 0, next_delay);
-  double delay = 0;
-  for (const Write& write : of_key) {
-    ++delay;
-    if (!in_shard_order(write.place) || write.id == of_shard->second.holder) add(write, delay, next_delay);
-  }
-  if (holds_up_shard) {
-    delay = in_shard_order(repeated.place) ? 0 : 1;
-    for (const Write& write : of_shard->second.waiting) add(write, ++delay, next_delay);
-    budget.add_queue(lane.queued - lane.queued_by_key, options_.queued_per_shard);
-  }
-
-  // The writes that wait for the lane start as fast as its rate and its limit on writes in flight permit.
-  if (lane.ready.empty()) return;
-  const Place& first = lane.ready.front().place;
-  const double interval = std::chrono::duration<double>{distance(first.lane)} / budget.one_write();
-  const double step = unlimited() ? interval : std::max(interval, 1.0 / most_in_flight(first));
-  delay = 1;
-  for (const Write& write : lane.ready) {
-    add(write, delay, delay + 1);
-    delay += step;
-  }
-  if (unlimited()) return;
-  const bool by_key = first.by_key || options_.in_flight_per_shard == 1;
-  budget.add_queue(lane.ready.size(), by_key ? most_ready_by_key() : options_.queued_per_shard);
 }
 
 TimePoint WritePipeline::next_send(std::uint32_t lane) const {
@@ -242,6 +196,10 @@ std::uint32_t WritePipeline::contention(const Place& place, TimePoint now) const
 std::size_t WritePipeline::queued(std::uint32_t lane) const {
   const auto found = lanes_.find(lane);
   return found == lanes_.end() ? 0 : found->second.queued;
+}
+
+bool WritePipeline::is_awaited(const Place& place) const {
+  return !places_.at(key_place(place)).waiting.empty() || !places_.at(widest_place(place)).waiting.empty();
 }
 
 bool WritePipeline::is_key_busy(const Place& place) const {

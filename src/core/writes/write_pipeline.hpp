@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -15,7 +16,6 @@
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
 #include "core/writes/contention.hpp"
-#include "core/writes/repetition_budget.hpp"
 #include "core/writes/write_backlog.hpp"
 
 namespace norikv::core {
@@ -89,10 +89,6 @@ class WritePipeline {
   [[nodiscard]] bool is_too_late(std::uint32_t lane, Duration left) const;
   /// How many writes may be pending for another one to end well within `timeout`.
   [[nodiscard]] WriteBacklog::Depth depth(Duration timeout) const;
-  /// The time that each of several writes of one place is expected to take, with a server that commits at intervals.
-  [[nodiscard]] Duration sequential_write(std::uint32_t lane) const;
-  /// Adds a write that is in flight, and all writes that its repetition would delay.
-  void add_to(RepetitionBudget& budget, const Write& repeated) const;
 
   /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
   /// blocked loop, several started writes would be sent together.
@@ -118,6 +114,8 @@ class WritePipeline {
   /// The number of held places in all lanes.
   [[nodiscard]] std::size_t places() const { return places_.size(); }
 
+  /// Whether another write waits for the key of a started write, or in shard order for its shard.
+  [[nodiscard]] bool is_awaited(const Place& place) const;
   /// Whether most of the writes that are queued in the place's lane wait for its key.
   [[nodiscard]] bool is_key_busy(const Place& place) const;
   /// Whether any number of writes of a shard may be in flight.

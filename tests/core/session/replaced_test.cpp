@@ -164,13 +164,17 @@ TEST_CASE("A write that is always replaced or lost gives up after 8 repetitions,
   CHECK(script.given_up() == 1);
 }
 
-TEST_CASE("A replaced write gives up instead of timing out") {
+TEST_CASE("A replaced write is repeated only in the first half of its timeout, and then succeeds") {
   for (Duration timeout = 200ms; timeout < 2s; timeout += 70ms) {
     Contended script;
     const TimePoint deadline = script.now() + timeout;
     const auto put = script.put(0, {.timeout = timeout});
     script.replace_first();
-    while (put.pending()) script.replace(script.repetition());
+    while (put.pending()) {
+      const OnWire again = script.repetition();
+      CHECK(script.now() <= deadline - timeout / 2);
+      script.replace(again);
+    }
     CHECK(put.succeeded());
     CHECK(script.now() < deadline);
   }
@@ -179,9 +183,9 @@ TEST_CASE("A replaced write gives up instead of timing out") {
 TEST_CASE("A later write of the client waits for the repetition, so that the repetition can't overwrite it") {
   Contended script{confirming(GENERATE(WriteOptions{}, pipelined, WriteOptions{.in_flight_per_shard = 0}))};
   const auto put = script.put(0, {.ordered_as = "key"});
-  const auto later = script.put(0, {.ordered_as = "key"});
   script.replace_first();
   const OnWire again = script.repetition();
+  const auto later = script.put(0, {.ordered_as = "key"});
   CHECK(again.is_about(put));
   SECTION("until it is confirmed") {
     script.acknowledge(again);
@@ -196,11 +200,11 @@ TEST_CASE("A later write of the client waits for the repetition, so that the rep
   CHECK(script.expect(a_get).is_about(later));
 }
 
-TEST_CASE("A replaced write gives way to a write behind it that has little time") {
+TEST_CASE("A replaced write gives way to a write that waits for its key, or in shard order") {
   const bool by_key = GENERATE(false, true);
   Contended script{confirming(by_key ? pipelined : WriteOptions{})};
   const auto put = script.put(0, {.ordered_as = "key"});
-  const auto submit = [&] { return script.update(0, append, {.timeout = 600ms}, by_key ? "key" : "another"); };
+  const auto submit = [&] { return script.update(0, append, {}, by_key ? "key" : "another"); };
   SECTION("which waits already") {
     submit();
     script.replace_first();
@@ -216,32 +220,16 @@ TEST_CASE("A replaced write gives way to a write behind it that has little time"
   CHECK(script.given_up() == 1);
 }
 
-TEST_CASE("A replaced write gives way to writes that wait for room in its shard") {
+TEST_CASE("A replaced write is repeated although writes of other keys wait for room in its shard") {
   Contended script{confirming({.in_flight_per_shard = 2})};
   const auto put = script.put(0);
   script.put(0);
   script.wait(10ms);
   script.read(found("old", 3));
   script.expect(a_get);  // of the second write, which stays in flight
-  const bool is_urgent = GENERATE(false, true);
-  script.put(0, {.timeout = is_urgent ? 600ms : 5000ms});
+  script.put(0);
   script.replace(script.expect(a_put));
-  CHECK(put.succeeded() == is_urgent);
-}
-
-TEST_CASE("A replaced write gives way when a queue is more than half full") {
-  ClientOptions options = confirming();
-  SECTION("of its shard") { options.writes.queued_per_shard = 4; }
-  SECTION("of the client") { options.limits.operations = 4; }
-  Contended script{options};
-  const auto put = script.put(0);
-  script.put(0);
-  script.put(0);
-  script.replace_first();
-  const OnWire again = script.repetition();
-  script.put(0);
-  script.replace(again);
-  CHECK(put.succeeded());
+  CHECK(script.repetition().is_about(put));
 }
 
 TEST_CASE("Puts that are always replaced and arrive three times a second all succeed, with time to spare") {
