@@ -33,6 +33,10 @@ inline constexpr Duration read_back_window = commit_interval / 2;
 /// server would compare against an outdated version; that leaves 40 ms for its first read and a busy machine.
 inline constexpr Duration contention_jitter = std::chrono::milliseconds{60};
 
+/// A write that follows an acknowledgement within this time joins the next commit, as do those of all other clients
+/// that were answered with it.
+inline constexpr Duration longest_lockstep_gap = std::chrono::milliseconds{100};
+
 /// The random pause before a replaced write is sent again. The last write of a commit stays, so a repetition should
 /// tend to follow the contended writes above.
 inline constexpr Duration shortest_repetition_pause = std::chrono::milliseconds{40};

@@ -40,8 +40,8 @@ WriteFacts facts_of(const Request& request, const WriteHistory& history) {
 
 /// Stands in for a skipped first read: an entry that is older than the write counts as unchanged, any other as new.
 /// None if a restart may have changed the offset, unless the entry is exactly what the write has stored.
-std::optional<Before> inferred_before(const IndexOffset& known, Version acknowledged, const std::optional<Entry>& found,
-                                      bool own, std::optional<WatchId> stream) {
+std::optional<Before> inferred_before(const ShardOffset::Steady& known, Version acknowledged,
+                                      const std::optional<Entry>& found, bool own, std::optional<WatchId> stream) {
   if (!found) return before_of(found);
   const std::int64_t offset = offset_between(acknowledged, found->version);
   if (stream != known.stream && !(own && offset == known.value)) return std::nullopt;
@@ -53,6 +53,12 @@ std::optional<Before> inferred_before(const IndexOffset& known, Version acknowle
 bool has_own_version(const Request& request, const WriteHistory& history) {
   const bool leader_changed = history.acknowledged && history.acknowledged->leader_changed;
   return !request.user_idempotency_key && !history.unknown_outcome && !leader_changed;
+}
+
+ShardOffset::Sample sample_of(const WriteFacts& write, Version found, std::optional<WatchId> stream) {
+  ShardOffset::Sample sample{offset_between(write.version, found), {}, stream, write.sent, write.at};
+  if (write.before->version) sample.of_first_read = offset_between(write.version, *write.before->version);
+  return sample;
 }
 
 std::optional<StoredWrites::Write> log_position(const Request& request, const WriteHistory& history) {
@@ -79,14 +85,19 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
   // commit, until the other clients have no round left.
   if (request.origin == Request::Origin::group && contention > 0) contention = most_commits_for_a_group;
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
-  if (compares_bytes && !request.user_idempotency_key)
-    contention = std::max(contention, owners_.commits_against_lockstep(request.shard, now));
+  const auto offsets = compares_bytes && !request.user_idempotency_key ? offsets_.find(request.shard) : offsets_.end();
+  if (offsets != offsets_.end())
+    contention = std::max(contention, offsets->second.of_conditional.commits_against_lockstep(now));
   return contention == 0 || is_reliable(leader) ? 0 : contention;
 }
 
-std::optional<IndexOffset> Confirmer::offset_for(const Request& request, TimePoint now) const {
-  const std::optional<IndexOffset> known = request.may_apply_twice ? offsets_.known(request.shard, now) : std::nullopt;
-  return known && stored_by(request).ttl_ms == 0 ? known : std::nullopt;
+std::optional<ShardOffset::Steady> Confirmer::offset_for(const Request& request, TimePoint now) const {
+  const auto offsets = request.may_apply_twice ? offsets_.find(request.shard) : offsets_.end();
+  // With a wrong number of shards, the keys of one shard of the client have the offsets of several of the server.
+  if (offsets == offsets_.end() || stored_by(request).ttl_ms > 0 || !shards_.is_certain(request.key)) return {};
+  // A topology stream can end unnoticed, so the latest sample must be too recent for a restart.
+  const ShardOffset& offset = offsets->second.of_all;
+  return now - offset.seen() <= server::shortest_restart ? offset.steady() : std::nullopt;
 }
 
 // --- the requests of a write ---
@@ -148,15 +159,19 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
     write.before = inferred_before(*history.offset, write.version, found, own, stream);
     if (!write.before) return {Fate::unknown};
   }
-  // Only a conditional write needs to know who stored equal bytes. Nothing must be learned from an entry that may
-  // predate this attempt: the first read's, or any after an unknown outcome or under a user's idempotency key.
-  const bool is_new = own && write.before && write.before->version != found->version;
-  if (is_new && write.conditional && has_own_version(request, history)) {
-    const EntryOwners::Owner owner = owners_.owner_of(request.shard, write.before->version, write.version,
-                                                      found->version, acknowledged.stream, write.sent, write.at);
-    own = owner == EntryOwners::Owner::self;
-    // With a wrong number of shards, `EntryOwners` mixes up the index differences of several shards.
-    if (owner == EntryOwners::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
+  // Nothing must be learned from an entry that may predate this attempt: the first read's, or any after an unknown
+  // outcome or under a user's idempotency key.
+  std::optional<ShardOffset::Sample> sample;
+  if (own && write.before && write.before->version != found->version && has_own_version(request, history))
+    sample = sample_of(write, found->version, acknowledged.stream);
+  // Only a conditional write needs to know who has stored equal bytes.
+  if (sample && write.conditional) {
+    ShardOffset& offset = offsets_[request.shard].of_conditional;
+    offset.learn(*sample);
+    const ShardOffset::Owner owner = offset.owner_of(*sample);
+    own = owner == ShardOffset::Owner::self;
+    // With a wrong number of shards, the estimate mixes up the offsets of several shards.
+    if (owner == ShardOffset::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
@@ -168,10 +183,9 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   if (finding.fate == Fate::kept && own && write.answered) {
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
-    if (const std::optional<StoredWrites::Write> position = log_position(request, history); position && is_new) {
-      const IndexOffset offset{offset_between(write.version, found->version), position->stream};
-      stored_.add(*position, offset.value);
-      offsets_.learn(request.shard, offset, write.at);
+    if (const std::optional<StoredWrites::Write> position = log_position(request, history); position && sample) {
+      stored_.add(*position, sample->offset);
+      offsets_[request.shard].of_all.learn(*sample);
     }
   }
   return finding;

@@ -8,9 +8,8 @@
 #include <vector>
 
 #include "core/confirm/collision_detector.hpp"
-#include "core/confirm/entry_owners.hpp"
 #include "core/confirm/fate.hpp"
-#include "core/confirm/index_offsets.hpp"
+#include "core/confirm/shard_offset.hpp"
 #include "core/confirm/stored_writes.hpp"
 #include "core/operations/request.hpp"
 #include "core/routing/calls.hpp"
@@ -32,7 +31,7 @@ struct Acknowledgement {
 /// What the requests of one write have shown.
 struct WriteHistory {
   std::optional<Before> before;                 ///< What the first read found.
-  std::optional<IndexOffset> offset;            ///< It stands in for the first read, which was skipped.
+  std::optional<ShardOffset::Steady> offset;    ///< It stands in for the first read, which was skipped.
   TimePoint sent{};                             ///< Of the last write request.
   std::optional<Verdict> unknown_outcome;       ///< The last failure of an attempt that may have been applied.
   std::optional<Acknowledgement> acknowledged;  ///< Until a read-back disproves it.
@@ -50,14 +49,11 @@ class Confirmer {
 
   void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
-  void on_leader_change(std::uint32_t shard) {
-    owners_.forget(shard);
-    offsets_.forget(shard);
-  }
+  /// Each node has its own offsets.
+  void on_leader_change(std::uint32_t shard) { offsets_.erase(shard); }
   /// After a change of the number of shards.
   void forget_shards() {
-    owners_ = {};
-    offsets_ = {};
+    offsets_.clear();
     collisions_ = {};
     losses_.clear();
   }
@@ -73,7 +69,7 @@ class Confirmer {
 
   /// The offset with which the write can do without its first read, if any. It must be repeatable, because its outcome
   /// is unknown if the offset turns out to be outdated. An entry with a time to live can uncover one of any age.
-  [[nodiscard]] std::optional<IndexOffset> offset_for(const Request& request, TimePoint now) const;
+  [[nodiscard]] std::optional<ShardOffset::Steady> offset_for(const Request& request, TimePoint now) const;
 
   // The requests of a write.
   /// A write was sent that will be read back.
@@ -126,6 +122,12 @@ class Confirmer {
     bool reliable = false;                 // its last acknowledgement had a real term
     std::optional<Duration> round_trip{};  // of the quickest read
   };
+  // A bulk call loses so many writes that its samples can be too small, if another program loads the same entries. An
+  // update that relied on them would be applied twice, so conditional writes learn only from each other.
+  struct Offsets {
+    ShardOffset of_all;
+    ShardOffset of_conditional;
+  };
   struct Losses {
     std::uint32_t in_a_row = 0;
     TimePoint last{};  // of the latest loss or stored write; a write that was sent earlier is not counted
@@ -138,8 +140,7 @@ class Confirmer {
   Environment& env_;
   const ShardNumber& shards_;
   std::vector<Node> nodes_;
-  EntryOwners owners_;
-  IndexOffsets offsets_;
+  std::unordered_map<std::uint32_t, Offsets> offsets_;  // by shard
   StoredWrites stored_;
   CollisionDetector collisions_;
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes

@@ -8,6 +8,7 @@
 #include <norikv/routing.hpp>
 #include <norikv/types.hpp>
 
+#include "core/confirm/shard_offset.hpp"
 #include "core/ids.hpp"
 #include "core/server_assumptions.hpp"
 #include "core/shards/node_evidence.hpp"
@@ -26,7 +27,7 @@ class StoredWrites {
     TimePoint sent{};
   };
 
-  /// `offset`: see `IndexOffset`.
+  /// `offset`: see `ShardOffset`.
   void add(const Write& write, std::int64_t offset) {
     if (writes_.size() < most) return writes_.push_back({write, offset});
     writes_[oldest_] = {write, offset};
@@ -46,7 +47,7 @@ class StoredWrites {
       if (!shares_index(write, stored.write) || jump_hash(stored.write.key, possible.least) != shard) continue;
       const bool stay =
           jump_hash(write.key, possible.most) == shard && jump_hash(stored.write.key, possible.most) == shard;
-      if (stay && has_usual_offset(stored, possible.least)) return Collision::certain;
+      if (stay && is_own(stored, possible.least)) return Collision::certain;
       found = Collision::likely;
     }
     return found;
@@ -58,17 +59,18 @@ class StoredWrites {
     std::int64_t offset = 0;
   };
 
-  /// Another offset than that of most writes of the shard means that the entry is another client's, with equal bytes.
-  /// A server that was never restarted has the offset 0.
-  [[nodiscard]] bool has_usual_offset(const Stored& stored, std::uint32_t shards) const {
+  /// Whether the entry was not another client's, with equal bytes. The offset of the shard is estimated from these
+  /// writes, because the client may have known another number of shards when it stored them.
+  [[nodiscard]] bool is_own(const Stored& stored, std::uint32_t shards) const {
     if (stored.offset == 0) return true;
     const std::uint32_t shard = jump_hash(stored.write.key, shards);
-    int lead = 0;
-    for (const Stored& other : writes_) {
+    ShardOffset offset;
+    for (std::size_t age = 0; age < writes_.size(); ++age) {
+      const Stored& other = writes_[(oldest_ + age) % writes_.size()];
       if (other.write.stream == stored.write.stream && jump_hash(other.write.key, shards) == shard)
-        lead += other.offset == stored.offset ? 1 : -1;
+        offset.learn({.offset = other.offset, .stream = other.write.stream});
     }
-    return lead >= convincing_lead;
+    return offset.steady() && offset.steady()->value == stored.offset;
   }
 
   /// They must be close in time, because a restarted node counts from 1 again and a stream can end unnoticed.
@@ -79,7 +81,6 @@ class StoredWrites {
 
   // These are the writes of more than a second, at the rates that NoriKV 0.1.0 reaches.
   static constexpr std::size_t most = 4096;
-  static constexpr int convincing_lead = 4;
   std::vector<Stored> writes_;
   std::size_t oldest_ = 0;
 };

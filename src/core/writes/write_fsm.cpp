@@ -42,10 +42,8 @@ WriteStep WriteFsm::start(const WriteContext& context) {
                     context.env.random.jitter(server::contention_jitter)};
 }
 
-/// With a wrong number of shards, the keys of one shard of the client have the offsets of several of the server.
 bool WriteFsm::try_skip_first_read(const WriteContext& context) {
   history_.offset = context.confirmer.offset_for(request_, context.now);
-  if (history_.offset && !context.cluster.shard_number().is_certain(request_.key)) history_.offset.reset();
   return history_.offset.has_value();
 }
 
