@@ -19,6 +19,9 @@ inline constexpr Duration commit_interval = std::chrono::milliseconds{150};
 /// A faster answer has not waited for a commit: the first poll is after 50 ms, and a get takes 0.3 ms.
 inline constexpr Duration fastest_commit = std::chrono::milliseconds{40};
 
+/// A server with real terms is taken to commit at intervals too, once so many writes in a row were no faster.
+inline constexpr std::uint32_t writes_that_show_commits = 3;
+
 /// A server that takes longer may have been frozen: the slowest put above, and a margin.
 inline constexpr Duration slowest_prompt_answer = std::chrono::milliseconds{200};
 
@@ -50,9 +53,9 @@ inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};
 
 // --- lost writes ---
 
-/// Whether an acknowledgement is from a server that loses writes. Observed: NoriKV 0.1.0 always answers with term 0,
-/// also after elections. The term identifies that server; it is not the cause of the losses.
-[[nodiscard]] constexpr bool may_lose_writes(Version acknowledged) { return acknowledged.term == 0; }
+/// Whether an acknowledgement is from NoriKV 0.1.0, which loses writes and commits at intervals. Observed: it always
+/// answers with term 0, also after elections. The term identifies that server; it is not the cause of the losses.
+[[nodiscard]] constexpr bool has_placeholder_term(Version acknowledged) { return acknowledged.term == 0; }
 
 /// Writes per second and shard that do not collide. Measured: of 40 pairs of puts 0, 2, 5 and 10 ms apart, 34, 6, 1 and
 /// 0 lost a write.

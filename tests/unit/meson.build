@@ -69,6 +69,7 @@ unit_test_files = files(
   '../core/session/routing_test.cpp',
   '../core/session/services_test.cpp',
   '../core/session/tokens_test.cpp',
+  '../core/confirm/trust_test.cpp',
   '../core/operations/status_policy_test.cpp',
   '../core/cluster/streams_test.cpp',
   '../core/timer_queue_test.cpp',

@@ -19,6 +19,7 @@ class CollisionDetector {
     Version version;
     TimePoint started;
     TimePoint acknowledged;
+    std::uint64_t key = 0;  ///< Its hash.
   };
 
   /// Returns the earlier acknowledged write that `write` collides with. Not for writes with a user's idempotency key,

@@ -9,6 +9,7 @@ namespace norikv::core {
 namespace {
 
 constexpr Duration loop_check_interval = std::chrono::milliseconds{25};
+constexpr std::size_t most_suspects = 64;
 // A client with combined writes competes for a busy key all the time, so one that backed off further would get no
 // better chance, and its writes would time out.
 constexpr std::uint32_t most_commits_for_a_group = 3;
@@ -17,7 +18,7 @@ wire::Stored stored_by(const Request& request) {
   return request.method == wire::Method::remove ? wire::Stored{} : wire::stored_by(*request.payload);
 }
 
-/// All but the time to live and the typical latency.
+/// Those that need no knowledge of the node and the payload.
 WriteFacts facts_of(const Request& request, const WriteHistory& history) {
   const Acknowledgement acknowledged = history.acknowledged.value_or(Acknowledgement{});
   WriteFacts write;
@@ -33,8 +34,6 @@ WriteFacts facts_of(const Request& request, const WriteHistory& history) {
   write.sent = history.sent;
   write.at = acknowledged.at;
   write.round_trip = acknowledged.round_trip;
-  // A server that loses no writes may commit at once, so other clients may already have used the value.
-  write.may_be_built_on = history.unknown_outcome || !server::may_lose_writes(acknowledged.version);
   return write;
 }
 
@@ -63,20 +62,22 @@ ShardOffset::Sample sample_of(const WriteFacts& write, Version found, std::optio
 
 std::optional<StoredWrites::Write> log_position(const Request& request, const WriteHistory& history) {
   const std::optional<Acknowledgement>& answer = history.acknowledged;
-  if (!answer || !answer->stream || !server::may_lose_writes(answer->version) || !has_own_version(request, history))
-    return std::nullopt;
+  if (!answer || !answer->stream || !has_own_version(request, history)) return std::nullopt;
   return StoredWrites::Write{request.key, answer->version.index, *answer->stream, history.sent};
 }
 
 }  // namespace
 
-bool Confirmer::trusts(std::optional<std::size_t> leader) const {
-  const Confirm confirm = env_.options.writes.confirm;
-  return confirm == Confirm::automatic ? is_reliable(leader) : confirm == Confirm::never;
+void Confirmer::forget_shards() {
+  offsets_.clear();
+  collisions_ = {};
+  losses_.clear();
+  judge_suspects();
 }
 
-bool Confirmer::is_reliable(std::optional<std::size_t> leader) const {
-  return leader ? nodes_[*leader].reliable : std::ranges::any_of(nodes_, &Node::reliable);
+bool Confirmer::trusts(std::optional<std::size_t> leader) const {
+  if (env_.options.writes.confirm == Confirm::always || has_collided_ || !suspects_.empty()) return false;
+  return leader ? nodes_[*leader].has_real_term : std::ranges::any_of(nodes_, &Node::has_real_term);
 }
 
 std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional<std::size_t> leader,
@@ -88,7 +89,7 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
   const auto offsets = compares_bytes && !request.user_idempotency_key ? offsets_.find(request.shard) : offsets_.end();
   if (offsets != offsets_.end())
     contention = std::max(contention, offsets->second.of_conditional.commits_against_lockstep(now));
-  return contention == 0 || is_reliable(leader) ? 0 : contention;
+  return contention == 0 || trusts(leader) ? 0 : contention;
 }
 
 std::optional<ShardOffset::Steady> Confirmer::offset_for(const Request& request, TimePoint now) const {
@@ -112,9 +113,19 @@ void Confirmer::check_loop(TimePoint now) {
   loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
 }
 
-bool Confirmer::proves_reliable(std::size_t node, Version acknowledged) {
-  bool& reliable = nodes_[node].reliable;
-  return !std::exchange(reliable, !server::may_lose_writes(acknowledged)) && reliable;
+void Confirmer::on_acknowledged(const CallRecord& call, Version version, TimePoint now) {
+  judge_suspects();
+  Node& node = nodes_[call.node];
+  node.has_real_term = !server::has_placeholder_term(version);
+  if (!node.round_trip) return;
+  // A slow network or a busy machine delays reads as well, and a blocked loop is no sign of a commit either.
+  const Duration beyond_doubt = earliest_arrival(call, now) - call.started - 2 * node.last_read;
+  if (now - call.started - *node.round_trip < server::fastest_commit) {
+    node.slow_writes = 0;
+  } else if (call.started >= node.slow_write_ended && beyond_doubt >= server::fastest_commit) {
+    ++node.slow_writes;
+    node.slow_write_ended = now;
+  }
 }
 
 Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
@@ -133,8 +144,9 @@ bool Confirmer::was_slow(const CallRecord& read, TimePoint now) const {
 }
 
 void Confirmer::on_read(const CallRecord& call, TimePoint now) {
-  std::optional<Duration>& round_trip = nodes_[call.node].round_trip;
-  round_trip = std::min(round_trip.value_or(Duration::max()), now - call.started);
+  Node& node = nodes_[call.node];
+  node.last_read = now - call.started;
+  node.round_trip = std::min(node.round_trip.value_or(Duration::max()), node.last_read);
 }
 
 // --- what the read-back shows ---
@@ -154,6 +166,10 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   WriteFacts write = facts_of(request, history);
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
   write.typical_latency = typical_latency_.value_or(server::commit_interval);
+  // All proofs by time rest on the commit interval. Without one, others may have used the value at any time.
+  const bool has_commit_interval = server::has_placeholder_term(write.version) ||
+                                   nodes_[acknowledged.node].slow_writes >= server::writes_that_show_commits;
+  write.may_be_built_on = history.unknown_outcome || !has_commit_interval;
   bool own = !write.removes && found && found->value == stored.value;
   if (history.offset) {
     write.before = inferred_before(*history.offset, write.version, found, own, stream);
@@ -241,19 +257,39 @@ void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
 }
 
 void Confirmer::detect_collision(const Request& request, const CallRecord& call, const std::string& node,
-                                 Version version, std::size_t writes_in_shard, TimePoint now) {
-  const std::uint32_t shard = request.shard;
-  const bool alone = writes_in_shard == 1;  // then no later write can overlap this one
+                                 Version version, std::size_t writes_in_lane, TimePoint now) {
+  const std::uint32_t lane = request.place().lane;
+  const bool alone = writes_in_lane == 1;  // then no later write can overlap this one
   if (!request.user_idempotency_key) {
-    const CollisionDetector::Write write{static_cast<std::uint64_t>(request.id), call.node, version, call.started, now};
-    if (const auto other = collisions_.find(shard, write)) warn_of_collision(shard, node, *other, write);
-    if (!alone) collisions_.remember(shard, write);
+    const CollisionDetector::Write write{
+        static_cast<std::uint64_t>(request.id), call.node, version, call.started, now, request.key};
+    const std::optional<CollisionDetector::Write> other = collisions_.find(lane, write);
+    if (other && !request.lane && shards_.is_certain(request.key) && shards_.is_certain(other->key))
+      on_collision(lane, {*other, write, node});
+    else if (other && suspects_.size() < most_suspects)
+      suspects_.push_back({*other, write, node});
+    if (!alone) collisions_.remember(lane, write);
   }
-  if (alone) collisions_.forget(shard);
+  if (alone) collisions_.forget(lane);
+  judge_suspects();
 }
 
-void Confirmer::warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
-                                  const CollisionDetector::Write& other) {
+void Confirmer::judge_suspects() {
+  if (suspects_.empty()) return;
+  const ShardRange possible = shards_.possible();
+  for (Suspect& each : std::exchange(suspects_, {})) {
+    const std::uint32_t shard = jump_hash(each.one.key, possible.least);
+    if (jump_hash(each.other.key, possible.least) != shard) continue;  // no larger number brings them together
+    if (jump_hash(each.one.key, possible.most) == shard && jump_hash(each.other.key, possible.most) == shard)
+      on_collision(shard, each);
+    else
+      suspects_.push_back(std::move(each));
+  }
+}
+
+void Confirmer::on_collision(std::uint32_t shard, const Suspect& writes) {
+  const auto& [one, other, node] = writes;
+  has_collided_ = true;
   env_.counters.writes.write_collisions.add();
   WarningEvent event;
   event.kind = WarningKind::write_collision;

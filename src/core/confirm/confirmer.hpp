@@ -52,16 +52,16 @@ class Confirmer {
   /// Each node has its own offsets.
   void on_leader_change(std::uint32_t shard) { offsets_.erase(shard); }
   /// After a change of the number of shards.
-  void forget_shards() {
-    offsets_.clear();
-    collisions_ = {};
-    losses_.clear();
-  }
+  void forget_shards();
 
-  /// Whether the leader, which may be unknown, has shown that it loses no writes.
-  [[nodiscard]] bool is_reliable(std::optional<std::size_t> leader) const;
-  /// Whether writes to this leader, which may be unknown, need no confirmation.
+  /// Whether the node is believed to store every write that it acknowledges: it has answered with a real term, no two
+  /// writes of this client have collided, and the user has not chosen `Confirm::always`. An unknown leader is trusted
+  /// if any node is. Writes to other nodes are paced, and back off after conflicts.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
+  /// Whether writes to this leader are read back: it is not trusted, and the user has not chosen `Confirm::never`.
+  [[nodiscard]] bool confirms(std::optional<std::size_t> leader) const {
+    return env_.options.writes.confirm != Confirm::never && !trusts(leader);
+  }
   /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
   /// window from its past conflicts.
   [[nodiscard]] std::uint32_t commits_to_spread(const Request& request, std::optional<std::size_t> leader,
@@ -74,8 +74,8 @@ class Confirmer {
   // The requests of a write.
   /// A write was sent that will be read back.
   void on_sent(TimePoint now);
-  /// Notes whether the node loses writes. True for its first acknowledgement with a real term: it loses none.
-  [[nodiscard]] bool proves_reliable(std::size_t node, Version acknowledged);
+  /// Notes the node's term, and whether it has waited for a commit.
+  void on_acknowledged(const CallRecord& call, Version version, TimePoint now);
   [[nodiscard]] Acknowledgement acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
                                                 TimePoint now) const;
   [[nodiscard]] TimePoint earliest_arrival(const CallRecord& call, TimePoint now) const;
@@ -112,15 +112,24 @@ class Confirmer {
   // Writes that are not read back.
   /// Warns once that a node forbids reading.
   void warn_unconfirmed(std::uint32_t shard, const std::string& node);
-  /// Warns if another write of this client got the same version. `writes_in_shard`: in flight, including this one.
+  /// Ends the trust and warns if another write of this client got the same version. `writes_in_lane`: in flight,
+  /// including this one.
   void detect_collision(const Request& request, const CallRecord& call, const std::string& node, Version version,
-                        std::size_t writes_in_shard, TimePoint now);
+                        std::size_t writes_in_lane, TimePoint now);
   [[nodiscard]] std::size_t remembered_writes() const { return collisions_.size(); }
 
  private:
   struct Node {
-    bool reliable = false;                 // its last acknowledgement had a real term
+    bool has_real_term = false;            // in its last acknowledgement
     std::optional<Duration> round_trip{};  // of the quickest read
+    Duration last_read{};
+    std::uint32_t slow_writes = 0;  // in a row that have waited for a commit; those that overlap count once
+    TimePoint slow_write_ended{};
+  };
+  // Two overlapping writes of one lane that got the same version. That is correct if they are in different shards.
+  struct Suspect {
+    CollisionDetector::Write one, other;
+    std::string node;
   };
   // A bulk call loses so many writes that its samples can be too small, if another program loads the same entries. An
   // update that relied on them would be applied twice, so conditional writes learn only from each other.
@@ -134,8 +143,8 @@ class Confirmer {
     bool warned = false;
   };
 
-  void warn_of_collision(std::uint32_t shard, const std::string& node, const CollisionDetector::Write& one,
-                         const CollisionDetector::Write& other);
+  void judge_suspects();
+  void on_collision(std::uint32_t shard, const Suspect& writes);
 
   Environment& env_;
   const ShardNumber& shards_;
@@ -143,6 +152,8 @@ class Confirmer {
   std::unordered_map<std::uint32_t, Offsets> offsets_;  // by shard
   StoredWrites stored_;
   CollisionDetector collisions_;
+  std::vector<Suspect> suspects_;            // they suspend the trust until the number of shards decides
+  bool has_collided_ = false;                // for all nodes, because they run the same program
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimerId loop_check_;

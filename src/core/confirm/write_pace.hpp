@@ -30,12 +30,11 @@ class WritePace {
   }
   /// A write was acknowledged and lost.
   void on_lost(Loss loss = Loss::costly) {
-    limited_ = true;
     const double cheap_step = std::clamp(per_second_ * cheap_decrease, increase, largest_cheap_step);
     slow_down(loss == Loss::cheap ? cheap_step : per_second_ * decrease);
   }
-  /// Removes the limit, for a server that loses no writes.
-  void lift() { limited_ = false; }
+  /// A server that loses no writes needs no limit.
+  void set_limited(bool limited) { limited_ = limited; }
 
  private:
   void slow_down(double step) { per_second_ = std::max(per_second_ - step, least); }

@@ -24,7 +24,7 @@ WriteStep WriteFsm::start(const WriteContext& context) {
   if (request_.method == wire::Method::snapshot_shard && settle > Duration{0}) return step::Send{context.now + settle};
 
   // A put with an expected version needs no first read: the server compares it.
-  const bool needs_before = is_of_key(request_.method) && !request_.expected && !unreadable_ && !trusts_leader(context);
+  const bool needs_before = is_of_key(request_.method) && !request_.expected && !unreadable_ && is_confirmed(context);
   // A lost write skips the read again, unless its own bytes were found. Then the offset may be wrong, and would make
   // every repetition look lost.
   const bool may_skip = !starts_over || (history_.offset && !maybe_applied_before_);
@@ -100,7 +100,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   const bool is_stale = request_.only_client_checks() && context.now - read_at_ > server::read_stays_fresh;
   const bool would_wait_again = waited == Waited::for_slot || (reserved_until_ && !is_next);
   if (!is_stale || would_wait_again) return {};                       // send it now
-  if (history_.unknown_outcome && trusts_leader(context)) return {};  // the server knows the idempotency key
+  if (history_.unknown_outcome && !is_confirmed(context)) return {};  // the server knows the idempotency key
   context.pipeline.sent(lane, context.now);
   if (const TimePoint ends = context.pipeline.next_send(lane); ends != TimePoint{}) reserved_until_ = ends;
   return enter(history_.unknown_outcome ? Stage::read_back : Stage::first_read);
@@ -125,7 +125,7 @@ void WriteFsm::on_sent(const WriteContext& context) {
   if (replaced_) context.env.counters.writes.replaced_writes_repeated.add();
   reserved_until_.reset();
   context.pipeline.sent(request_.place().lane, context.now);
-  if (!trusts_leader(context)) context.confirmer.on_sent(context.now);
+  if (is_confirmed(context)) context.confirmer.on_sent(context.now);
 }
 
 WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& call, Success answer,
@@ -136,12 +136,14 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
   const Version version = std::get<Version>(answer);
   context.pipeline.on_acknowledged(request_.place().lane, call.started,
                                    context.confirmer.earliest_arrival(call, context.now) - call.started);
-  if (context.confirmer.proves_reliable(call.node, version)) context.pipeline.on_reliable_server();
-  if (unreadable_ || context.confirmer.trusts(call.node)) {
+  context.confirmer.on_acknowledged(call, version, context.now);
+  const auto reads_back = [&] { return !unreadable_ && context.confirmer.confirms(call.node); };
+  if (!reads_back()) {
     context.confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,
                                        context.pipeline.taken(request_.place().lane), context.now);
-    return succeed(version);
   }
+  context.pipeline.set_paced(!context.confirmer.trusts(call.node));
+  if (!reads_back()) return succeed(version);  // a collision may just have ended the trust
   history_.acknowledged = context.confirmer.acknowledgement(call, version, stream, context.now);
   return enter(Stage::read_back);
 }
@@ -238,8 +240,7 @@ WriteStep WriteFsm::on_unconfirmed(const WriteContext& context, const std::optio
     return abort_with(Ending::leader_changed);
   }
   // Either the write is lost or the server is overloaded: both call for a lower rate.
-  if (server::may_lose_writes(history_.acknowledged->version))
-    context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
+  context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
   if (replaced_) return give_up(context);
   step::Fail failure = request_.has_condition() ? fail_condition(found) : abort_with(Ending::not_visible);
   failure.ending = Ending::not_visible;
@@ -329,7 +330,7 @@ Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdic
   }
   if (verdict.code != ErrorCode::precondition_failed || !may_decide_again()) return retry;
   request_.conditional->decided = false;
-  if (!trusts_leader(context)) context.pipeline.on_conflict(request_.place(), context.now);
+  if (is_confirmed(context)) context.pipeline.on_conflict(request_.place(), context.now);
   return {Decision::Kind::start_over};
 }
 
@@ -344,7 +345,7 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
   // have written since. Unless the server compares versions, the key is read first.
   const bool server_checks = request_.conditional && !request_.only_client_checks();
   const bool reads =
-      !request_.may_apply_twice && history_.before && !server_checks && !unreadable_ && !trusts_leader(context);
+      !request_.may_apply_twice && history_.before && !server_checks && !unreadable_ && is_confirmed(context);
   if (!reads && !request_.may_apply_twice && context.pipeline.unlimited()) return retry;
   const TimePoint until = std::max(retry.until, applies_until_);
   if (until >= request_.deadline) return {Decision::Kind::finish};
@@ -406,8 +407,8 @@ step::Send WriteFsm::enter(Stage stage) {
   return {};
 }
 
-bool WriteFsm::trusts_leader(const WriteContext& context) const {
-  return context.confirmer.trusts(context.cluster.known_leader(request_.shard));
+bool WriteFsm::is_confirmed(const WriteContext& context) const {
+  return context.confirmer.confirms(context.cluster.known_leader(request_.shard));
 }
 
 /// Never after an unknown outcome: the new value may be this update's own, which would then be applied twice.

@@ -130,7 +130,7 @@ class WriteFsm {
 
   step::Send enter(Stage stage);
   [[nodiscard]] bool try_skip_first_read(const WriteContext& context);
-  [[nodiscard]] bool trusts_leader(const WriteContext& context) const;
+  [[nodiscard]] bool is_confirmed(const WriteContext& context) const;
   [[nodiscard]] bool may_be_applied() const {
     return history_.unknown_outcome || history_.acknowledged || lost_by_ || maybe_applied_before_ || repetitions_ > 0;
   }

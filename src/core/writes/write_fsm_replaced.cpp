@@ -11,7 +11,6 @@ namespace norikv::core {
 
 WriteStep WriteFsm::on_replaced(const WriteContext& context, const Confirmer::Finding& finding,
                                 const std::optional<Entry>& found) {
-  if (!server::may_lose_writes(history_.acknowledged->version)) return succeed(finding.version);
   replaced_ = finding.version;
   // The server would skip a repetition under the user's idempotency key.
   if (!finding.was_never_visible || request_.user_idempotency_key) return give_up(context);

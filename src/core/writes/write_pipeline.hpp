@@ -101,7 +101,8 @@ class WritePipeline {
   /// `late`: the read-back was almost too late to detect a loss.
   void on_kept(const Place& place, bool late, WritePace::Loss loss = WritePace::Loss::costly);
   void on_lost(const Place& place, TimePoint now, WritePace::Loss loss = WritePace::Loss::costly);
-  void on_reliable_server() { pace_.lift(); }
+  /// Writes are paced unless the node that has acknowledged the last one is trusted.
+  void set_paced(bool is_paced) { pace_.set_limited(is_paced); }
   /// Another client writes to this place too.
   void on_conflict(const Place& place, TimePoint now) { contention_.on_conflict(key_place(place), now); }
   /// The backoff window in server commits, sized so that about half of the writes avoid a conflict; 0 = no conflict in

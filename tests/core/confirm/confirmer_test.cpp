@@ -21,8 +21,10 @@ struct Part : test::CoreParts {
 };
 
 TEST_CASE_METHOD(Part, "A node is trusted once it has answered with a real term") {
-  CHECK_FALSE(confirmer.proves_reliable(0, {0, 5}));
-  CHECK(confirmer.proves_reliable(1, {3, 5}));
+  CallRecord write = call(start);
+  confirmer.on_acknowledged(write, {0, 5}, start);
+  write.node = 1;
+  confirmer.on_acknowledged(write, {3, 5}, start);
   CHECK_FALSE(confirmer.trusts(0));
   CHECK(confirmer.trusts(1));
 }

@@ -125,18 +125,6 @@ TEST_CASE("One slow write to a server without a commit interval is not repeated 
   CHECK(put.succeeded());
 }
 
-TEST_CASE("A write that a reliable server has overwritten is neither repeated nor counted") {
-  Contended script{confirming({.confirm = Confirm::always})};
-  const auto put = script.put(0);
-  script.read(found("old", 3));
-  const OnWire write = script.expect(a_put);
-  script.wait(150ms);
-  script.answer(write, written(4, 2));
-  script.read(found("value+", 5));
-  CHECK(put.succeeded());
-  CHECK(script.given_up() == 0);
-}
-
 TEST_CASE("A replaced put with a time to live is repeated only if it can't have expired") {
   const bool is_short = GENERATE(false, true);
   Contended script;

@@ -105,7 +105,7 @@ TEST_CASE("Writes whose keys are free start in the order of submission, as many 
 
 TEST_CASE("A write that is ordered by key overtakes those of its shard, but not those of its key") {
   Writes writes;
-  writes.pipeline.on_reliable_server();  // no pace
+  writes.pipeline.set_paced(false);
   const auto by_key = [&](std::uint64_t key, std::uint64_t write) {
     return writes.pipeline.enter({op(write), {1, key, true}}, start);
   };
@@ -355,11 +355,11 @@ TEST_CASE("Writes in flight together keep a distance that grows when some are lo
     CHECK(distance() == 1ms);
   }
   SECTION("and none with a server that loses no writes") {
-    writes.pipeline.on_reliable_server();
+    writes.pipeline.set_paced(false);
     CHECK(distance() == 0ms);
     writes.pipeline.on_kept({1, 1}, true);
     CHECK(distance() == 0ms);
-    writes.pipeline.on_lost({1, 1}, start);
+    writes.pipeline.set_paced(true);
     CHECK(distance() > 0ms);
   }
 }
