@@ -29,7 +29,8 @@ inline constexpr Duration slowest_prompt_answer = std::chrono::milliseconds{200}
 inline constexpr Duration time_for_a_write = 2 * slowest_prompt_answer;
 
 /// For so long after an acknowledgement nobody can have overwritten the write, because the next commit is at least
-/// 100 ms away (the interval less one poll).
+/// 100 ms away (the interval less one poll). That is false after a pause of the server: its timer keeps its phase, so
+/// commits were seen 31 ms apart, and the second can precede the acknowledgement. No shorter window excludes that.
 inline constexpr Duration read_back_window = commit_interval / 2;
 
 /// The longest random delay of a contended write. Within 100 ms of a reply it avoids the next commit, during which the
@@ -62,6 +63,22 @@ inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};
 inline constexpr double safe_write_rate = 100;
 /// Measured: with writes 1 ms apart 9 % are lost, at 0.5 ms 47 %, and fewer are stored per second.
 inline constexpr double highest_write_rate = 1000;
+/// Repeated losses slow a client down to this rate at most.
+inline constexpr double lowest_write_rate = 20;
+/// The rate rises by this many writes per second with each write that is stored.
+inline constexpr double rate_increase = 0.6;
+/// The part of the rate that a loss takes away. At 500 writes per second the rate is steady if one write in 30 is lost.
+inline constexpr double rate_decrease = 0.035;
+/// The same for a repeatable write, and the limit of that step in writes per second. The rate is then steady if one
+/// write in 5 is lost, which stores the most per second. Below 500 per second it is steady with more losses, up to one
+/// in 2, so a slow client speeds up while a fast one that collides with it slows down.
+inline constexpr double cheap_rate_decrease = 0.005;
+inline constexpr double largest_cheap_decrease = 2.5;
+
+/// A write collides only with those of the same few milliseconds, so with one of so many latest writes of its shard.
+inline constexpr std::size_t most_colliding_writes = 64;
+/// More writes than a node stores in a second.
+inline constexpr std::size_t most_writes_per_second = 4096;
 
 /// So many losses in a row are unlikely to be collisions, which need two repetitions within about 5 ms of the
 /// `contention_jitter`. Observed: a shard that is restarted after about 74 MB of writes drops every write.

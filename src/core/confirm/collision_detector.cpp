@@ -1,5 +1,7 @@
 #include "core/confirm/collision_detector.hpp"
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::core {
 
 std::optional<CollisionDetector::Write> CollisionDetector::find(std::uint32_t shard, const Write& write) const {
@@ -18,7 +20,7 @@ void CollisionDetector::remember(std::uint32_t shard, const Write& write) {
   // Drop writes that ended too long ago to overlap with any in flight.
   while (!writes.empty() && writes.front().acknowledged + forget_after < write.started) writes.pop_front();
   writes.push_back(write);
-  if (writes.size() > remembered) writes.pop_front();
+  if (writes.size() > server::most_colliding_writes) writes.pop_front();
 }
 
 }  // namespace norikv::core

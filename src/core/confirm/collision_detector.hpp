@@ -34,8 +34,6 @@ class CollisionDetector {
   [[nodiscard]] std::size_t size() const { return recent_.size(); }
 
  private:
-  // Per shard. This suffices because writes collide only within a few milliseconds.
-  static constexpr std::size_t remembered = 64;
   static constexpr Duration forget_after = std::chrono::seconds{10};
   std::unordered_map<std::uint32_t, std::deque<Write>> recent_;
 };

@@ -29,9 +29,9 @@ class StoredWrites {
 
   /// `offset`: see `ShardOffset`.
   void add(const Write& write, std::int64_t offset) {
-    if (writes_.size() < most) return writes_.push_back({write, offset});
+    if (writes_.size() < server::most_writes_per_second) return writes_.push_back({write, offset});
     writes_[oldest_] = {write, offset};
-    oldest_ = (oldest_ + 1) % most;
+    oldest_ = (oldest_ + 1) % writes_.size();
   }
 
   enum class Collision : std::uint8_t {
@@ -79,8 +79,6 @@ class StoredWrites {
            std::chrono::abs(one.sent - other.sent) < server::shortest_restart;
   }
 
-  // These are the writes of more than a second, at the rates that NoriKV 0.1.0 reaches.
-  static constexpr std::size_t most = 4096;
   std::vector<Stored> writes_;
   std::size_t oldest_ = 0;
 };
