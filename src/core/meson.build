@@ -8,6 +8,7 @@ norikv_core_sources = files(
     'cluster/topology.cpp',
     'cluster/watch_op.cpp',
     'confirm/collision_detector.cpp',
+    'confirm/confirmation.cpp',
     'confirm/confirmer.cpp',
     'confirm/fate.cpp',
     'confirm/shard_offset.cpp',
@@ -43,7 +44,6 @@ norikv_core_sources = files(
     'timer_queue.cpp',
     'token_cache.cpp',
     'writes/write_fsm.cpp',
-    'writes/write_fsm_replaced.cpp',
     'writes/write_pipeline.cpp',
     'writes/write_pipeline_moves.cpp')
 norikv_core = static_library('norikv_core', norikv_core_sources,

@@ -51,7 +51,7 @@ std::optional<Before> inferred_before(const ShardOffset::Steady& known, Version 
 /// known idempotency key has the version of an earlier write.
 bool has_own_version(const Request& request, const WriteHistory& history) {
   const bool leader_changed = history.acknowledged && history.acknowledged->leader_changed;
-  return !request.user_idempotency_key && !history.unknown_outcome && !leader_changed;
+  return !request.user_idempotency_key && !history.has_unknown_outcome && !leader_changed;
 }
 
 ShardOffset::Sample sample_of(const WriteFacts& write, Version found, std::optional<WatchId> stream) {
@@ -169,7 +169,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   // All proofs by time rest on the commit interval. Without one, others may have used the value at any time.
   const bool has_commit_interval = server::has_placeholder_term(write.version) ||
                                    nodes_[acknowledged.node].slow_writes >= server::writes_that_show_commits;
-  write.may_be_built_on = history.unknown_outcome || !has_commit_interval;
+  write.may_be_built_on = history.has_unknown_outcome || !has_commit_interval;
   bool own = !write.removes && found && found->value == stored.value;
   if (history.offset) {
     write.before = inferred_before(*history.offset, write.version, found, own, stream);

@@ -33,7 +33,7 @@ struct WriteHistory {
   std::optional<Before> before;                 ///< What the first read found.
   std::optional<ShardOffset::Steady> offset;    ///< It stands in for the first read, which was skipped.
   TimePoint sent{};                             ///< Of the last write request.
-  std::optional<Verdict> unknown_outcome;       ///< The last failure of an attempt that may have been applied.
+  bool has_unknown_outcome = false;             ///< An attempt has failed, and may have been applied.
   std::optional<Acknowledgement> acknowledged;  ///< Until a read-back disproves it.
 };
 
@@ -41,7 +41,7 @@ struct WriteHistory {
 [[nodiscard]] std::string never_stored(std::uint32_t losses);
 
 /// Finds out whether writes have taken effect, because NoriKV 0.1.0 acknowledges some that it loses. It keeps what is
-/// known about nodes and shards; what is known about one write is in its `WriteHistory`.
+/// known about nodes and shards; what is known about one write is in its `Confirmation`.
 class Confirmer {
  public:
   Confirmer(Environment& environment, const ShardNumber& shards, std::size_t nodes)

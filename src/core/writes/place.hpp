@@ -9,8 +9,8 @@
 
 namespace norikv::core {
 
-/// A lane is the write queue of one shard. Vectors are stored in shard 0 but have this lane, so that they do not wait
-/// for the keys of that shard.
+/// A lane is the write queue of one shard (see `Request::lane` for the exception). Vectors are stored in shard 0 but
+/// have this lane, so that they do not wait for the keys of that shard.
 inline constexpr std::uint32_t vector_lane = 0xffffffff;
 
 /// The unit of write ordering: writes of the same place run one at a time, in the order of submission.

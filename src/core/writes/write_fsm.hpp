@@ -2,19 +2,15 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 
-#include "core/cluster/cluster_state.hpp"
-#include "core/confirm/confirmer.hpp"
-#include "core/environment.hpp"
+#include "core/confirm/confirmation.hpp"
 #include "core/operations/error_report.hpp"
 #include "core/operations/request.hpp"
 #include "core/operations/retry_policy.hpp"
-#include "core/writes/write_pipeline.hpp"
 
 namespace norikv::core {
 
@@ -40,18 +36,10 @@ struct Fail {
 /// What the session does next for a write. `Decide`: run the user's update function. `Success`: end with this result.
 using WriteStep = std::variant<step::Send, Decide, Success, step::Fail>;
 
-/// The parts that all writes of a client use, and the time of an event.
-struct WriteContext {
-  Environment& env;
-  const ClusterState& cluster;
-  WritePipeline& pipeline;
-  Confirmer& confirmer;
-  TimePoint now;
-  TimePoint closes = TimePoint::max();  ///< When a close ends all operations.
-};
-
 /// The state machine of one write, from its start to its result: an event goes in, the next step comes out. It does no
-/// I/O and sets no timers of the write. The session chooses nodes and sends, as it does for a read.
+/// I/O and sets no timers of the write. The session chooses nodes and sends, as it does for a read. This
+/// class has what any server needs: conditions, updates and safe retries. Its `Confirmation` decides whether the key is
+/// read before and after the write, and what the read-back means.
 ///
 ///     start ──► first read ──► (update function) ──► request ──► read-back ──► result
 ///       ▲                                               │ ▲          │
@@ -60,7 +48,7 @@ struct WriteContext {
 class WriteFsm {
  public:
   /// An update stores the put of each round in `request`.
-  explicit WriteFsm(Request& request) : request_(request) {}
+  explicit WriteFsm(Request& request) : request_(request), confirmation_(request) {}
   WriteFsm(const WriteFsm&) = delete;
   WriteFsm& operator=(const WriteFsm&) = delete;
 
@@ -77,12 +65,14 @@ class WriteFsm {
   /// The write request is about to be sent. The step may delay it, or go back to a read.
   [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, Waited waited);
   /// No node can take the current request now.
-  void on_no_node() { reserved_until_.reset(); }
+  void on_no_node() { own_interval_ends_.reset(); }
   void on_sent(const WriteContext& context);
   /// `stream`: the topology stream to the node.
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
   [[nodiscard]] std::optional<step::Fail> on_leader_change(const WriteContext& context);
+  /// The entry counts as read now, whichever request has brought it. `call.started`: when the first request that was
+  /// still unanswered began.
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
                                        const std::optional<Entry>& found, std::optional<WatchId> stream = {});
   /// Continues a write that `awaits_proof`, instead of a request.
@@ -97,7 +87,7 @@ class WriteFsm {
 
   [[nodiscard]] bool has_place() const { return has_place_; }
   /// Whether its read-back was inconclusive, and it waits for another proof of a loss.
-  [[nodiscard]] bool awaits_proof() const { return unproven_ != nullptr; }
+  [[nodiscard]] bool awaits_proof() const { return confirmation_.awaits_proof(); }
   [[nodiscard]] Stage stage() const { return stage_; }
   /// Whether the stage is a read that serves only to confirm the write.
   [[nodiscard]] bool confirms() const {
@@ -112,53 +102,35 @@ class WriteFsm {
   [[nodiscard]] WriteSummary summary() const;
 
  private:
-  void discard_acknowledgement(const WriteContext& context);
-  [[nodiscard]] WriteStep on_lost(const WriteContext& context, const std::optional<Entry>& found);
-  [[nodiscard]] WriteStep on_unconfirmed(const WriteContext& context, const std::optional<Entry>& found);
+  [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);
+  [[nodiscard]] step::Fail fail_unconfirmed() const;
   step::Send repeat(const WriteContext& context);
   void renew_idempotency_key(const WriteContext& context);
   [[nodiscard]] Decision on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry);
   [[nodiscard]] Decision on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry);
 
-  // write_fsm_replaced.cpp
-  [[nodiscard]] WriteStep on_replaced(const WriteContext& context, const Confirmer::Finding& finding,
-                                      const std::optional<Entry>& found);
-  [[nodiscard]] WriteStep repeat_replaced(const WriteContext& context, const std::optional<Entry>& found);
-  [[nodiscard]] bool has_time_to_repeat(const WriteContext& context, TimePoint sends) const;
-  [[nodiscard]] bool can_give_up() const { return replaced_ && !awaits_answer_ && !history_.acknowledged; }
-  [[nodiscard]] Success give_up(const WriteContext& context) const;
-
   step::Send enter(Stage stage);
-  [[nodiscard]] bool try_skip_first_read(const WriteContext& context);
-  [[nodiscard]] bool is_confirmed(const WriteContext& context) const;
   [[nodiscard]] bool may_be_applied() const {
-    return history_.unknown_outcome || history_.acknowledged || lost_by_ || maybe_applied_before_ || repetitions_ > 0;
-  }
-  [[nodiscard]] WritePace::Loss cost_of_loss() const {
-    return request_.may_apply_twice ? WritePace::Loss::cheap : WritePace::Loss::costly;
+    return unknown_outcome_ || maybe_applied_before_ || confirmation_.may_be_applied();
   }
   [[nodiscard]] bool may_decide_again() const;
   [[nodiscard]] WriteStep succeed(Version version) const;
-  [[nodiscard]] step::Fail fail_condition(const std::optional<Entry>& found) const;
+  [[nodiscard]] step::Fail fail_condition(std::optional<Version> found) const;
 
   Request& request_;
+  Confirmation confirmation_;
   Stage stage_ = Stage::request;
   bool has_place_ = false;
-  bool maybe_applied_before_ = false;   // it has started over, although an attempt may have taken effect
-  bool unreadable_ = false;             // the server forbids reading the key, so an acknowledgement must be trusted
-  std::uint32_t losses_ = 0;            // of its shard in a row, up to this write's last one
-  std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
-  bool awaits_answer_ = false;          // a write request is in flight
-  std::uint32_t repetitions_ = 0;       // since it was first found replaced
-  std::optional<Version> replaced_;     // its result as a replaced write; none once a repetition has an unknown outcome
-  wire::Payload get_;                   // of the key
+  bool maybe_applied_before_ = false;       // it has started over, although an attempt may have taken effect
+  std::optional<Verdict> unknown_outcome_;  // the last failure of an attempt that may have been applied
+  wire::Payload get_;                       // of the key
   std::string idempotency_key_;
-  WriteHistory history_;
-  std::unique_ptr<step::Fail> unproven_;     // how it ends if no proof of its loss comes
-  TimePoint read_at_{};                      // when the key was last seen as in `history_.before`
-  TimePoint applies_until_{};                // see `may_still_apply`
-  std::optional<TimePoint> delayed_since_;   // while it waits for a send interval
-  std::optional<TimePoint> reserved_until_;  // the end of the send interval in which it has read the key again
+  TimePoint read_at_{};                     // when the key was last seen unchanged
+  TimePoint applies_until_{};               // see `may_still_apply`
+  std::optional<TimePoint> delayed_since_;  // while it waits for a send interval
+  // A write that checks its condition once more uses a send interval of its lane for that read. This is the end of that
+  // interval, until the write is sent.
+  std::optional<TimePoint> own_interval_ends_;
 };
 
 }  // namespace norikv::core

@@ -20,7 +20,22 @@
 
 namespace norikv::core {
 
-/// Controls the order and rate of a client's writes. See place.hpp for the terms lane and place.
+/// Why a write has not been sent yet, in the order in which it can wait. A repetition continues at step 4.
+///
+///  1. It is an entry of a bulk call, for which its shard or link has no room yet (`flow::Scheduler`, `Capacity`). Any
+///     other write is accepted or refused at once (`flow::Admission`; `WriteBacklog` only answers `has_room`).
+///  2. Writes are combined, and an earlier group of its key has not ended (`flow::Combiner`).
+///  3. It is in its lane (this class): an earlier write holds its place or is settling, the lane has all the writes in
+///     flight that it may have, or the last one has started less than an interval ago (`spacing`, `WritePace`).
+///  4. It backs off for some commits, because other clients write there too (`WriteFsm::start`).
+///  5. It reads its key, or the function of an update runs (`WriteFsm::on_first_read`).
+///  6. The lane's last write request was sent less than an interval ago (`WriteFsm::on_ready_to_send`).
+///  7. Like any request, and like the read of step 5, it lacks a token, a leader, an open shard or a slot at the node,
+///     or it pauses before a retry (`Session::advance`, `Session::send`).
+///
+/// From step 3 on, `Operation::waits` says which it is; steps 3, 4 and 6 are `Waits::lane`.
+///
+/// This class controls the order and rate of a client's writes. See place.hpp for the terms lane and place.
 ///
 /// A write waits for the place of its key, then holds it until it ends. If `in_flight_per_shard` is 1, it also needs
 /// the place of its whole shard, unless it is ordered by key only. Every place is granted in the order of submission,
