@@ -38,6 +38,25 @@ Request request_for(const Request& last) {
 
 std::string_view reason_for(ErrorCode leaving) { return leaving == ErrorCode::cancelled ? "cancelled" : "out of time"; }
 
+/// Keeps the error of a group if it says why the server could not be used. A bare timeout says nothing.
+void note_outage(std::optional<Error>& outage, const Error& error) {
+  const bool explains = error.code == ErrorCode::deadline_exceeded
+                            ? !error.message.starts_with(reason_for(error.code))
+                            : error.code == ErrorCode::unavailable || error.code == ErrorCode::not_leader ||
+                                  error.code == ErrorCode::unauthenticated;
+  if (explains) outage = error;
+}
+
+/// Gives a timeout without a cause that of the `outage`. The first part of a message names the cause; later parts can
+/// describe the outcome of another write.
+void explain(Error& error, const std::optional<Error>& outage) {
+  if (!outage || error.code != ErrorCode::deadline_exceeded || error.cause != ErrorCause::none) return;
+  const std::string reason = outage->message.substr(0, outage->message.find("; "));
+  if (error.message.find(reason) != std::string::npos) return;
+  error.cause = outage->cause;
+  error.message = reason + "; " + error.message;
+}
+
 }  // namespace
 
 // --- 1. wait, and form a group ---
@@ -170,8 +189,13 @@ void Combiner::run(TimePoint now) {
 }
 
 void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint now) {
-  for (auto next = key.members.begin(); next != key.members.end() && next->grouped;) {
+  outcome ? key.outage.reset() : note_outage(key.outage, outcome.error());
+  for (auto next = key.members.begin(); next != key.members.end();) {
     const auto member = next++;
+    if (!member->grouped) {
+      if (member->leaving) fail_alone({&key, member}, *member->leaving, reason_for(*member->leaving), now);
+      continue;
+    }
     if (outcome) {
       finish({&key, member}, success_of(*member, key.group, *outcome));
       continue;
@@ -190,6 +214,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
       error.message = reason_for(error.code);
       error.cause = ErrorCause::none;
     }
+    explain(error, key.outage);
     member->request.ticket.refused = error.code == ErrorCode::overloaded;
     finish({&key, member}, tl::make_unexpected(std::move(error)));
   }
@@ -270,8 +295,12 @@ std::optional<TimePoint> Combiner::next_deadline() const {
 void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
   const auto [key, member] = position;
   if (member->leaving) return;
-  if (!member->grouped) return fail_alone(position, code, reason_for(code), now);
-  if (const std::optional<Error> so_far = session_.error_so_far(key->group.id, code, {})) {
+  // If the group has just ended, the member waits for its result, which may have the cause.
+  const std::optional<Error> so_far = session_.error_so_far(key->group.id, code, {});
+  if (so_far) note_outage(key->outage, *so_far);
+  if (!member->grouped && (so_far || code == ErrorCode::cancelled))
+    return fail_alone(position, code, reason_for(code), now);
+  if (so_far) {
     const auto second = std::next(key->members.begin());
     const bool is_alone = second == key->members.end() || !second->grouped;
     const bool is_unsent_value =
@@ -298,6 +327,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     // Later updates have built on its value, so it can't be taken out of the round.
     error.maybe_applied = member.stores || (member.has_stored && error.maybe_applied);
   }
+  explain(error, position.key->outage);
   session_.refuse({}, error, member.request.kind(), now);  // counts it
   finish(position, tl::make_unexpected(std::move(error)));
   const Key& key = *position.key;

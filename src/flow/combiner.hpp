@@ -80,6 +80,7 @@ class Combiner {
     Members members;
     Members::iterator next = members.end();  // whose function runs next
     Group group;
+    std::optional<Error> outage;  // why its groups have failed since the last one that succeeded
   };
   struct Position {
     Key* key;

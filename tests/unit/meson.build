@@ -82,6 +82,7 @@ unit_test_files = files(
   # src/flow
   '../flow/admission_test.cpp',
   '../flow/bulk_test.cpp',
+  '../flow/combined_errors_test.cpp',
   '../flow/combined_repetition_test.cpp',
   '../flow/combiner_test.cpp',
   '../flow/scheduler_test.cpp',

@@ -1,0 +1,70 @@
+#include "flow/world.hpp"
+
+// The errors of combined writes that run out of time behind other writes of their key.
+namespace norikv::flow_combined_errors_test {
+
+using namespace norikv::flow_test;
+
+namespace {
+
+ClientOptions combining() {
+  ClientOptions options = one_node();
+  options.writes = pipelined;
+  options.writes.combine = true;
+  return options;
+}
+
+core::Reply refused_connection() {
+  core::Reply reply = test::not_sent();
+  reply.incident.cause = ErrorCause::connection_refused;
+  return reply;
+}
+
+}  // namespace
+
+// Without the fix only the first put has a cause.
+TEST_CASE("Every combined write reports the cause that a get reports") {
+  World world{combining()};
+  const core::Reply failure = GENERATE(refused_connection(), test::not_leader());
+  world.serve = [&](const Seen&) { return Service{1ms, failure}; };
+  std::vector<Error> errors;
+  const auto record = [&](const Error* error) { errors.push_back(*error); };
+  world.submit(core::Effect::read, {"0", ""}, 100ms, record);
+  for (const Duration timeout : {2000ms, 500ms, 2000ms, 2001ms, 3000ms, 4000ms})
+    world.submit(core::Effect::write, {"0", "value"}, timeout, record);
+  world.run_until([&] { return errors.size() == 7; });
+  REQUIRE(errors.front().cause != ErrorCause::none);
+  for (const Error& error : errors) {
+    INFO(error.message);
+    CHECK(error.cause == errors.front().cause);
+    CHECK_FALSE(error.maybe_applied);
+  }
+}
+
+TEST_CASE("Every combined write reports that the server refuses it for lack of a token") {
+  World world{combining()};
+  world.serve = [&](const Seen&) { return Service{1ms, test::status(16, "no token")}; };
+  int refused = 0, ended = 0;
+  for (int i = 0; i < 5; ++i) {
+    world.submit(core::Effect::write, {"0", "value"}, 1s, [&](const Error* error) {
+      ++ended;
+      refused += error->code == ErrorCode::unauthenticated ? 1 : 0;
+    });
+  }
+  world.run_until([&] { return ended == 5; });
+  CHECK(refused == 5);
+}
+
+TEST_CASE("A combined write that times out behind a write in flight has no cause, and was not applied") {
+  World world{combining()};
+  world.serve = [](const Seen& seen) { return seen.method == wire::Method::get ? Service{} : Service{std::nullopt}; };
+  std::optional<Error> behind;
+  world.submit(core::Effect::write, {"0", "first"}, 5s, [](const Error*) {});
+  world.submit(core::Effect::write, {"0", "second"}, 500ms, [&](const Error* error) { behind = *error; });
+  world.run_until([&] { return behind.has_value(); });
+  CHECK(behind->message == "out of time");
+  CHECK(behind->cause == ErrorCause::none);
+  CHECK_FALSE(behind->maybe_applied);
+}
+
+}  // namespace norikv::flow_combined_errors_test
