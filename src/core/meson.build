@@ -7,7 +7,6 @@ norikv_core_sources = files(
     'cluster/streams.cpp',
     'cluster/topology.cpp',
     'cluster/watch_op.cpp',
-    'confirm/collision_detector.cpp',
     'confirm/confirmation.cpp',
     'confirm/confirmer.cpp',
     'confirm/fate.cpp',

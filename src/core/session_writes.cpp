@@ -63,19 +63,20 @@ void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint no
 /// The part of `advance` for a write. True if its next request may be routed now; otherwise it waits, or has ended.
 bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint now) {
   const WriteContext context = write_context(now);
-  const auto instead = [&](WriteStep&& step) {
-    execute(op, std::move(step), now);
+  if (std::optional<WriteStep> instead = op.write.on_resumed(context)) {
+    execute(op, std::move(*instead), now);
     return false;
-  };
-  if (op.write.awaits_proof()) return instead(op.write.look_for_proof(context));
+  }
   if (op.stage_effect() != Effect::write) return true;
-  if (std::optional<Success> result = op.write.try_give_way(context)) return instead(std::move(*result));
   if (op.is_requeued) {
     op.wait_for(Waits::lane);
     return false;
   }
   if (!may_send(op, now)) return true;  // `advance` lets it wait for a token, before it uses up a send interval
-  if (op.write.is_too_late(context)) return instead(too_late(op));
+  if (op.write.is_too_late(context)) {
+    execute(op, too_late(op), now);
+    return false;
+  }
   const auto waited = has_waited_for_slot ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
   const step::Send next = op.write.on_ready_to_send(context, waited);
   if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);

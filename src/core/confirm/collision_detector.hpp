@@ -7,6 +7,8 @@
 
 #include <norikv/types.hpp>
 
+#include "core/server_assumptions.hpp"
+
 namespace norikv::core {
 
 /// Notices lost writes: two writes of one shard that overlapped, were both acknowledged by one node, and got the same
@@ -24,18 +26,29 @@ class CollisionDetector {
 
   /// Returns the earlier acknowledged write that `write` collides with. Not for writes with a user's idempotency key,
   /// which the server may answer with the version of an earlier write under that key.
-  [[nodiscard]] std::optional<Write> find(std::uint32_t shard, const Write& write) const;
+  [[nodiscard]] std::optional<Write> find(std::uint32_t shard, const Write& write) const {
+    const auto found = recent_.find(shard);
+    if (found == recent_.end()) return std::nullopt;
+    for (const Write& earlier : found->second) {
+      const bool overlapped = write.started < earlier.acknowledged;
+      if (overlapped && earlier.node == write.node && earlier.version == write.version) return earlier;
+    }
+    return std::nullopt;
+  }
 
   /// Records an acknowledged write while others that may collide with it are in flight.
-  void remember(std::uint32_t shard, const Write& write);
+  void remember(std::uint32_t shard, const Write& write) {
+    std::deque<Write>& writes = recent_[shard];
+    writes.push_front(write);
+    if (writes.size() > server::most_colliding_writes) writes.pop_back();
+  }
   /// Drops the shard's records, once it has no write in flight.
   void forget(std::uint32_t shard) { recent_.erase(shard); }
   /// The number of shards with records.
   [[nodiscard]] std::size_t size() const { return recent_.size(); }
 
  private:
-  static constexpr Duration forget_after = std::chrono::seconds{10};
-  std::unordered_map<std::uint32_t, std::deque<Write>> recent_;
+  std::unordered_map<std::uint32_t, std::deque<Write>> recent_;  // the latest first
 };
 
 }  // namespace norikv::core

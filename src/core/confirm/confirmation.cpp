@@ -44,7 +44,6 @@ bool Confirmation::on_acknowledged(const WriteContext& context, const CallRecord
                                    std::optional<WatchId> stream) {
   Confirmer& confirmer = context.confirmer;
   awaits_answer_ = false;
-  last_node_ = call.node;
   confirmer.on_acknowledged(call, version, context.now);
   if (is_forbidden_ || !confirmer.confirms(call.node)) {
     confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,
@@ -53,15 +52,20 @@ bool Confirmation::on_acknowledged(const WriteContext& context, const CallRecord
   // A collision may just have ended the trust.
   context.pipeline.set_paced(!confirmer.trusts(call.node));
   if (is_forbidden_ || !confirmer.confirms(call.node)) return false;
-  history_.acknowledged = confirmer.acknowledgement(call, version, stream, context.now);
+  history_.answered = true;
+  history_.version = version;
+  history_.node = call.node;
+  history_.stream = stream;
+  history_.at = confirmer.earliest_arrival(call, context.now);
+  history_.round_trip = confirmer.round_trip(call.node);
   return true;
 }
 
 bool Confirmation::on_leader_change(const WriteContext& context) {
   if (context.cluster.node_count() == 1) return false;  // a single node has no successor
   const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
-  if (!history_.acknowledged) return lost_by_ && leader != lost_by_ && !request_.may_apply_twice;
-  if (leader != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
+  if (!history_.answered) return lost_by_ && leader != lost_by_ && !request_.may_apply_twice;
+  if (leader != history_.node) history_.leader_changed = true;
   return false;
 }
 
@@ -78,7 +82,7 @@ bool Confirmation::try_do_without(const WriteContext& context, std::size_t node,
 Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRecord& read,
                                       const std::optional<Entry>& found, std::optional<WatchId> stream) {
   found_ = version_of(found);
-  if (history_.acknowledged && read.node != history_.acknowledged->node) history_.acknowledged->leader_changed = true;
+  if (history_.answered && read.node != history_.node) history_.leader_changed = true;
   const Confirmer::Finding finding = context.confirmer.judge(request_, history_, found, context.now, stream);
   switch (finding.fate) {
     case Fate::kept:
@@ -86,7 +90,7 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
       return {Kind::success, finding.version};
     case Fate::replaced:
       // The first read of a new leader can be stale, so an entry from before this write need not be a concurrent one.
-      if (context.cluster.node_count() > 1 && found_->index < history_.acknowledged->version.index) break;
+      if (context.cluster.node_count() > 1 && found_->index < history_.version.index) break;
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(read, context.now), cost_of_loss());
       replaced_ = finding.version;
       // The server would skip a repetition under the user's idempotency key.
@@ -94,25 +98,26 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
       discard_acknowledgement(context);
       return repeat_replaced(context, found);
     case Fate::lost:
-      return history_.acknowledged ? on_lost(context, found) : Conclusion{Kind::unapplied};
+      return history_.answered ? on_lost(context, found) : Conclusion{Kind::unapplied};
     case Fate::conflict:
       discard_acknowledgement(context);
       return {Kind::conflict};
     case Fate::unknown:
       break;
   }
-  return history_.acknowledged ? on_unconfirmed(context) : Conclusion{Kind::unknown};
+  return history_.answered ? on_unconfirmed(context) : Conclusion{Kind::unknown};
 }
 
 /// The leader has not applied the write. That holds only while it leads: it may have replicated the write before
 /// another one overwrote it in its own log.
 void Confirmation::discard_acknowledgement(const WriteContext& context) {
-  if (context.cluster.node_count() > 1) lost_by_ = last_node_;
-  history_.acknowledged.reset();
+  if (context.cluster.node_count() > 1) lost_by_ = history_.node;
+  history_.answered = history_.interrupted = history_.leader_changed = false;
+  history_.version = {};
 }
 
 void Confirmation::count_loss(const WriteContext& context) {
-  losses_ = context.confirmer.count_loss(request_, context.cluster.address(last_node_), history_.sent, context.now);
+  losses_ = context.confirmer.count_loss(request_, context.cluster.address(history_.node), history_.sent, context.now);
 }
 
 Conclusion Confirmation::on_lost(const WriteContext& context, const std::optional<Entry>& found) {
@@ -131,7 +136,7 @@ Conclusion Confirmation::on_lost(const WriteContext& context, const std::optiona
 /// On a shard that drops writes, an attempt that the deadline interrupts would turn "not applied" into "unknown".
 bool Confirmation::try_repeat_lost(const WriteContext& context, TimePoint starts) {
   if (losses_ >= server::losses_of_a_dropping_shard && starts + server::time_for_a_write >= request_.deadline) {
-    context.confirmer.warn_dropped(request_.shard, context.cluster.address(last_node_));
+    context.confirmer.warn_dropped(request_.shard, context.cluster.address(history_.node));
     return false;
   }
   context.env.counters.writes.lost_writes_repeated.add();
@@ -141,14 +146,14 @@ bool Confirmation::try_repeat_lost(const WriteContext& context, TimePoint starts
 /// The acknowledged write is not visible, but may have taken effect.
 Conclusion Confirmation::on_unconfirmed(const WriteContext& context) {
   // Another node may still apply a repetition. A client with one node meets another when `set_nodes` replaces it.
-  if (context.cluster.node_count() > 1 || history_.acknowledged->leader_changed) replaced_.reset();
-  if (history_.acknowledged->leader_changed) return {Kind::new_leader};
+  if (context.cluster.node_count() > 1 || history_.leader_changed) replaced_.reset();
+  if (history_.leader_changed) return {Kind::new_leader};
   // Either the write is lost or the server is overloaded: both call for a lower rate.
   context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
   if (replaced_) return {Kind::success, give_up(context)};
   // A shard that drops writes answers too slowly to prove the loss of a new key, so a missing key counts towards its
   // losses without a proof. After `slowest_prompt_answer` it does not, because another client may have removed it.
-  const bool is_recent = context.now - history_.acknowledged->at <= server::slowest_prompt_answer;
+  const bool is_recent = context.now - history_.at <= server::slowest_prompt_answer;
   if (!found_ && is_recent && !request_.user_idempotency_key) count_loss(context);
   return request_.may_apply_twice ? Conclusion{Kind::unknown} : look_for_proof(context);
 }
@@ -156,7 +161,6 @@ Conclusion Confirmation::on_unconfirmed(const WriteContext& context) {
 /// The read-back has proven nothing, but the index of the write may prove a loss: now, after the read-back of another
 /// write, or once the number of shards is certain. With several nodes, a follower may have the write all the same.
 Conclusion Confirmation::look_for_proof(const WriteContext& context) {
-  using Collision = StoredWrites::Collision;
   awaits_proof_ = false;
   const ShardRange possible = context.cluster.shard_number().possible();
   const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_);
@@ -169,7 +173,7 @@ Conclusion Confirmation::look_for_proof(const WriteContext& context) {
   if (collision == Collision::likely) longest_wait = server::longest_doubt;
   const TimePoint looks_again = context.now + server::read_back_window;
   const TimePoint last_start = std::min(request_.deadline, context.closes) - server::time_for_a_write;
-  awaits_proof_ = looks_again < std::min(history_.acknowledged->at + longest_wait, last_start);
+  awaits_proof_ = looks_again < std::min(history_.at + longest_wait, last_start);
   return {.kind = awaits_proof_ ? Kind::undecided : Kind::unknown, .at = looks_again};
 }
 

@@ -61,7 +61,7 @@ class Confirmation {
                                      std::optional<WatchId> stream);
   /// Returns whether the write must end, because the new leader may have an attempt that the former one has lost.
   [[nodiscard]] bool on_leader_change(const WriteContext& context);
-  void on_read_back_failed() { history_.acknowledged->interrupted = true; }
+  void on_read_back_failed() { history_.interrupted = true; }
   /// The node refuses to read the key. Returns whether the write goes on without confirmation.
   [[nodiscard]] bool try_do_without(const WriteContext& context, std::size_t node, bool is_read_back);
   [[nodiscard]] Conclusion on_read_back(const WriteContext& context, const CallRecord& read,
@@ -74,17 +74,19 @@ class Confirmation {
 
   // A replaced write gives up and succeeds whenever it cannot be repeated.
   /// Whether it was replaced, and no repetition of it can still be applied.
-  [[nodiscard]] bool can_give_up() const { return replaced_ && !awaits_answer_ && !history_.acknowledged; }
+  [[nodiscard]] bool can_give_up() const { return replaced_ && !awaits_answer_ && !history_.answered; }
   [[nodiscard]] bool has_time_to_repeat(const WriteContext& context, TimePoint sends) const;
   [[nodiscard]] Version give_up(const WriteContext& context) const;
 
   [[nodiscard]] bool awaits_proof() const { return awaits_proof_; }
   [[nodiscard]] bool has_first_read() const { return history_.before.has_value(); }
-  /// The last acknowledgement, until a read-back disproves it.
-  [[nodiscard]] const std::optional<Acknowledgement>& acknowledged() const { return history_.acknowledged; }
+  /// The version of the last acknowledgement, until a read-back disproves it.
+  [[nodiscard]] std::optional<Version> acknowledged() const {
+    return history_.answered ? std::optional{history_.version} : std::nullopt;
+  }
   /// Whether any acknowledged attempt may have taken effect.
   [[nodiscard]] bool may_be_applied() const {
-    return history_.acknowledged || lost_by_ || has_found_own_bytes_ || repetitions_ > 0;
+    return history_.answered || lost_by_ || has_found_own_bytes_ || repetitions_ > 0;
   }
   /// The version that the last read-back has found.
   [[nodiscard]] std::optional<Version> found() const { return found_; }
@@ -106,7 +108,6 @@ class Confirmation {
   std::optional<Version> found_;
   std::optional<Version> replaced_;     // its result as a replaced write; none once a repetition has an unknown outcome
   std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
-  std::size_t last_node_ = 0;           // the node that has acknowledged it last
   std::uint32_t losses_ = 0;
   std::uint32_t repetitions_ = 0;  // since it was first found replaced
   bool awaits_answer_ = false;     // a write request is in flight

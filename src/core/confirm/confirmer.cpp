@@ -18,25 +18,6 @@ wire::Stored stored_by(const Request& request) {
   return request.method == wire::Method::remove ? wire::Stored{} : wire::stored_by(*request.payload);
 }
 
-/// Those that need no knowledge of the node and the payload.
-WriteFacts facts_of(const Request& request, const WriteHistory& history) {
-  const Acknowledgement acknowledged = history.acknowledged.value_or(Acknowledgement{});
-  WriteFacts write;
-  write.answered = history.acknowledged.has_value();
-  write.removes = request.method == wire::Method::remove;
-  write.conditional = request.has_condition();
-  write.has_user_key = request.user_idempotency_key;
-  write.interrupted = acknowledged.interrupted;
-  write.leader_changed = acknowledged.leader_changed;
-  write.version = acknowledged.version;
-  write.before = history.before;
-  if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
-  write.sent = history.sent;
-  write.at = acknowledged.at;
-  write.round_trip = acknowledged.round_trip;
-  return write;
-}
-
 /// Stands in for a skipped first read: an entry that is older than the write counts as unchanged, any other as new.
 /// None if a restart may have changed the offset, unless the entry is exactly what the write has stored.
 std::optional<Before> inferred_before(const ShardOffset::Steady& known, Version acknowledged,
@@ -49,21 +30,18 @@ std::optional<Before> inferred_before(const ShardOffset::Steady& known, Version 
 
 /// Whether the acknowledged version is that of the last attempt, in the log of the current leader. The answer to a
 /// known idempotency key has the version of an earlier write.
-bool has_own_version(const Request& request, const WriteHistory& history) {
-  const bool leader_changed = history.acknowledged && history.acknowledged->leader_changed;
-  return !request.user_idempotency_key && !history.has_unknown_outcome && !leader_changed;
+bool has_own_version(const Request& request, const WriteHistory& write) {
+  return !request.user_idempotency_key && !write.has_unknown_outcome && !write.leader_changed;
 }
 
-ShardOffset::Sample sample_of(const WriteFacts& write, Version found, std::optional<WatchId> stream) {
-  ShardOffset::Sample sample{offset_between(write.version, found), {}, stream, write.sent, write.at};
+ShardOffset::Sample sample_of(const WriteHistory& write, Version found) {
+  ShardOffset::Sample sample{offset_between(write.version, found), {}, write.stream, write.sent, write.at};
   if (write.before->version) sample.of_first_read = offset_between(write.version, *write.before->version);
   return sample;
 }
 
-std::optional<StoredWrites::Write> log_position(const Request& request, const WriteHistory& history) {
-  const std::optional<Acknowledgement>& answer = history.acknowledged;
-  if (!answer || !answer->stream || !has_own_version(request, history)) return std::nullopt;
-  return StoredWrites::Write{request.key, answer->version.index, *answer->stream, history.sent};
+WarningEvent warning(WarningKind kind, std::uint32_t shard, const std::string& node, std::string message) {
+  return {.kind = kind, .node = node, .shard = shard, .version = {}, .message = std::move(message)};
 }
 
 }  // namespace
@@ -128,19 +106,13 @@ void Confirmer::on_acknowledged(const CallRecord& call, Version version, TimePoi
   }
 }
 
-Acknowledgement Confirmer::acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
-                                           TimePoint now) const {
-  return {version, call.node, earliest_arrival(call, now), stream, nodes_[call.node].round_trip.value_or(Duration{0})};
-}
-
 /// The reply may have been waiting since the oldest overdue timer, if the loop was blocked.
 TimePoint Confirmer::earliest_arrival(const CallRecord& call, TimePoint now) const {
   return std::max(call.started, std::min(now, env_.timers.next_deadline().value_or(now)));
 }
 
 bool Confirmer::was_slow(const CallRecord& read, TimePoint now) const {
-  const Duration round_trip = nodes_[read.node].round_trip.value_or(Duration{0});
-  return earliest_arrival(read, now) - read.started - round_trip > server::read_back_window / 2;
+  return earliest_arrival(read, now) - read.started - round_trip(read.node) > server::read_back_window / 2;
 }
 
 void Confirmer::on_read(const CallRecord& call, TimePoint now) {
@@ -153,33 +125,36 @@ void Confirmer::on_read(const CallRecord& call, TimePoint now) {
 
 bool Confirmer::detect_stall(const CallRecord& read, TimePoint now) {
   const Duration took = now - read.started;
-  std::optional<Duration>& round_trip = nodes_[read.node].round_trip;
-  if (took - round_trip.value_or(took) <= server::slowest_prompt_answer) return false;
-  round_trip = took;  // in case the network has become slower
+  std::optional<Duration>& usual = nodes_[read.node].round_trip;
+  if (took - usual.value_or(took) <= server::slowest_prompt_answer) return false;
+  usual = took;  // in case the network has become slower
   return true;
 }
 
-Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& history,
-                                    const std::optional<Entry>& found, TimePoint now, std::optional<WatchId> stream) {
-  const Acknowledgement acknowledged = history.acknowledged.value_or(Acknowledgement{});
+Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, const std::optional<Entry>& found,
+                                    TimePoint now, std::optional<WatchId> stream) {
   const wire::Stored stored = stored_by(request);
-  WriteFacts write = facts_of(request, history);
+  const Node& node = nodes_[write.node];
+  write.removes = request.method == wire::Method::remove;
+  write.conditional = request.has_condition();
+  write.has_user_key = request.user_idempotency_key;
+  if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
   write.typical_latency = typical_latency_.value_or(server::commit_interval);
   // All proofs by time rest on the commit interval. Without one, others may have used the value at any time.
-  const bool has_commit_interval = server::has_placeholder_term(write.version) ||
-                                   nodes_[acknowledged.node].slow_writes >= server::writes_that_show_commits;
-  write.may_be_built_on = history.has_unknown_outcome || !has_commit_interval;
+  const bool has_commit_interval =
+      server::has_placeholder_term(write.version) || node.slow_writes >= server::writes_that_show_commits;
+  write.may_be_built_on = write.has_unknown_outcome || !has_commit_interval;
   bool own = !write.removes && found && found->value == stored.value;
-  if (history.offset) {
-    write.before = inferred_before(*history.offset, write.version, found, own, stream);
+  if (write.offset) {
+    write.before = inferred_before(*write.offset, write.version, found, own, stream);
     if (!write.before) return {Fate::unknown};
   }
   // Nothing must be learned from an entry that may predate this attempt: the first read's, or any after an unknown
   // outcome or under a user's idempotency key.
   std::optional<ShardOffset::Sample> sample;
-  if (own && write.before && write.before->version != found->version && has_own_version(request, history))
-    sample = sample_of(write, found->version, acknowledged.stream);
+  if (own && write.before && write.before->version != found->version && has_own_version(request, write))
+    sample = sample_of(write, found->version);
   // Only a conditional write needs to know who has stored equal bytes.
   if (sample && write.conditional) {
     ShardOffset& offset = offsets_[request.shard].of_conditional;
@@ -190,7 +165,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
     if (owner == ShardOffset::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
   }
 
-  Finding finding{fate_of(write, found, own, now), own ? found->version : acknowledged.version};
+  Finding finding{fate_of(write, found, own, now), own ? found->version : write.version};
   if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
   finding.was_never_visible = finding.fate == Fate::replaced && was_never_visible(write, found, now);
   // Any change of the key shows that the shard stores writes. That ends a series of losses, and neither this write nor
@@ -199,19 +174,17 @@ Confirmer::Finding Confirmer::judge(const Request& request, const WriteHistory& 
   if (finding.fate == Fate::kept && own && write.answered) {
     const Duration took = write.at - write.sent;
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
-    if (const std::optional<StoredWrites::Write> position = log_position(request, history); position && sample) {
-      stored_.add(*position, sample->offset);
+    if (sample && write.stream) {
+      stored_.add({request.key, write.version.index, *write.stream, write.sent}, sample->offset);
       offsets_[request.shard].of_all.learn(*sample);
     }
   }
   return finding;
 }
 
-std::optional<StoredWrites::Collision> Confirmer::collision_of(const Request& request,
-                                                               const WriteHistory& history) const {
-  const std::optional<StoredWrites::Write> position = log_position(request, history);
-  if (!position || shards_.needs_correction()) return std::nullopt;
-  return stored_.collision_of(*position, shards_.possible());
+std::optional<Collision> Confirmer::collision_of(const Request& request, const WriteHistory& write) const {
+  if (!write.stream || !has_own_version(request, write) || shards_.needs_correction()) return std::nullopt;
+  return stored_.collision_of({request.key, write.version.index, *write.stream, write.sent}, shards_.possible());
 }
 
 std::string never_stored(std::uint32_t losses) {
@@ -233,27 +206,18 @@ std::uint32_t Confirmer::count_loss(const Request& request, const std::string& n
 void Confirmer::warn_dropped(std::uint32_t shard, const std::string& node) {
   Losses& losses = losses_[shard];
   if (std::exchange(losses.warned, true)) return;
-  WarningEvent event;
-  event.kind = WarningKind::writes_dropped;
-  event.node = node;
-  event.shard = shard;
-  event.message = "shard " + std::to_string(shard) + " on " + node + ": " + never_stored(losses.in_a_row);
-  env_.out.deliveries.emplace_back(std::move(event));
+  const std::string text = "shard " + std::to_string(shard) + " on " + node + ": " + never_stored(losses.in_a_row);
+  env_.out.deliveries.emplace_back(warning(WarningKind::writes_dropped, shard, node, text));
 }
 
 // --- writes that are not read back ---
 
 void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
   if (std::exchange(warned_, true)) return;
-  WarningEvent event;
-  event.kind = WarningKind::writes_unconfirmed;
-  event.node = node;
-  event.shard = shard;
-  event.message =
-      event.node +
-      " does not let this client read what it writes: writes that the server acknowledges and loses are not "
-      "noticed (WriteOptions::confirm)";
-  env_.out.deliveries.emplace_back(std::move(event));
+  const std::string text = node +
+                           " does not let this client read what it writes: writes that the server acknowledges and "
+                           "loses are not noticed (WriteOptions::confirm)";
+  env_.out.deliveries.emplace_back(warning(WarningKind::writes_unconfirmed, shard, node, text));
 }
 
 void Confirmer::detect_collision(const Request& request, const CallRecord& call, const std::string& node,
@@ -275,15 +239,10 @@ void Confirmer::detect_collision(const Request& request, const CallRecord& call,
 }
 
 void Confirmer::judge_suspects() {
-  if (suspects_.empty()) return;
-  const ShardRange possible = shards_.possible();
   for (Suspect& each : std::exchange(suspects_, {})) {
-    const std::uint32_t shard = jump_hash(each.one.key, possible.least);
-    if (jump_hash(each.other.key, possible.least) != shard) continue;  // no larger number brings them together
-    if (jump_hash(each.one.key, possible.most) == shard && jump_hash(each.other.key, possible.most) == shard)
-      on_collision(shard, each);
-    else
-      suspects_.push_back(std::move(each));
+    const Collision collision = collision_between(each.one.key, each.other.key, shards_.possible());
+    if (collision == Collision::certain) on_collision(jump_hash(each.one.key, shards_.possible().least), each);
+    if (collision == Collision::likely) suspects_.push_back(std::move(each));
   }
 }
 
@@ -291,10 +250,7 @@ void Confirmer::on_collision(std::uint32_t shard, const Suspect& writes) {
   const auto& [one, other, node] = writes;
   has_collided_ = true;
   env_.counters.writes.write_collisions.add();
-  WarningEvent event;
-  event.kind = WarningKind::write_collision;
-  event.node = node;
-  event.shard = shard;
+  WarningEvent event = warning(WarningKind::write_collision, shard, node, {});
   event.version = other.version;
   event.operations[0] = one.operation;
   event.operations[1] = other.operation;

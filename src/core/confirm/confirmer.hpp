@@ -17,24 +17,12 @@
 
 namespace norikv::core {
 
-/// A server's successful reply to a write.
-struct Acknowledgement {
-  Version version{};
-  std::size_t node = 0;
-  TimePoint at{};                   ///< The earliest time at which it can have arrived.
-  std::optional<WatchId> stream{};  ///< The topology stream to the node at that time.
-  Duration round_trip{};            ///< The shortest one measured to the node.
-  bool interrupted = false;         ///< A read-back has failed since.
-  bool leader_changed = false;      ///< Another node may have led the shard since.
-};
-
-/// What the requests of one write have shown.
-struct WriteHistory {
-  std::optional<Before> before;                 ///< What the first read found.
-  std::optional<ShardOffset::Steady> offset;    ///< It stands in for the first read, which was skipped.
-  TimePoint sent{};                             ///< Of the last write request.
-  bool has_unknown_outcome = false;             ///< An attempt has failed, and may have been applied.
-  std::optional<Acknowledgement> acknowledged;  ///< Until a read-back disproves it.
+/// What the requests of one write have shown. `Confirmer::judge` adds the facts of the request and of the node.
+struct WriteHistory : WriteFacts {
+  std::optional<ShardOffset::Steady> offset;  ///< It stands in for the first read, which was skipped.
+  std::size_t node = 0;                       ///< The node that has acknowledged the write last.
+  std::optional<WatchId> stream;              ///< The topology stream to that node, at that time.
+  bool has_unknown_outcome = false;           ///< An attempt has failed, and may have been applied.
 };
 
 /// Describes a shard that drops writes, for errors and warnings.
@@ -76,13 +64,12 @@ class Confirmer {
   void on_sent(TimePoint now);
   /// Notes the node's term, and whether it has waited for a commit.
   void on_acknowledged(const CallRecord& call, Version version, TimePoint now);
-  [[nodiscard]] Acknowledgement acknowledgement(const CallRecord& call, Version version, std::optional<WatchId> stream,
-                                                TimePoint now) const;
+  [[nodiscard]] Duration round_trip(std::size_t node) const { return nodes_[node].round_trip.value_or(Duration{0}); }
   [[nodiscard]] TimePoint earliest_arrival(const CallRecord& call, TimePoint now) const;
   void on_read(const CallRecord& call, TimePoint now);
 
   /// Keeps a short timer running while an acknowledgement is expected. If the loop is blocked, the overdue timer lets
-  /// `acknowledgement` estimate when the reply really arrived.
+  /// `earliest_arrival` estimate when the reply really arrived.
   void check_loop(TimePoint now);
   void stop_checking_loop() { env_.timers.cancel(loop_check_); }
 
@@ -97,11 +84,10 @@ class Confirmer {
     bool was_never_visible = false;  ///< With `Fate::replaced`.
   };
   /// `stream`: the topology stream to the node that has answered the read-back.
-  [[nodiscard]] Finding judge(const Request& request, const WriteHistory& history, const std::optional<Entry>& found,
+  [[nodiscard]] Finding judge(const Request& request, WriteHistory write, const std::optional<Entry>& found,
                               TimePoint now, std::optional<WatchId> stream = {});
   /// Whether a stored write of this client has taken the index of an acknowledged one. None if its index says nothing.
-  [[nodiscard]] std::optional<StoredWrites::Collision> collision_of(const Request& request,
-                                                                    const WriteHistory& history) const;
+  [[nodiscard]] std::optional<Collision> collision_of(const Request& request, const WriteHistory& write) const;
   /// Counts an acknowledged write that its read-back does not show. Returns how many writes of the shard were lost in a
   /// row, and warns if they are many. Writes that overlap count once, because they may have collided.
   [[nodiscard]] std::uint32_t count_loss(const Request& request, const std::string& node, TimePoint sent,

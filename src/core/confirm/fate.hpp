@@ -19,7 +19,7 @@ struct Before {
 
 /// The input of `fate_of`: a write that was acknowledged but may be lost, or that was not answered.
 struct WriteFacts {
-  bool answered = true;
+  bool answered = false;  ///< It was acknowledged, and no read-back has disproved that.
   bool removes = false;
   bool conditional = false;     ///< It must take effect only if the key has not changed.
   bool has_user_key = false;    ///< The user chose its idempotency key, so it is never resent under a new one.

@@ -15,6 +15,16 @@
 
 namespace norikv::core {
 
+enum class Collision : std::uint8_t { none, likely, certain };
+
+/// Whether two writes with the same index have collided: they have if their keys are in one shard of the server.
+[[nodiscard]] inline Collision collision_between(std::uint64_t key, std::uint64_t other, ShardRange possible) {
+  const std::uint32_t shard = jump_hash(key, possible.least);
+  if (jump_hash(other, possible.least) != shard) return Collision::none;
+  const bool stay = jump_hash(key, possible.most) == shard && jump_hash(other, possible.most) == shard;
+  return stay ? Collision::certain : Collision::likely;
+}
+
 /// The latest writes of this client that were found stored. A shard applies one write for each index of its log, so
 /// another write that it has acknowledged with the index of one of these was never applied. That proves a loss however
 /// late the read-back is. Pure.
@@ -34,21 +44,14 @@ class StoredWrites {
     oldest_ = (oldest_ + 1) % writes_.size();
   }
 
-  enum class Collision : std::uint8_t {
-    none,
-    likely,  ///< The two keys may be in different shards, or the stored write may be another client's.
-    certain,
-  };
-  /// Whether a stored write has taken the index of `write`.
+  /// Whether a stored write has taken the index of `write`. It is only likely if the entry may be another client's.
   [[nodiscard]] Collision collision_of(const Write& write, ShardRange possible) const {
-    const std::uint32_t shard = jump_hash(write.key, possible.least);
     Collision found = Collision::none;
     for (const Stored& stored : writes_) {
-      if (!shares_index(write, stored.write) || jump_hash(stored.write.key, possible.least) != shard) continue;
-      const bool stay =
-          jump_hash(write.key, possible.most) == shard && jump_hash(stored.write.key, possible.most) == shard;
-      if (stay && is_own(stored, possible.least)) return Collision::certain;
-      found = Collision::likely;
+      if (!shares_index(write, stored.write)) continue;
+      const Collision collision = collision_between(write.key, stored.write.key, possible);
+      if (collision == Collision::certain && is_own(stored, possible.least)) return collision;
+      if (collision != Collision::none) found = Collision::likely;
     }
     return found;
   }

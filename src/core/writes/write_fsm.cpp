@@ -65,9 +65,10 @@ WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string
 
 // --- 3. the write request ---
 
-std::optional<Success> WriteFsm::try_give_way(const WriteContext& context) {
+std::optional<WriteStep> WriteFsm::on_resumed(const WriteContext& context) {
+  if (confirmation_.awaits_proof()) return follow(context, confirmation_.look_for_proof(context));
   if (!confirmation_.can_give_up() || confirmation_.has_time_to_repeat(context, context.now)) return std::nullopt;
-  return confirmation_.give_up(context);
+  return succeed(confirmation_.give_up(context));
 }
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
@@ -145,10 +146,6 @@ WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& 
     return step::Send{applies_until_};
   }
   return follow(context, confirmation_.on_read_back(context, call, found, stream));
-}
-
-WriteStep WriteFsm::look_for_proof(const WriteContext& context) {
-  return follow(context, confirmation_.look_for_proof(context));
 }
 
 WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclusion) {
@@ -263,10 +260,10 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node) {
   if (std::optional<Success> result = try_give_up(context)) return std::move(*result);
   if (!confirms()) return step::Fail{verdict};
-  const std::optional<Acknowledgement>& acknowledged = confirmation_.acknowledged();
+  const std::optional<Version> acknowledged = confirmation_.acknowledged();
   if (verdict.code == ErrorCode::permission_denied &&
       confirmation_.try_do_without(context, node, stage_ == Stage::read_back))
-    return acknowledged ? succeed(acknowledged->version) : enter(Stage::request);
+    return acknowledged ? succeed(*acknowledged) : enter(Stage::request);
   if (stage_ == Stage::read_back) return step::Fail{acknowledged ? verdict : *unknown_outcome_};
   // If the node itself has failed the first read, the write proceeds without it.
   const bool server_fails = verdict.failure == Failure::permanent || verdict.failure == Failure::ambiguous;

@@ -58,8 +58,9 @@ class WriteFsm {
   [[nodiscard]] WriteStep on_first_read(const WriteContext& context, std::optional<Entry> found);
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
   enum class Waited : std::uint8_t { for_slot, otherwise };
-  /// The result of a replaced write whose repetition no longer has time. Ask before `on_ready_to_send`.
-  [[nodiscard]] std::optional<Success> try_give_way(const WriteContext& context);
+  /// What the write does instead of its next request, if it waits for the proof of a loss, or if it was replaced and
+  /// may no longer be repeated.
+  [[nodiscard]] std::optional<WriteStep> on_resumed(const WriteContext& context);
   /// Whether the deadline would leave the outcome of the write request unknown. Ask before `on_ready_to_send`.
   [[nodiscard]] bool is_too_late(const WriteContext& context) const;
   /// The write request is about to be sent. The step may delay it, or go back to a read.
@@ -75,8 +76,6 @@ class WriteFsm {
   /// still unanswered began.
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
                                        const std::optional<Entry>& found, std::optional<WatchId> stream = {});
-  /// Continues a write that `awaits_proof`, instead of a request.
-  [[nodiscard]] WriteStep look_for_proof(const WriteContext& context);
   /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.
   [[nodiscard]] Decision on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
                                     Decision retry);
@@ -86,8 +85,6 @@ class WriteFsm {
   [[nodiscard]] std::optional<Success> try_give_up(const WriteContext& context);
 
   [[nodiscard]] bool has_place() const { return has_place_; }
-  /// Whether its read-back was inconclusive, and it waits for another proof of a loss.
-  [[nodiscard]] bool awaits_proof() const { return confirmation_.awaits_proof(); }
   [[nodiscard]] Stage stage() const { return stage_; }
   /// Whether the stage is a read that serves only to confirm the write.
   [[nodiscard]] bool confirms() const {

@@ -40,8 +40,8 @@ TEST_CASE_METHOD(Part, "Combined writes back off for the same few commits, wheth
 
 TEST_CASE_METHOD(Part, "An acknowledgement behind an overdue timer is dated back to that timer") {
   confirmer.on_sent(start);
-  CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 10ms).at == start + 10ms);
-  CHECK(confirmer.acknowledgement(call(start), {}, {}, start + 1s).at == start + 25ms);
+  CHECK(confirmer.earliest_arrival(call(start), start + 10ms) == start + 10ms);
+  CHECK(confirmer.earliest_arrival(call(start), start + 1s) == start + 25ms);
 }
 
 TEST_CASE_METHOD(Part, "A read-back that a blocked loop has delayed does not count as slow") {
@@ -61,7 +61,9 @@ TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was rea
   history.before = Before{};
   history.sent = start;
   confirmer.on_sent(start);
-  history.acknowledged = confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms);
+  history.answered = true;
+  history.version = {0, 5};
+  history.at = start + 20ms;
   CHECK(confirmer.judge(put.request(), history, std::nullopt, start + 21ms).fate == Fate::lost);
   Entry found;
   found.value = "new";
@@ -76,7 +78,9 @@ TEST_CASE_METHOD(Part, "A write whose read-back shows that the shard stores writ
   WriteHistory history;
   history.before = Before{Version{0, 4}};
   history.sent = start;
-  history.acknowledged = confirmer.acknowledgement(call(start), {0, 5}, {}, start + 20ms);
+  history.answered = true;
+  history.version = {0, 5};
+  history.at = start + 20ms;
   static_cast<void>(confirmer.judge(put.request(), history, std::nullopt, start + 21ms));
   CHECK(confirmer.count_loss(put.request(), "a:1", start, start + 21ms) == 0);
   CHECK(confirmer.count_loss(put.request(), "a:1", start + 30ms, start + 50ms) == 1);
@@ -87,7 +91,9 @@ TEST_CASE_METHOD(Part, "A stored write ends a series of losses, also if its firs
   CHECK(confirmer.count_loss(put.request(), "a:1", start, start + 20ms) == 1);
   WriteHistory history;
   history.sent = start + 30ms;
-  history.acknowledged = confirmer.acknowledgement(call(history.sent), {0, 5}, {}, start + 50ms);
+  history.answered = true;
+  history.version = {0, 5};
+  history.at = start + 50ms;
   REQUIRE(confirmer.judge(put.request(), history, Entry{"new", {0, 5}}, start + 51ms).fate == Fate::kept);
   CHECK(confirmer.count_loss(put.request(), "a:1", start + 60ms, start + 80ms) == 1);
 }

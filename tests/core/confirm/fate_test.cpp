@@ -22,6 +22,7 @@ std::optional<Entry> entry(std::string value, std::uint64_t index) {
 /// A write of "mine" to a key that had "old" in version 3.
 WriteFacts put(const std::optional<Entry>& before = entry("old", 3)) {
   WriteFacts write;
+  write.answered = true;
   write.before = before_of(before);
   write.sent = sent;
   write.at = acknowledged;

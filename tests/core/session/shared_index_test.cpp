@@ -6,8 +6,8 @@ namespace norikv::core_session_shared_index_test {
 
 using namespace norikv::test;
 using namespace std::chrono_literals;
+using core::Collision;
 using core::StoredWrites;
-using Collision = StoredWrites::Collision;
 
 namespace {
 
