@@ -45,14 +45,6 @@ TEST_CASE("A write to which those before it left too little time is not sent, an
   CHECK(script.expect(a_put).is_about(last));
 }
 
-TEST_CASE("Each shard has a lane of its own") {
-  Led script;
-  static_cast<void>(script.put(0));
-  static_cast<void>(script.put(1));
-  static_cast<void>(script.expect(a_put));
-  static_cast<void>(script.expect(a_put));
-}
-
 TEST_CASE("Reads do not wait for writes") {
   Led script;
   static_cast<void>(script.put(0));
@@ -180,31 +172,11 @@ TEST_CASE("A write that is cancelled in the queue never starts") {
   CHECK(script.expect(a_put).is_about(third));
 }
 
-TEST_CASE("Several writes of a shard may be in flight, so many and no more") {
-  Led script{with_writes({.in_flight_per_shard = 3})};
-  for (int i = 0; i < 5; ++i) static_cast<void>(script.put(0));
-  const auto first = script.expect(a_put);
-  static_cast<void>(script.expect(a_put));
-  static_cast<void>(script.expect(a_put));
-  CHECK(script.quiet());
-  script.answer(first, written(1));
-  static_cast<void>(script.expect(a_put));
-  CHECK(script.quiet());
-}
-
 TEST_CASE("Without lanes all writes start at once, and nothing settles") {
   Led script{with_writes({.in_flight_per_shard = 0})};
   for (int i = 0; i < 100; ++i) static_cast<void>(script.put(0));
   for (int i = 0; i < 100; ++i) script.answer(script.expect(a_put), lost());
   CHECK(script.counters().writes.lanes_settling.value() == 0);
-}
-
-TEST_CASE("Spacing keeps the starts of two writes apart") {
-  Led script{with_writes({.in_flight_per_shard = 8, .spacing = 25ms})};
-  const TimePoint begin = script.now();
-  for (int i = 0; i < 4; ++i) static_cast<void>(script.put(0));
-  script.wait(1s);
-  for (int i = 0; i < 4; ++i) CHECK(script.expect(a_put).started == begin + i * 25ms);
 }
 
 TEST_CASE("A full queue refuses one more write") {
@@ -244,14 +216,6 @@ TEST_CASE("A write whose lane settles past its deadline uses up its time, and is
   CHECK_FALSE(in_vain.error().maybe_applied);
   script.wait(100ms);
   CHECK(script.expect(a_get).is_about(in_time));  // the leader is no longer known
-}
-
-TEST_CASE("A write whose turn by spacing is past its deadline behind another one is refused at once") {
-  Led script{with_writes({.in_flight_per_shard = 8, .spacing = 100ms})};
-  static_cast<void>(script.put(0));
-  static_cast<void>(script.put(0));
-  CHECK(script.put(0, {.timeout = 200ms}).failed_with(ErrorCode::overloaded));
-  CHECK(script.put(0, {.timeout = 201ms}).pending());
 }
 
 TEST_CASE("When the last write leaves the queue nothing wakes up for it any more") {

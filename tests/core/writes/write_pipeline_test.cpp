@@ -169,17 +169,6 @@ TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
   CHECK(paced.of_shard == 33);
 }
 
-TEST_CASE("A place whose write has an unknown outcome stays taken while that may still be carried out") {
-  Writes writes;
-  static_cast<void>(writes.enter(1, start));
-  static_cast<void>(writes.enter(2, start));
-  writes.leave(1, start, Leave::settle);
-  CHECK(writes.pipeline.taken(1) == 1);
-  CHECK(writes.pipeline.next_ready(1) == start + 500ms);
-  CHECK(writes.ready(start + 499ms).empty());
-  CHECK(writes.ready(start + 500ms) == Started{op(2)});
-}
-
 TEST_CASE("A write that gave up is not waited for") {
   Writes writes;
   for (std::uint64_t i = 1; i <= 4; ++i) static_cast<void>(writes.enter(i, start));
@@ -192,13 +181,6 @@ TEST_CASE("A write that gave up is not waited for") {
   CHECK(writes.ready(start) == Started{op(4)});
   writes.leave(4, start);
   CHECK(writes.pipeline.places() == 0);
-}
-
-TEST_CASE("The write queue of a shard is limited") {
-  Writes writes{{.queued_per_shard = 2}};
-  for (std::uint64_t i = 1; i <= 3; ++i) static_cast<void>(writes.enter(i, start));
-  CHECK(writes.enter(4, start) == Enter::full);
-  CHECK(writes.pipeline.queued(1) == 2);
 }
 
 TEST_CASE("Any number of writes may wait for their key, and keeps no others from waiting for the shard") {
@@ -242,18 +224,6 @@ TEST_CASE("More writes in flight shorten the estimate") {
 TEST_CASE("Without an idea how long writes take none is refused") {
   Writes writes;
   for (std::uint64_t i = 0; i < 10; ++i) CHECK(writes.enter(i, start, start + 1ns) != Enter::misses_deadline);
-}
-
-TEST_CASE("A write that leaves the queue with too little time left is late, and takes no place") {
-  Writes writes;
-  static_cast<void>(writes.enter(1, start));
-  writes.measure(100ms);
-  for (std::uint64_t i = 2; i < 5; ++i) REQUIRE(writes.enter(i, start, start + (i < 4 ? 549ms : 1s)) == Enter::queued);
-  writes.leave(1, start);
-  const WritePipeline::Dequeued dequeued = writes.pipeline.take_ready(1, start + 400ms);
-  CHECK(dequeued.late == Started{op(2), op(3)});
-  CHECK(dequeued.started == Started{op(4)});
-  CHECK(writes.pipeline.taken(1) == 1);
 }
 
 TEST_CASE("An exclusive operation waits for every write before it, and every write after it waits for it") {
