@@ -58,7 +58,9 @@ Error Session::error_of(const Operation& op, Ending ending, const Verdict& verdi
   if (facts.awaits_search) search_.add_attempts_to(facts);
   const ClusterState& cluster = topology_.cluster();
   if (const std::optional<std::size_t> node = opening_node(op)) facts.opening_node = cluster.address(*node);
-  if (shard_number().needs_correction()) facts.wrong_shards = total_shards_;
+  facts.shard_may_not_exist = shard_number().may_not_exist(op.shard());
+  if (shard_number().needs_correction() && env_.options.shard_count != ShardCount::unknown)
+    facts.wrong_shards = total_shards_;
   if (ending == Ending::out_of_time && op.waits() == Waits::token) facts.token_failure = tokens_.failure();
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());

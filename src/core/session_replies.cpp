@@ -226,8 +226,11 @@ void Session::retry_at(Operation& op, TimePoint wanted, TimePoint now) {
   const TimePoint deadline = op.request().deadline;
   const Duration max_delay = std::max((deadline - now) / 2, (deadline - op.request().submitted) / 16);
   const TimePoint allowed = budget_.take(wanted, std::min(now + max_delay, deadline), now);
-  if (allowed >= deadline && try_await_late_read(op)) return;
-  if (allowed >= deadline) return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);
+  if (allowed >= deadline) {
+    if (try_await_late_read(op)) return;
+    drop_late_read(op, now);
+    return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);
+  }
   if (allowed > wanted) env_.counters.requests.budget_waits.add();
   pause(op, allowed, Waits::pause);
 }

@@ -14,9 +14,9 @@ namespace norikv::core {
 
 /// It can be true of a trusted number too, because views take two seconds to disprove a wrong one.
 bool Session::has_uncertain_shard(const Operation& op) const {
-  const ShardNumber& number = shard_number();
+  const ShardRange possible = shard_number().possible();
   return is_of_key(op.method()) &&
-         number.may_not_exist(jump_hash(op.request().key, std::max(number.possible().most, number.total())));
+         jump_hash(op.request().key, std::max(possible.most, total_shards_)) >= possible.least;
 }
 
 void Session::search_shard_number(TimePoint now) {

@@ -92,11 +92,9 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   if (number.in_doubt()) trusted_shards_.reset();  // a late correction is no second warning
   const ShardRange possible = number.possible();
   const bool has_more = total < possible.least;
-  const std::uint32_t shard = has_more ? possible.least - 1 : possible.most;
-  warn_of_shard_count(node, shard,
+  warn_of_shard_count(node, has_more ? possible.least - 1 : possible.most,
                       "ClientOptions::total_shards is " + std::to_string(total) + ", which is not the shard count of " +
-                          cluster_.address(node) + ", seen at shard " + std::to_string(shard) + ": " +
-                          std::string{has_more ? has_more_shards : has_fewer_shards});
+                          cluster_.address(node) + ": " + std::string{has_more ? has_more_shards : has_fewer_shards});
 }
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message) {

@@ -69,8 +69,10 @@ class ShardNumber {
   [[nodiscard]] ShardRange possible() const;
   /// Whether `total` certainly gives the key its shard of the server, and all keys of that shard the same write queue.
   [[nodiscard]] bool is_certain(std::uint64_t key) const;
-  /// Whether no view has listed this shard or a higher one, although the number is not beyond question.
-  [[nodiscard]] bool may_not_exist(std::uint32_t shard) const { return shard >= possible().least; }
+  /// Whether a message would mislead by naming this shard: no view has shown it, and no trusted number includes it.
+  [[nodiscard]] bool may_not_exist(std::uint32_t shard) const {
+    return shard >= (in_doubt_ || is_disproved() ? proven_.least : total_);
+  }
   /// Whether `total` is disproved, and only the user can correct it.
   [[nodiscard]] bool needs_correction() const { return is_disproved() && !(in_doubt_ && may_change()); }
   /// While writes are not queued by `total`: the numbers from the smallest possible one, by which they are queued, to

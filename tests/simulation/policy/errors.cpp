@@ -41,9 +41,10 @@ void Policy::check_end(const OperationRecord& operation) const {
     return;
   }
   check_secrets(operation);
+  check_maybe_applied(operation);
+  if (operation.had_late_reply) return;
   check_code(operation);
   check_attempts(operation);
-  check_maybe_applied(operation);
   check_retried(operation);
 }
 

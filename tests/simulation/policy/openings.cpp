@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include "simulation/policy/policy.hpp"
 
@@ -46,7 +47,7 @@ void Policy::timers_run(const core::ClusterState& state) {
     core::Reply timeout;
     timeout.status = core::grpc_status::deadline_exceeded;
     end_attempt(call, timeout);
-    call.operation = nullptr;
+    call.late_of = std::exchange(call.operation, nullptr);
   }
 }
 

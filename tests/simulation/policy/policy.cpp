@@ -112,16 +112,18 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
     operation.step = operation.attempts.size();
   check_budget(operation, call, entry);
   check_renewed(operation, entry.token);
-  check_repeat(operation, node);
   if (is_write) {
     check_settled(operation);
     check_known_key(operation, node, after);
   }
-  check_hedge(operation, node);
-  check_route(operation, node, belief);
+  if (!operation.had_late_reply) {
+    check_repeat(operation, node);
+    check_hedge(operation, node);
+    check_route(operation, node, belief);
+    check_hops(operation, call.method, node, belief);
+  }
   if (!is_write && needs_leader(operation) && any_replica_answers(request->consistency))
     fail("route", operation, "it needs the leader but permits a stale read");
-  check_hops(operation, call.method, node, belief);
   if (operation.is_write()) {
     check_order(operation);
     check_lane(operation);
@@ -188,8 +190,12 @@ void Policy::believes(const ClusterView& before, const ClusterView& view) {
 
 const OperationRecord* Policy::replied(const core::Reply& reply) {
   const auto found = on_wire_.find(reply.id);
-  const OnWire entry = found->second;
+  OnWire entry = found->second;
   on_wire_.erase(found);
+  if (entry.late_of != nullptr && entry.late_of->pending()) {
+    entry.operation = entry.late_of;
+    entry.operation->had_late_reply = true;
+  }
   const Meaning meaning = meaning_of(reply, entry.method);
   const bool answered = is_answer(reply, meaning);
   token_answered(entry.token, reply, answered);

@@ -40,6 +40,9 @@ struct OperationRecord : ObservedOperation {
   std::vector<AttemptRecord> attempts;
   /// The first attempt of the current step. The read before a write, the write and its read-back are a step each.
   std::size_t step = 0;
+  /// An opening request has ended after the operation had gone on without it. Which of its attempts counts is then not
+  /// followed here, so its next attempts and its error are left to the guarantees.
+  bool had_late_reply = false;
 
   /// The attempt that was answered last. With concurrent attempts, it need not be the one that started last.
   [[nodiscard]] const AttemptRecord& last_answered() const {

@@ -180,7 +180,7 @@ void Policy::check_moved(const core::ClusterState& state) {
              !state.shard_number().may_open(*state.known_leader(entry.shard), entry.shard, entry.key).empty();
     };
     // A write is not cancelled until a view has shown that its shard exists.
-    const bool doubted = (writes(entry.method) && state.shard_number().may_not_exist(entry.shard)) ||
+    const bool doubted = (writes(entry.method) && entry.shard >= state.shard_number().possible().least) ||
                          !state.leader_is_confirmed(entry.shard) ||
                          (entry.moved && std::ranges::any_of(on_wire_, may_open));
     const bool was_doubted = std::exchange(entry.leader_doubted, doubted);
