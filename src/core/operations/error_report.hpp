@@ -52,7 +52,6 @@ struct ErrorFacts {
   Ending ending = Ending::attempt_failed;
   Verdict verdict{};
   std::uint32_t shard = 0;
-  bool shard_may_not_exist = false;  ///< The number of shards is in doubt, and may be too small for `shard`.
   Phase phase = Phase::queued;
   bool writes = false;
   std::optional<Version> expected{};  ///< The version that a put requires.
@@ -68,6 +67,8 @@ struct ErrorFacts {
   std::uint32_t wrong_shards = 0;  ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
   std::string token_failure{};     ///< Why the operation has no token, if it waits for one.
   Duration noticed_late{0};        ///< How long after the deadline the client noticed it.
+  /// The number of shards is in doubt, and the server may have too few for `shard`.
+  bool shard_may_not_exist = false;
 };
 
 /// A timer that fires this late means that the application has blocked the loop.
