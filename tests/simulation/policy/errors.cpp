@@ -61,7 +61,9 @@ void Policy::check_code(const OperationRecord& operation) const {
     case ErrorCode::closed:
       return;
     case ErrorCode::overloaded:
-      if (!operation.attempts.empty()) fail("wrong-end", operation, "overloaded after it was sent");
+      // A write that has too little time left can have read its key, or have made attempts without effect.
+      if (!operation.attempts.empty() && (!operation.is_write() || error.maybe_applied))
+        fail("wrong-end", operation, "overloaded after it was sent");
       return;
     case ErrorCode::deadline_exceeded:
       if (now < operation.deadline && !told_by_server) fail("wrong-end", operation, "it timed out before its deadline");

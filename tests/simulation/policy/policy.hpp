@@ -90,10 +90,12 @@ class Policy {
  private:
   struct OnWire {
     OperationRecord* operation = nullptr;  // null for a leader probe
+    OperationRecord* late_of = nullptr;    // the operation that has gone on without it, and may still take its answer
     std::size_t attempt = 0;
     wire::Method method{};
     std::size_t node = 0;
     std::uint32_t shard = 0;
+    std::uint64_t key = 0;  // its hash
     bool searches = false;  // part of a leader search
     bool given_up = false;
     bool trial = false;  // sent to an unresponsive node
