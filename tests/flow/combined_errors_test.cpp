@@ -16,7 +16,7 @@ ClientOptions combining() {
 
 core::Reply refused_connection() {
   core::Reply reply = test::not_sent();
-  reply.incident.cause = ErrorCause::connection_refused;
+  reply.incident = core::Incident::connection_refused;
   return reply;
 }
 

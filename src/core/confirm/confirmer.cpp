@@ -54,7 +54,9 @@ void Confirmer::forget_shards() {
 }
 
 bool Confirmer::trusts(std::optional<std::size_t> leader) const {
-  if (env_.options.writes.confirm == Confirm::always || has_collided_ || !suspects_.empty()) return false;
+  const Confirm confirm = env_.options.writes.confirm;
+  if (confirm == Confirm::always || (confirm == Confirm::automatic && (has_collided_ || !suspects_.empty())))
+    return false;
   return leader ? nodes_[*leader].has_real_term : std::ranges::any_of(nodes_, &Node::has_real_term);
 }
 

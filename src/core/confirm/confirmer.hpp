@@ -42,9 +42,9 @@ class Confirmer {
   /// After a change of the number of shards.
   void forget_shards();
 
-  /// Whether the node is believed to store every write that it acknowledges: it has answered with a real term, no two
-  /// writes of this client have collided, and the user has not chosen `Confirm::always`. An unknown leader is trusted
-  /// if any node is. Writes to other nodes are paced, and back off after conflicts.
+  /// Whether the node is believed to store every write that it acknowledges, because it has answered with a real term.
+  /// Never with `Confirm::always`, and with `automatic` only until two writes collide. An unknown leader is trusted if
+  /// any node is. Writes to a node that is not trusted are paced, and back off after conflicts.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
   /// Whether writes to this leader are read back: it is not trusted, and the user has not chosen `Confirm::never`.
   [[nodiscard]] bool confirms(std::optional<std::size_t> leader) const {

@@ -116,6 +116,7 @@ TEST_CASE("With Confirm::always a server with real terms gets paced writes") {
 
 TEST_CASE("With real terms, a prompt read-back proves something only after writes were seen to wait for commits") {
   RealTerms script{Confirm::always};
+  const int kind = GENERATE(0, 1, 2);
   bool has_interval = false;
   SECTION("three slow writes") {
     script.confirm_puts(2, 150ms);
@@ -131,7 +132,6 @@ TEST_CASE("With real terms, a prompt read-back proves something only after write
     script.network = 45ms;
     script.confirm_puts(5, 1ms);
   }
-  const int kind = GENERATE(0, 1, 2);
   const auto write = kind == 0 ? script.update(0, append) : script.put(0);
   script.read(kind == 2 ? missing() : found("old", 3));
   script.acknowledge(150ms);
