@@ -9,10 +9,11 @@ namespace norikv::core {
 namespace {
 
 /// The end of a write that has too little time left to be sent, whether it notices that in its lane or later. If it has
-/// spent the time on failed attempts, the last of them explains more than the queue.
+/// spent the time on a node that it could not reach, that explains more than the queue.
 step::Fail too_late(const Operation& op) {
-  const bool is_failing = op.failures.count() > 0 && !op.has_recovered;
-  if (is_failing && !op.request().can_restart()) return {op.retries.last_verdict()};
+  const Verdict& last = op.retries.last_verdict();
+  const bool is_unreached = op.failures.count() > 0 && !op.has_recovered && last.code == ErrorCode::unavailable;
+  if (is_unreached && !op.request().can_restart()) return {last};
   return {verdict_of(ErrorCode::overloaded), Ending::waited_too_long};
 }
 

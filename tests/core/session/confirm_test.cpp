@@ -656,7 +656,7 @@ TEST_CASE("A write that has too little time left after its first read ends at on
     script.before(missing());
     CHECK(put.failed_with(ErrorCode::overloaded));
   }
-  SECTION("with the error of its attempts, if these have used the time") {
+  SECTION("as unavailable, if it has not reached the node") {
     script.before(missing());
     const OnWire write = script.expect(a_put);
     script.wait(600ms);
