@@ -127,7 +127,7 @@ TEST_CASE("A watcher that starts before the server has its first value as soon a
   cluster.seed(key, "value");
   cluster.stop(0);
   Guest guest{options_of(cluster.plain_url())};
-  const Watcher watcher{guest, key};
+  Watcher watcher{guest, key};
   REQUIRE(guest.loop().run_until([&] { return watcher.error.has_value(); }));
   CHECK(watcher.error->cause == ErrorCause::connection_refused);
   REQUIRE(cluster.restart(0));
@@ -140,7 +140,7 @@ TEST_CASE("Gets, puts and watches succeed while every answer takes longer than a
   Cluster cluster = start();
   cluster.seed("watched", "old");
   Guest watching{options_of(cluster.plain_url())};
-  const Watcher watcher{watching, "watched", {100ms}};
+  Watcher watcher{watching, "watched", {100ms}};
   REQUIRE(watching.loop().run_until([&] { return watcher.value == "old"; }));
 
   const Fault slow = cluster.delay(RetryOptions{}.attempt_timeout + 200ms);
@@ -161,7 +161,7 @@ TEST_CASE("A watch reports a refused token as a get does") {
   Cluster cluster = start();
   cluster.seed("key", "value");
   Guest guest{options_of(cluster.plain_url())};
-  const Watcher watcher{guest, "key", {100ms}};
+  Watcher watcher{guest, "key", {100ms}};
   REQUIRE(guest.loop().run_until([&] { return watcher.value == "value"; }));
   cluster.require_tokens(testing::RequiredTokens{{"secret"}});
   cluster.end_streams(0);
