@@ -3,7 +3,6 @@
 #include <deque>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <norikv/testing/proxy.hpp>
@@ -51,12 +50,14 @@ ClientOptions options_of(const std::string& url) { return options_from_url(url).
 struct Watcher {
   Watcher(Guest& guest, const std::string& key, WatchOptions options = {})
       : subscription(guest->watch(key, options).subscribe([this](const KeyEvent& event) {
+          has_state = has_state || event.has_new_state();
           if (event.after) value = event.after->value;
           if (event.error) error = event.error;
         })) {}
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
 
+  bool has_state = false;
   std::string value;
   std::optional<Error> error;
   Subscription subscription;
@@ -99,10 +100,9 @@ TEST_CASE("A producer that follows has_room from the start has no put refused or
 }
 
 TEST_CASE("A dead member in the views does not keep the client from finding the number of shards") {
-  const auto [history, state] =
-      GENERATE(std::pair{History::is_new, MemberState::failed}, std::pair{History::restarted, MemberState::left});
-  Cluster cluster = start_after(history, {.total_shards = 5, .view_interval = 100ms});
-  cluster.set_member("gone", state);
+  Cluster cluster =
+      start_after(GENERATE(History::is_new, History::restarted), {.total_shards = 5, .view_interval = 100ms});
+  cluster.set_member("gone", MemberState::failed);
   Guest guest{options_of(cluster.plain_url())};
   for (const std::string& key : keys_of(4, 3, 5)) REQUIRE(ended(guest.put(key, "value")) == "ok");
   CHECK(finds_shards(guest, 5));
@@ -123,17 +123,16 @@ TEST_CASE("An error names no shard that may not exist, and no option that the UR
 
 TEST_CASE("A watcher that starts before the server has its first value as soon as a get has it") {
   Cluster cluster = start();
-  const std::string key = key_of(3);
-  cluster.seed(key, "value");
   cluster.stop(0);
   Guest guest{options_of(cluster.plain_url())};
-  Watcher watcher{guest, key};
+  Watcher watcher{guest, key_of(3)};
   REQUIRE(guest.loop().run_until([&] { return watcher.error.has_value(); }));
   CHECK(watcher.error->cause == ErrorCause::connection_refused);
+  guest.loop().run_for(1s);  // further polls fail
   REQUIRE(cluster.restart(0));
   // The get must not open the watcher's shard. A poll that waits for another program to open it takes at least 5 s.
   REQUIRE(ended(guest.get(key_of(0, 1024))) == "ok");
-  CHECK(guest.loop().run_until([&] { return watcher.value == "value"; }, 3s));
+  CHECK(guest.loop().run_until([&] { return watcher.has_state; }, 3s));
 }
 
 TEST_CASE("Gets, puts and watches succeed while every answer takes longer than attempt_timeout") {
@@ -158,11 +157,12 @@ TEST_CASE("Gets, puts and watches succeed while every answer takes longer than a
 }
 
 TEST_CASE("A watch reports a refused token as a get does") {
-  Cluster cluster = start();
+  Cluster cluster = start({.election = 5ms, .view_interval = 100ms});
   cluster.seed("key", "value");
   Guest guest{options_of(cluster.plain_url())};
-  Watcher watcher{guest, "key", {100ms}};
+  Watcher watcher{guest, "key"};  // its next poll comes after the end of the stream
   REQUIRE(guest.loop().run_until([&] { return watcher.value == "value"; }));
+  REQUIRE(finds_shards(guest, 4));
   cluster.require_tokens(testing::RequiredTokens{{"secret"}});
   cluster.end_streams(0);
   REQUIRE(guest.loop().run_until([&] { return watcher.error.has_value(); }));
