@@ -44,9 +44,10 @@ inline ClientOptions one_node(std::uint32_t shards = 4) {
   return options;
 }
 
-class World final : private test::Driver::Host {
+class World : private test::Driver::Host {
  public:
   explicit World(ClientOptions given = one_node()) : options(std::move(given)) { session.start(now); }
+  virtual ~World() = default;
 
   const ClientOptions options;
   TimePoint now{1h};
