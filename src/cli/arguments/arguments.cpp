@@ -203,7 +203,7 @@ Subcommand warm_entry(CLI::App& program) {
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Warm warm{settings.target(own, timeout), is_given(many)};
-            warm.finds_shards = std::exchange(warm.target.find_shards, false) || !warm.target.shards_are_given;
+            warm.finds_shards = std::exchange(warm.target.find_shards, false) || warm.target.shards_source.empty();
             warm.target.base.key_prefix.clear();  // it would move the keys that are read to other shards
             return warm;
           }};

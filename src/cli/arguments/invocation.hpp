@@ -34,7 +34,11 @@ struct Target {
   bool find_shards = false;  ///< --shards auto: `shards` is replaced before the command runs.
   /// The options of the URL, or the library's defaults. The fields above override theirs.
   ClientOptions base{};
-  bool shards_are_given = false;  ///< Otherwise `shards` is only the default.
+  /// Where `shards` is from, for error messages: "--shards", "NORIKV_SHARDS" or "the URL parameter shards". Empty = it
+  /// is only the default.
+  std::string shards_source{};
+  /// The query of the URL, without the parameters that an option overrides. Messages name these parameters.
+  std::string url_query{};
 };
 
 struct Put {

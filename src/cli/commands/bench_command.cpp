@@ -79,9 +79,10 @@ Outcome<void> fill(Client& client, Bench bench, Stop& stop) {
 /// each kind at the end, so that the progress line does not overwrite it.
 class Warnings {
  public:
-  explicit Warnings(Format format) : format_(format) {}
+  Warnings(Format format, const Target& target) : format_(format), target_(target) {}
   ~Warnings() {
-    for (const auto& [kind, event] : first_) write_stderr(format_ == Format::json ? to_json(event) : to_line(event));
+    for (const auto& [kind, event] : first_)
+      write_stderr(format_ == Format::json ? to_json(event, target_) : to_line(event, target_));
   }
   Warnings(const Warnings&) = delete;
   Warnings& operator=(const Warnings&) = delete;
@@ -91,6 +92,7 @@ class Warnings {
 
  private:
   const Format format_;
+  const Target& target_;
   std::map<WarningKind, WarningEvent> first_;
 };
 
@@ -104,7 +106,7 @@ std::string progress_of(const Load& load, Clock::duration passed, const Bench& b
 
 Outcome<void> run(const Bench& bench, Format format) {
   Stop stop;
-  Warnings warnings{format};
+  Warnings warnings{format, bench.target};
   Outcome<Client> client = connect(bench.target, options_of(bench));
   if (!client) return tl::unexpected(std::move(client.error()));
   const Subscription watching =

@@ -30,11 +30,10 @@ std::optional<Shards> led_by(const NodeReport& node) {
   return led;
 }
 
-std::string reason_of(const Error& error) {
-  const auto attempt = std::ranges::find(error.attempts, ErrorCode::unavailable, &Attempt::outcome);
-  if (attempt == error.attempts.end()) return "timeout";
-  if (attempt->cause == ErrorCause::connection_refused) return "Connection refused";
-  return with_flag_names(attempt->detail);
+std::string reason_of(const Error& error, const Target& target) {
+  if (error.cause == ErrorCause::connection_refused) return "Connection refused";
+  if (error.cause == ErrorCause::none && error.code == ErrorCode::deadline_exceeded) return "timeout";
+  return with_flag_names(detail_of(error), target);
 }
 
 /// Describes the node's problem; nullopt if it is healthy.
@@ -42,7 +41,7 @@ std::optional<std::string> problem_of(const NodeReport& node, const Target& targ
   if (node.error) {
     Failure failure = client_failure(*node.error, target);
     if (failure.exit_code != ExitCode::unreachable) return std::move(failure.message);
-    return fmt::format("{}: {}; start it, or correct its address", node.address, reason_of(*node.error));
+    return fmt::format("{}: {}; start it, or correct its address", node.address, reason_of(*node.error, target));
   }
   if (!has_view(node)) return fmt::format("{}: no topology view; check the node, and any proxy", node.address);
   if (!led_by(node)) return fmt::format("{}: the cluster uses another address; pass that with --nodes", node.address);
@@ -133,22 +132,19 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
 std::optional<Failure> no_answer(const std::vector<NodeReport>& nodes, const Target& target) {
   if (std::ranges::any_of(nodes, [](const NodeReport& node) { return node.round_trip || has_view(node); }))
     return std::nullopt;
-  Error all;
-  all.code = ErrorCode::deadline_exceeded;
+  std::optional<Error> error;
+  std::uint32_t attempts = 0;
   for (const NodeReport& node : nodes) {
     if (!node.error) continue;
-    // An error from a node is more informative than a timeout or a failed connection.
+    // An error from a node says more than a failed connection, and any other failure more than a refused connection.
     Failure failure = client_failure(*node.error, target);
     if (failure.exit_code != ExitCode::unreachable) return failure;
-    all.code = node.error->code;
-    all.attempts_made += node.error->attempts_made;
-    all.attempts.insert(all.attempts.end(), node.error->attempts.begin(), node.error->attempts.end());
+    if (!error || error->cause == ErrorCause::connection_refused) error = node.error;
+    attempts += node.error->attempts_made;
   }
-  const auto is_refused = [](const NodeReport& node) {
-    return node.error && node.error->cause == ErrorCause::connection_refused;
-  };
-  if (std::ranges::all_of(nodes, is_refused)) all.cause = ErrorCause::connection_refused;
-  return client_failure(std::move(all), target);
+  if (!error) error.emplace().code = ErrorCode::deadline_exceeded;
+  error->attempts_made = attempts;
+  return client_failure(std::move(*error), target);
 }
 
 }  // namespace norikv::cli

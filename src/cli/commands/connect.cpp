@@ -28,14 +28,13 @@ ClientOptions options_for(const Target& target, ClientOptions options) {
   return options;
 }
 
+/// Only the command knows whether the nodes are from an option or a variable, so it names the source of a wrong one.
 Failure connect_failure(Error error, const Target& target) {
-  Failure failure = client_failure(std::move(error), target);
-  // In `ClientOptions::nodes[0] "host": reason`, replace the field name with the option or variable that the user set.
-  const std::size_t text = failure.message.find('"');
-  if (failure.message.starts_with("ClientOptions::nodes[") && text != std::string::npos) {
-    failure.message = fmt::format("{}: {}", target.nodes_source, failure.message.substr(text));
+  if (const std::size_t node = error.message.find('"');
+      error.message.starts_with("ClientOptions::nodes[") && node != std::string::npos) {
+    error.message.replace(0, node, target.nodes_source + ": ");
   }
-  return failure;
+  return client_failure(std::move(error), target);
 }
 
 /// The search would wait for a server as long as it may take itself, which is longer than --timeout.
@@ -79,7 +78,7 @@ Outcome<Target> with_shard_count(const Target& target) {
       await_server(options).and_then([&] { return Client::find_total_shards(options, how); });
   if (!shards) {
     Failure failure = connect_failure(shards.error(), target);
-    if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(shards.error().message);
+    if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(shards.error().message, target);
     return tl::unexpected(std::move(failure));
   }
   resolved->shards = *shards;

@@ -89,8 +89,8 @@ Outcome<void> run(const Watch& watch, Format format) {
   Outcome<Client> client = connect(watch.target);
   if (!client) return tl::unexpected(std::move(client.error()));
   const bool json = format == Format::json;
-  const Subscription warnings = client->warnings().subscribe([&lines, json](const WarningEvent& event) {
-    lines.push({json ? to_json(event) : to_line(event), true});
+  const Subscription warnings = client->warnings().subscribe([&lines, &watch, json](const WarningEvent& event) {
+    lines.push({json ? to_json(event, watch.target) : to_line(event, watch.target), true});
   });
   const Subscription events = client->topology().subscribe([&lines, &latest, json](const TopologyEvent& event) {
     latest = *event.after;

@@ -74,11 +74,10 @@ std::string leaders_json(const std::vector<LeaderChange>& changes) {
   return fmt::format("[{}]", fmt::join(objects, ","));
 }
 
-/// The warning's message; for a shard count mismatch, one that refers to --shards.
-std::string message_of(const WarningEvent& event) {
-  if (event.kind != WarningKind::shard_count_mismatch) return event.message;
-  return fmt::format("{} has a different number of shards than this command assumes: pass the right one with --shards",
-                     event.node);
+std::string message_of(const WarningEvent& event, const Target& target) {
+  if (event.kind != WarningKind::shard_count_mismatch) return with_flag_names(event.message, target);
+  return fmt::format("{} has a different number of shards than this command assumes: {}", event.node,
+                     shards_advice(target));
 }
 
 }  // namespace
@@ -106,7 +105,7 @@ std::string to_json(const TopologyEvent& event) {
   return JsonObject{}
       .text("event", event.kind == EventKind::replay ? "replay" : "change")
       .number("generation", event.after->generation)
-      .text("cause", event.cause)
+      .text("cause", with_flag_names(event.cause))
       .raw("nodes", nodes_json(event.after->nodes))
       .raw("leaders", leaders_json(leaders_of(event)))
       .str();
@@ -163,14 +162,14 @@ std::string to_json(const KeyEvent& event, const Target& target) {
   return json.str();
 }
 
-std::string to_line(const WarningEvent& event) {
-  return one_line(fmt::format("norikv: warning: {}", message_of(event)));
+std::string to_line(const WarningEvent& event, const Target& target) {
+  return one_line(fmt::format("norikv: warning: {}", message_of(event, target)));
 }
 
-std::string to_json(const WarningEvent& event) {
+std::string to_json(const WarningEvent& event, const Target& target) {
   return JsonObject{}
       .text("warning", to_string(event.kind))
-      .text("message", message_of(event))
+      .text("message", message_of(event, target))
       .text("node", event.node)
       .number("shard", event.shard)
       .str();

@@ -27,8 +27,8 @@ namespace norikv::cli {
 [[nodiscard]] std::string to_line(const KeyEvent& event, const Target& target);
 [[nodiscard]] std::string to_json(const KeyEvent& event, const Target& target);
 
-[[nodiscard]] std::string to_line(const WarningEvent& event);
-[[nodiscard]] std::string to_json(const WarningEvent& event);
+[[nodiscard]] std::string to_line(const WarningEvent& event, const Target& target);
+[[nodiscard]] std::string to_json(const WarningEvent& event, const Target& target);
 
 /// Formats ascending numbers as ranges: "0-3, 7". After eight ranges, the rest is shown as "and N more".
 [[nodiscard]] std::string ranges(const std::vector<std::uint32_t>& ascending);

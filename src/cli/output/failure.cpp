@@ -10,6 +10,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <norikv/detail/option_names.hpp>
+
 #include "cli/arguments/parse.hpp"
 #include "cli/output/json.hpp"
 
@@ -32,25 +34,6 @@ ExitCode exit_code_of(ErrorCode code) {
   }
 }
 
-bool all_attempts(const Error& error, ErrorCode outcome) {
-  return !error.attempts.empty() &&
-         std::all_of(error.attempts.begin(), error.attempts.end(),
-                     [outcome](const Attempt& attempt) { return attempt.outcome == outcome; });
-}
-
-bool failed_to_connect(const Attempt& attempt) { return attempt.outcome == ErrorCode::unavailable; }
-
-/// Whether all completed attempts failed to connect. Attempts that were still in flight at the deadline are ignored.
-bool never_connected(const Error& error) {
-  return !error.maybe_applied && std::any_of(error.attempts.begin(), error.attempts.end(), failed_to_connect) &&
-         std::all_of(error.attempts.begin(), error.attempts.end(), [](const Attempt& attempt) {
-           return failed_to_connect(attempt) || attempt.outcome == ErrorCode::deadline_exceeded;
-         });
-}
-
-bool was_refused(const Attempt& attempt) { return attempt.cause == ErrorCause::connection_refused; }
-bool is_from_proxy(const Attempt& attempt) { return attempt.cause == ErrorCause::proxy_answer; }
-
 std::string opening_message(const Error& error, const Target& target) {
   if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
   return fmt::format(
@@ -58,16 +41,11 @@ std::string opening_message(const Error& error, const Target& target) {
       error.message);
 }
 
-std::string unreachable_message(Error error, const Target& target) {
-  std::erase_if(error.attempts, [](const Attempt& attempt) { return !failed_to_connect(attempt); });
-  if (std::all_of(error.attempts.begin(), error.attempts.end(), was_refused)) {
-    return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with {}",
-                       fmt::join(target.nodes, ", "), target.base.nodes.empty() ? "--nodes" : "--url");
-  }
-  if (const Attempt& last = error.attempts.back(); is_from_proxy(last))
-    return fmt::format("{}: {}", last.node, last.detail);
+std::string_view nodes_option(const Target& target) { return target.base.nodes.empty() ? "--nodes" : "--url"; }
+
+std::string unreachable_message(const Error& error, const Target& target) {
   return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", fmt::join(target.nodes, ", "),
-                     error.attempts.back().detail, target.nodes_source);
+                     detail_of(error), target.nodes_source);
 }
 
 std::string timeout_message(const Error& error, const Target& target) {
@@ -76,25 +54,25 @@ std::string timeout_message(const Error& error, const Target& target) {
                      to_text(target.timeout));
 }
 
+/// The shard has no number here: the client has computed it from a number of shards that may be wrong.
 std::string no_leader_message(const Error& error, const Target& target) {
-  const std::string shard = error.shard ? fmt::format("shard {}", *error.shard) : std::string{"the key's shard"};
-  if (error.maybe_applied) return fmt::format("{} lost its leader during the write", shard);
+  const std::string start = fmt::format("no node leads the key's shard, after {} attempts in {}", error.attempts_made,
+                                        to_text(target.timeout));
   if (target.nodes.size() > 1) {
     std::vector<std::string> silent = target.nodes;
     for (const Attempt& attempt : error.attempts) {
       if (attempt.outcome == ErrorCode::not_leader) std::erase(silent, attempt.node);
     }
     return fmt::format(
-        "no node leads {}, after {} attempts in {}{}: see `norikv status`, and check whether a server's disk is full; "
-        "NoriKV 0.1.0 elects a leader only as a "
+        "{}{}: see `norikv status`, and check whether a server's disk is full; NoriKV 0.1.0 elects a leader only as a "
         "single node",
-        shard, error.attempts_made, to_text(target.timeout),
-        silent.empty() ? "" : fmt::format(" (no answer from {})", fmt::join(silent, ", ")));
+        start, silent.empty() ? "" : fmt::format(" (no answer from {})", fmt::join(silent, ", ")));
   }
-  return fmt::format(
-      "no node leads {}, after {} attempts in {}: check that --nodes names all nodes, that the server has {} "
-      "shards (else pass --shards), and that its disk is not full",
-      shard, error.attempts_made, to_text(target.timeout), target.shards);
+  const std::string shards =
+      target.shards_source.empty() || target.find_shards
+          ? ""
+          : fmt::format(", that the server has {} shards ({}),", target.shards, target.shards_source);
+  return fmt::format("{}: check that all nodes are named{} and that the server's disk is not full", start, shards);
 }
 
 std::string token_message(const Error& error, const Target& target) {
@@ -116,57 +94,55 @@ std::string mismatch_message(const Error& error) {
                      to_text(*error.mismatch->actual), expected);
 }
 
+/// The message of an error whose cause is not known, or needs no advice of the command.
+std::string message_by_code(Error error, const Target& target) {
+  if (error.code == ErrorCode::precondition_failed) return mismatch_message(error);
+  if (error.code == ErrorCode::invalid_argument) return error.message;
+  if (error.code == ErrorCode::unauthenticated && !error.maybe_applied) return token_message(error, target);
+  if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
+  error.maybe_applied = false;  // `client_failure` appends its own note about that
+  return error.describe();
+}
+
 std::string message_of(const Error& error, const Target& target) {
-  if (error.cause == ErrorCause::writes_dropped || error.cause == ErrorCause::wrong_shard_count) return error.message;
-  if (error.cause == ErrorCause::shard_opening) return opening_message(error, target);
-  switch (error.code) {
-    case ErrorCode::precondition_failed:
-      return mismatch_message(error);
-    case ErrorCode::unavailable:
-    case ErrorCode::deadline_exceeded:
-      if (never_connected(error)) return unreachable_message(error, target);
-      if (error.cause == ErrorCause::no_leader || all_attempts(error, ErrorCode::not_leader))
-        return no_leader_message(error, target);
-      if (std::ranges::any_of(error.attempts, is_from_proxy)) break;
-      if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
-      break;
-    case ErrorCode::not_leader:
+  switch (error.cause) {
+    case ErrorCause::connection_refused:
+      return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with {}",
+                         fmt::join(target.nodes, ", "), nodes_option(target));
+    case ErrorCause::no_connection:
+      return unreachable_message(error, target);
+    case ErrorCause::proxy_answer:
+      return fmt::format("{}: {}", error.node.empty() ? target.nodes.front() : error.node, detail_of(error));
+    case ErrorCause::no_leader:
       return no_leader_message(error, target);
-    case ErrorCode::invalid_argument:
+    case ErrorCause::shard_opening:
+      return opening_message(error, target);
+    case ErrorCause::wrong_shard_count:
+      return fmt::format("the server's number of shards is not {}: {}", target.shards, shards_advice(target));
+    case ErrorCause::leader_lost:
+    case ErrorCause::writes_dropped:
       return error.message;
-    case ErrorCode::unauthenticated:
-      if (!error.maybe_applied) return token_message(error, target);
-      break;
     default:
-      break;
+      return message_by_code(error, target);
   }
-  Error without_consequence = error;  // client_failure appends the note about `maybe_applied`
-  without_consequence.maybe_applied = false;
-  return without_consequence.describe();
 }
 
 }  // namespace
 
-std::string with_flag_names(std::string message) {
-  constexpr std::pair<std::string_view, std::string_view> names[] = {
-      {"TlsOptions::ca", "--tls-ca"},
-      {"TlsOptions::certificate", "--tls-cert"},
-      {"TlsOptions::key", "--tls-key"},
-      {"TlsOptions::server_name", "--tls-server-name"},
-      {"ClientOptions::tls", "--tls"},
-      {"ClientOptions::total_shards", "--shards"},
-      {"Client::connect", "--shards auto"},
-      {"`repeatable`", "--repeatable"},
-      {"BulkOptions::max_failures", "its limit of failures"},
-      {"ServerTls::certificate", "--tls-cert"},
-      {"ServerTls::key", "--tls-key"},
-      {"ServerTls::client_ca", "--tls-client-ca"},
-      {"ConnectionOptions::transport", "--transport"}};
-  for (const auto& [ours, theirs] : names) {
-    for (std::size_t at = message.find(ours); at != std::string::npos; at = message.find(ours))
-      message.replace(at, ours.size(), theirs);
-  }
-  return message;
+std::string detail_of(const Error& error) {
+  const auto attempt = std::find_if(error.attempts.rbegin(), error.attempts.rend(),
+                                    [&error](const Attempt& each) { return each.cause == error.cause; });
+  return attempt == error.attempts.rend() ? error.message : attempt->detail;
+}
+
+std::string shards_advice(const Target& target) {
+  if (target.shards_source.empty()) return "`norikv count-shards` finds the right one";
+  if (target.shards_source == "--shards") return "pass the right one with --shards";
+  return "correct " + target.shards_source;
+}
+
+std::string with_flag_names(std::string_view message, const Target& target) {
+  return detail::with_option_names(message, detail::FrontEnd::command, target.url_query);
 }
 
 Failure usage_failure(std::string message) { return {ExitCode::usage, "usage", std::move(message)}; }
@@ -191,7 +167,7 @@ std::optional<Failure> check_entry(std::size_t size, bool allow_large) {
 
 Failure client_failure(Error error, const Target& target) {
   Failure failure{exit_code_of(error.code), std::string{to_string(error.code)},
-                  with_flag_names(message_of(error, target))};
+                  with_flag_names(message_of(error, target), target)};
   if (error.maybe_applied) failure.message += "; the write may have been applied: read the key before you repeat it";
   failure.error = std::move(error);
   return failure;

@@ -101,16 +101,21 @@ TEST_CASE("a warning is one line for people and an object for machines") {
   event.message = "two writes\ngot one version";
   event.node = "a:1";
   event.shard = 9;
-  CHECK(to_line(event) == "norikv: warning: two writes got one version");
-  CHECK(to_json(event) ==
+  CHECK(to_line(event, {}) == "norikv: warning: two writes got one version");
+  CHECK(to_json(event, {}) ==
         R"({"warning":"write_collision","message":"two writes\ngot one version","node":"a:1","shard":9})");
 }
 
-TEST_CASE("a warning about the number of shards names the option") {
+TEST_CASE("a warning about the number of shards names only the option that was set") {
   WarningEvent event;
   event.kind = WarningKind::shard_count_mismatch;
   event.node = "a:1";
-  CHECK(to_line(event) ==
+  Target target;
+  CHECK(to_line(event, target).find("--shards") == std::string::npos);
+  target.shards_source = "NORIKV_SHARDS";
+  CHECK(to_line(event, target).ends_with("correct NORIKV_SHARDS"));
+  target.shards_source = "--shards";
+  CHECK(to_line(event, target) ==
         "norikv: warning: a:1 has a different number of shards than this command assumes: "
         "pass the right one with --shards");
 }

@@ -28,8 +28,19 @@ Failure failure_of(ErrorCode code, std::vector<Attempt> attempts = {}) {
   return client_failure(error_of(code, std::move(attempts)), target);
 }
 
+/// The message for a timeout of which the client knows the cause.
+std::string message_for(ErrorCause cause, std::vector<Attempt> attempts = {}, const Target& where = target) {
+  Error error = error_of(ErrorCode::deadline_exceeded, std::move(attempts));
+  error.cause = cause;
+  error.shard = 934;
+  return client_failure(error, where).message;
+}
+
+Attempt not_connected(std::string detail) {
+  return {"127.0.0.1:7447", ErrorCode::unavailable, std::move(detail), 1ms, ErrorCause::no_connection};
+}
+
 const Attempt refused{"127.0.0.1:7447", ErrorCode::unavailable, "", 1ms, ErrorCause::connection_refused};
-const Attempt unreachable{"127.0.0.1:7447", ErrorCode::unavailable, "No route to host", 1ms};
 const Attempt not_leader{"127.0.0.1:7447", ErrorCode::not_leader, "NOT_LEADER", 1ms};
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -72,34 +83,35 @@ TEST_CASE("every error code has its exit code") {
 }
 
 TEST_CASE("when every connection was refused the user is told to start a server") {
-  CHECK(
-      to_line(failure_of(ErrorCode::deadline_exceeded, {refused, refused})) ==
-      "norikv: nothing listens at 127.0.0.1:7447: start a server with `norikv serve`, or name its nodes with --nodes");
+  CHECK(message_for(ErrorCause::connection_refused) ==
+        "nothing listens at 127.0.0.1:7447: start a server with `norikv serve`, or name its nodes with --nodes");
 }
 
-TEST_CASE("TLS errors refer to the command's flags") {
-  const Attempt closed{
-      "127.0.0.1:7447", ErrorCode::unavailable,
-      "the server may want TLS, and ClientOptions::tls is not set; or TlsOptions::certificate has none", 1ms};
-  const std::string line = to_line(failure_of(ErrorCode::unavailable, {closed}));
+TEST_CASE("TLS errors refer to the command's flags, or to the parameters that the URL sets") {
+  const Attempt closed =
+      not_connected("the server may want TLS, and ClientOptions::tls is not set; or TlsOptions::certificate has none");
+  const std::string line = message_for(ErrorCause::no_connection, {closed});
   CHECK(contains(line, "--tls is not set"));
   CHECK(contains(line, "--tls-cert has none"));
+  Target from_url = target;
+  from_url.url_query = "?tls_cert=own.pem";
+  CHECK(contains(message_for(ErrorCause::no_connection, {closed}, from_url), "the URL parameter tls_cert has none"));
 }
 
 TEST_CASE("an attempt in flight at the deadline does not hide why the others failed") {
-  const Attempt tls{"127.0.0.1:7447", ErrorCode::unavailable,
-                    "the server's certificate was not signed by TlsOptions::ca", 1ms};
+  const Attempt tls = not_connected("the server's certificate was not signed by TlsOptions::ca");
   const Attempt unanswered{"127.0.0.1:7447", ErrorCode::deadline_exceeded, "no answer yet", 1ms};
-  const std::string line = to_line(failure_of(ErrorCode::deadline_exceeded, {tls, tls, unanswered}));
-  CHECK(contains(line, "can't reach 127.0.0.1:7447 (the server's certificate was not signed by --tls-ca)"));
-  CHECK(contains(to_line(failure_of(ErrorCode::deadline_exceeded, {refused, unanswered})), "nothing listens"));
-  CHECK(contains(to_line(failure_of(ErrorCode::deadline_exceeded, {unanswered})), "no answer from"));
-  CHECK(contains(to_line(failure_of(ErrorCode::deadline_exceeded, {tls, not_leader, unanswered})), "no answer from"));
+  CHECK(contains(message_for(ErrorCause::no_connection, {tls, tls, unanswered}),
+                 "can't reach 127.0.0.1:7447 (the server's certificate was not signed by --tls-ca)"));
+}
+
+TEST_CASE("earlier attempts do not make a cause that the client has not named") {
+  CHECK(contains(message_for(ErrorCause::none, {refused, refused}), "no answer from"));
 }
 
 TEST_CASE("a connection failure includes the system's error message") {
-  const std::string line = to_line(failure_of(ErrorCode::unavailable, {refused, unreachable}));
-  CHECK(contains(line, "can't reach 127.0.0.1:7447 (No route to host)"));
+  CHECK(contains(message_for(ErrorCause::no_connection, {not_connected("No route to host"), refused}),
+                 "can't reach 127.0.0.1:7447 (No route to host)"));
 }
 
 TEST_CASE("a timeout names the duration and the node") {
@@ -115,13 +127,14 @@ TEST_CASE("a write that may have been applied says so") {
   CHECK_FALSE(contains(failure_of(ErrorCode::deadline_exceeded).message, "may have been applied"));
 }
 
-TEST_CASE("a shard without a leader points to --nodes, --shards and the disk") {
-  Error error = error_of(ErrorCode::deadline_exceeded, {not_leader, not_leader});
-  error.shard = 7;
-  const std::string message = client_failure(error, target).message;
-  CHECK(contains(message, "no node leads shard 7"));
-  CHECK(contains(message, "1024 shards"));
+TEST_CASE("a shard without a leader has no number, and only a number of shards that was given is named") {
+  const std::string message = message_for(ErrorCause::no_leader, {not_leader, not_leader});
+  CHECK(contains(message, "no node leads the key's shard"));
   CHECK(contains(message, "disk"));
+  for (const char* const text : {"934", "1024", "--shards"}) CHECK_FALSE(contains(message, text));
+  Target given = target;
+  given.shards_source = "NORIKV_SHARDS";
+  CHECK(contains(message_for(ErrorCause::no_leader, {not_leader}, given), "1024 shards (NORIKV_SHARDS)"));
 }
 
 TEST_CASE("among several nodes without a leader only the silent one is named") {
@@ -172,11 +185,12 @@ TEST_CASE("a client error in JSON has its cause, if one is known") {
   CHECK(contains(to_json(client_failure(error, target)), R"("cause":"shard_opening")"));
 }
 
-TEST_CASE("a wrong number of shards is reported with the names of flags") {
-  Error error = error_of(ErrorCode::not_leader, {not_leader});
-  error.cause = ErrorCause::wrong_shard_count;
-  error.message = "correct ClientOptions::total_shards, or use Client::connect";
-  CHECK(client_failure(error, target).message == "correct --shards, or use --shards auto");
+TEST_CASE("a wrong number of shards is reported with its source") {
+  Target given = target;
+  given.shards_source = "the URL parameter shards";
+  CHECK(message_for(ErrorCause::wrong_shard_count, {}, given) ==
+        "the server's number of shards is not 1024: correct the URL parameter shards");
+  CHECK_FALSE(contains(message_for(ErrorCause::wrong_shard_count), "--shards"));
 }
 
 TEST_CASE("a failed system call says what and why") {
@@ -202,6 +216,8 @@ TEST_CASE("a write that the server drops is not blamed on the timeout") {
 
 TEST_CASE("a write that a deposed leader refused is not blamed on the configuration") {
   Error error = error_of(GENERATE(ErrorCode::not_leader, ErrorCode::deadline_exceeded), {not_leader});
+  error.cause = ErrorCause::leader_lost;
+  error.message = "the shard lost its leader during the write";
   error.maybe_applied = true;
   const std::string text = client_failure(error, target).message;
   CHECK(contains(text, "lost its leader during the write; the write may have been applied"));
@@ -212,6 +228,7 @@ TEST_CASE("a proxy's answer is passed on, with the names of flags") {
   const Attempt answer{"a:1", ErrorCode::unavailable, "A proxy answered: TlsOptions::certificate", 1ms,
                        ErrorCause::proxy_answer};
   Error error = error_of(ErrorCode::deadline_exceeded, {answer});
+  error.cause = ErrorCause::proxy_answer;
   error.maybe_applied = GENERATE(false, true);
   const std::string text = client_failure(error, target).message;
   CHECK(contains(text, "A proxy answered: --tls-cert"));
