@@ -601,6 +601,16 @@ class Status(Case):
                 found = self.status(0, "--nodes", server.addresses[0], "--shards", shards)
                 self.assertEqual((found["nodes"][0]["leads"], found["unused"]), ([0], int(shards) - 1))
 
+    def test_number_not_given(self):
+        """without a number, status counts the shards that are known to exist, and creates none"""
+        for profile, least in (("norikv", 1), ("replicated", 4)):
+            with self.subTest(profile=profile), serving("--profile", profile) as server:
+                found = self.status(0, "--nodes", server.addresses[0])
+                self.assertEqual((found["unused"], found["least_shards"], found["shards_unconfirmed"]), (0, least, True))
+                text = run("status", "--url", server.addresses[0])[1].decode()
+                self.assertIn(f"at least {least} shard", text)
+                self.assertNotRegex(text, "not open|1024")
+
     def test_three_nodes(self):
         """status shows which node leads which shard; all nodes get the token of one pipe"""
         with serving("--profile", "replicated", "--token", "sesame", nodes=3) as server:

@@ -97,14 +97,16 @@ inline constexpr const char* status_more =
     R"(Prints for each node its health, the round trip of a read and the number of shards it leads, then
 the shards without a leader, how many nodes have each shard, the members that the nodes report, and
 what to do about each problem. Exit code 1: there is a problem. It creates no shards, except with
---shards auto. Shards that no node has opened since its start are "not open".
+--shards auto. Shards that no node has opened since its start are "not open". Unless the number of
+shards is given or proven, it says how many there are at least, and counts only those.
 
 --watch repeats this: on a terminal every second in place, elsewhere after each change.
 --json: {"well":false,"nodes":[{"address":"a:1","health":"up","round_trip_us":312,"leads":[0,3]}],
 "without_leader":[2],"unused":1020,"problems":["..."],"copies":[{"nodes":1,"shards":[0,2,3]}],
 "members":[{"id","address","state","reported_by":["a:1"]}],"shards_unconfirmed":true};
 null = not known. "well": there is no problem. "health": up, suspect, down or unknown. "unused": how
-many shards are not open. "copies": the shards that so many nodes have.)";
+many shards are not open. "copies": the shards that so many nodes have. "least_shards" is added if
+the number of shards is not known.)";
 
 inline constexpr const char* watch_more =
     R"(Prints one line per event until SIGINT or SIGTERM, then exits with 0. The first line is the current

@@ -82,12 +82,33 @@ std::vector<MemberView> members_of(std::vector<NodeReport> nodes) {
   return members;
 }
 
+/// The number of shards, if the user has given it or a node has proven it.
+std::optional<std::uint32_t> known_shards(const std::vector<NodeReport>& nodes, const Target& target) {
+  if (!target.shards_source.empty()) return target.shards;
+  const auto proven = std::ranges::find_if(
+      nodes, [](const NodeReport& node) { return has_view(node) && !node.view->total_shards_in_doubt; });
+  return proven == nodes.end() ? std::nullopt : std::optional{proven->view->total_shards};
+}
+
+/// One more than the highest shard that a node lists. Shard 0 always exists.
+std::uint32_t least_shards(const std::vector<NodeReport>& nodes) {
+  std::uint32_t highest = 0;
+  for (const NodeReport& node : nodes) highest = std::max(highest, view_of(node).highest_shard.value_or(0));
+  return highest + 1;
+}
+
 }  // namespace
 
 ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) {
   ClusterStatus status;
-  std::vector<std::uint32_t> leaders(target.shards);
-  std::vector<bool> exists(target.shards);
+  const std::optional<std::uint32_t> known = known_shards(nodes, target);
+  if (!known) status.least_shards = least_shards(nodes);
+  // The views say nothing about the shards beyond their own number.
+  std::uint32_t viewed = 0;
+  for (const NodeReport& node : nodes) viewed = std::max(viewed, static_cast<std::uint32_t>(node.view->shards.size()));
+  const std::uint32_t total = known ? *known : std::min(*status.least_shards, viewed);
+  std::vector<std::uint32_t> leaders(std::max(total, viewed));
+  std::vector<bool> exists(total);
   std::map<std::uint32_t, std::uint32_t> copies;  // by shard
   bool all_known = true;                          // if false, a shard may have a leader that we can't identify
   for (const NodeReport& node : nodes) {
@@ -95,7 +116,7 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
     const std::optional<Shards>& leads = status.nodes.back().leads;
     if (has_view(node) && !leads) all_known = false;
     for (const std::uint32_t shard : leads.value_or(Shards{})) ++leaders[shard];
-    for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
+    for (std::uint32_t shard = 0; shard < total && shard < node.view->shards.size(); ++shard) {
       if (!node.view->shards[shard].listed) continue;
       exists[shard] = true;
       if (has_view(node)) ++copies[shard];
@@ -103,15 +124,15 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
     if (auto problem = problem_of(node, target)) status.problems.push_back(std::move(*problem));
   }
   Shards several_leaders;
-  for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
+  for (std::uint32_t shard = 0; shard < total; ++shard) {
     if (!exists[shard]) ++status.unused;
     if (exists[shard] && leaders[shard] == 0 && all_known) status.without_leader.push_back(shard);
     if (leaders[shard] > 1) several_leaders.push_back(shard);
   }
-  if (!exists.back() && !target.find_shards) status.unconfirmed_shards = target.shards;
+  if (known && !exists.back() && !target.find_shards) status.unconfirmed_shards = total;
   if (std::ranges::any_of(nodes, &NodeReport::has_more_shards)) {
     status.problems.push_back(
-        fmt::format("the server has more than {} shards: pass its number with --shards", target.shards));
+        fmt::format("the server has more than {} shards: {}", target.shards, shards_advice(target)));
   }
   if (!status.without_leader.empty()) status.problems.push_back(no_leader(status));
   if (!several_leaders.empty()) {

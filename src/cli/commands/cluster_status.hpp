@@ -40,8 +40,10 @@ struct ClusterStatus {
   /// The shards that exist, ascending, by the number of nodes that have them. Only nodes that send views count.
   std::map<std::uint32_t, std::vector<std::uint32_t>> copies;
   std::vector<MemberView> members;  ///< Sorted by id.
-  /// The assumed number of shards, if no node has the last one open. To confirm it could create shards.
+  /// The given number of shards, if no node has the last one open. To confirm it could create shards.
   std::optional<std::uint32_t> unconfirmed_shards{};
+  /// Set if the number of shards is neither given nor proven. The other fields then cover only so many shards.
+  std::optional<std::uint32_t> least_shards{};
 
   [[nodiscard]] bool healthy() const { return problems.empty(); }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;

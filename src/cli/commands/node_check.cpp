@@ -65,7 +65,8 @@ Outcome<NodeCheck> NodeCheck::start(const Target& target) {
   auto reads = std::make_shared<Reads>();
   ClientOptions options = target.base;
   options.observer = reads;
-  options.shard_count = ShardCount::pinned;  // the report is about the given number
+  // The report is about the given number.
+  if (!target.shards_source.empty()) options.shard_count = ShardCount::pinned;
   Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
   // If one read gets no answer, there is time for another.
@@ -87,8 +88,9 @@ bool NodeCheck::complete() const {
 
 NodeReport NodeCheck::report() const {
   Reads::Result result = reads_->result();
-  return {address_, client_.cluster(), result.round_trip, std::move(result.error),
-          client_.stats().shard_count_mismatches > 0};
+  const std::shared_ptr<const ClusterView> view = client_.cluster();
+  return {address_, view, result.round_trip, std::move(result.error),
+          client_.stats().shard_count_mismatches > 0 && view->nodes.front().highest_shard >= view->total_shards};
 }
 
 }  // namespace norikv::cli

@@ -136,7 +136,7 @@ std::string detail_of(const Error& error) {
 }
 
 std::string shards_advice(const Target& target) {
-  if (target.shards_source.empty()) return "`norikv count-shards` finds the right one";
+  if (target.shards_source.empty()) return "`norikv count-shards` finds the right number";
   if (target.shards_source == "--shards") return "pass the right one with --shards";
   return "correct " + target.shards_source;
 }

@@ -13,6 +13,7 @@
 #include "cli/output/events.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/load_report.hpp"
+#include "cli/output/progress.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -71,6 +72,9 @@ std::string to_text(const ClusterStatus& status) {
   if (status.unconfirmed_shards)
     text += fmt::format("\nThe number of shards, {}, is unconfirmed: `norikv count-shards` finds it.\n",
                         *status.unconfirmed_shards);
+  if (status.least_shards)
+    text += fmt::format("\nThe cluster has at least {}: `norikv count-shards` finds the number.\n",
+                        counted(*status.least_shards, "shard"));
   text += status.healthy() ? "\nThe cluster is healthy.\n" : "\nThe cluster is not healthy:\n";
   for (const std::string& problem : status.problems) text += fmt::format("- {}\n", one_line(problem));
   return text;
@@ -84,16 +88,17 @@ std::string to_json(const ClusterStatus& status) {
   for (const MemberView& member : status.members) members.push_back(to_json(member));
   for (const ClusterStatus::Node& node : status.nodes) nodes.push_back(to_json(node));
   for (const std::string& problem : status.problems) problems.push_back(json_string(one_line(problem)));
-  return JsonObject{}
-      .boolean("well", status.healthy())
+  JsonObject json;
+  json.boolean("well", status.healthy())
       .raw("nodes", fmt::format("[{}]", fmt::join(nodes, ",")))
       .raw("without_leader", fmt::format("[{}]", fmt::join(status.without_leader, ",")))
       .number("unused", status.unused)
       .raw("problems", fmt::format("[{}]", fmt::join(problems, ",")))
       .raw("copies", fmt::format("[{}]", fmt::join(copies, ",")))
       .raw("members", fmt::format("[{}]", fmt::join(members, ",")))
-      .boolean("shards_unconfirmed", status.unconfirmed_shards.has_value())
-      .str();
+      .boolean("shards_unconfirmed", status.unconfirmed_shards || status.least_shards);
+  if (status.least_shards) json.number("least_shards", *status.least_shards);
+  return json.str();
 }
 
 }  // namespace norikv::cli

@@ -20,7 +20,8 @@ namespace {
 using Shards = std::vector<std::uint32_t>;
 using Problems = std::vector<std::string>;
 
-const Target target{{"a:1", "b:1"}, "--nodes", 4, 2s};
+const Target target{
+    .nodes = {"a:1", "b:1"}, .nodes_source = "--nodes", .shards = 4, .timeout = 2s, .shards_source = "--shards"};
 
 constexpr ShardView led{0, LeaderSource::view, true};
 constexpr ShardView leaderless{-1, LeaderSource::none, true};
@@ -106,6 +107,22 @@ TEST_CASE("a shard that exists and has no leader is a problem") {
   CHECK(status.problems == Problems{"no leader for shards 1-2: start all nodes, and name them with --nodes"});
 }
 
+TEST_CASE("a number of shards that is not given counts only if it is proven") {
+  const auto judged = [](bool in_doubt) {
+    NodeReport report =
+        changed(node("a:1", {led, unused, led, unused}), [](NodeView& self) { self.highest_shard = 2; });
+    auto view = std::make_shared<ClusterView>(*report.view);
+    view->total_shards = 4;
+    view->total_shards_in_doubt = in_doubt;
+    report.view = view;
+    return judge({report}, {{"a:1"}, "--url"});
+  };
+  CHECK(judged(true).least_shards == 3);
+  CHECK(judged(true).unused == 1);
+  CHECK_FALSE(judged(false).least_shards);
+  CHECK(judged(false).unused == 2);
+}
+
 TEST_CASE("if several nodes lead nothing, the limit of NoriKV 0.1.0 is named") {
   const auto idle = [](const char* address) { return node(address, {leaderless, unused, unused, unused}); };
   const ClusterStatus status = judge({idle("a:1"), idle("b:1")}, target);
@@ -170,7 +187,7 @@ TEST_CASE("a server with more shards than --shards is a problem") {
   NodeReport larger = node("a:1", {led, led, led, led});
   larger.has_more_shards = true;
   CHECK(judge({larger}, target).problems ==
-        Problems{"the server has more than 4 shards: pass its number with --shards"});
+        Problems{"the server has more than 4 shards: pass the right one with --shards"});
 }
 
 TEST_CASE("a node that has another address in the cluster may lead any shard") {
