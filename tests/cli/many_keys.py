@@ -233,6 +233,21 @@ class Warm(Case):
                 status = json.loads(run("status", "--json", "--nodes", f"127.0.0.1:{port}", "--shards", "7")[1])
                 self.assertEqual(status["unused"], 0)
 
+    def test_wrong_number(self) -> None:
+        """warm reports a number that is too large or too small, and ends when the views list the real shards"""
+        for source, options, variables in (("--shards", ["--shards", "16"], {}), ("NORIKV_SHARDS", [], {"NORIKV_SHARDS": "2"})):
+            with self.subTest(source=source), serving() as server:
+                code, stdout, stderr = run("warm", "--nodes", server.addresses[0], *options, **variables)
+                self.assertEqual((code, stdout[:20]), (0, b"Opened 4 of 4 shards"), stderr)
+                self.assertRegex(stderr, rf"the server has 4 shards, not \d+: correct {source}\n")
+                self.assertEqual(json.loads(run("status", "--json", *server.options)[1])["unused"], 0)
+
+    def test_no_server(self) -> None:
+        """warm ends with 3 if no server starts in its time"""
+        code, _, stderr = run("warm", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", "1s")
+        self.assertEqual(code, 3)
+        self.assertIn("nothing listens", stderr)
+
     def test_count_with_prefix(self) -> None:
         """a key prefix does not change the number of shards that is found; the search once found 99 here"""
         with serving(shards=100) as server:

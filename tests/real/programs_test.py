@@ -22,6 +22,16 @@ class Command(Case):
         self.assertEqual((command.process.stdout.read(), command.process.wait()), ("kept", 0))
         self.assertEqual(server.openings(), {1: 1})
 
+    def test_warm_with_wrong_number(self):
+        """warm opens each shard once, whatever number of shards it is given"""
+        server = self.use(real_server())
+        for shards in (16, 2):
+            with self.subTest(shards=shards):
+                command = self.use(Program(NORIKV, "warm", "--url", f"norikv://{server.address}?shards={shards}"))
+                self.assertRegex(command.process.stdout.read(), "^Opened 4 of 4 shards")
+                self.assertEqual(server.openings(), {1: 1, 2: 1, 3: 1})
+            server.do("restart")
+
 
 class Node(Case):
     package = BUILD / "tests" / "real" / "package"

@@ -197,13 +197,14 @@ Subcommand warm_entry(CLI::App& program) {
       add_flag(app, "--allow-many", fmt::format("Open more than {} shards", Warm::most_shards_unasked));
   SharedOptions own;
   own.add_nodes(app);
-  own.shards = add_text(app, "--shards", "N", "The server's number of shards [NORIKV_SHARDS; auto]");
+  own.shards = add_text(app, "--shards", "N", "The number to open if the server sends no views [NORIKV_SHARDS]");
   own.add_timeout(app, "How long to wait for the server, and for each shard [60s]");
   own.add_json(app);
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Warm warm{settings.target(own, timeout), is_given(many)};
-            warm.finds_shards = std::exchange(warm.target.find_shards, false) || warm.target.shards_source.empty();
+            // It finds the number in any case, so `auto` is the same as no number.
+            if (std::exchange(warm.target.find_shards, false)) warm.target.shards_source.clear();
             warm.target.base.key_prefix.clear();  // it would move the keys that are read to other shards
             return warm;
           }};

@@ -83,6 +83,9 @@ inline constexpr const char* warm_more =
     R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, so
 run this before the programs start. Each open shard reserves 256 MiB of the server's disk; the sum
 is printed first, on stderr. It waits for all nodes, and writes nothing.
+
+It finds the number of shards itself, reports a given number that differs, and ends when a topology
+view lists all shards. If the server sends no views, it opens the given number, one at a time.
 --json: {"open":4,"shards":4,"seconds":0.5})";
 
 inline constexpr const char* completion_more = R"(The scripts are installed with the command. To load one by hand:

@@ -108,7 +108,6 @@ struct Warm {
   static constexpr std::uint32_t most_shards_unasked = 64;  ///< 16 GiB of disk.
   Target target;
   bool allow_many = false;
-  bool finds_shards = false;  ///< In the place of `Target::find_shards`, because a message comes first.
 };
 
 struct CountShards {

@@ -37,6 +37,13 @@ Failure connect_failure(Error error, const Target& target) {
   return client_failure(std::move(error), target);
 }
 
+/// The message of the search says what it was waiting for, which the advice for a key would hide.
+Failure search_failure(const Error& error, const Target& target) {
+  Failure failure = connect_failure(error, target);
+  if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(error.message, target);
+  return failure;
+}
+
 /// The search would wait for a server as long as it may take itself, which is longer than --timeout.
 Result<void> await_server(ClientOptions options) {
   options.shard_count = ShardCount::pinned;
@@ -68,21 +75,24 @@ Outcome<Target> with_reusable_token(Target target) {
   return target;
 }
 
+Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout) {
+  ClientOptions options = options_for(target, target.base);
+  options.total_shards = ClientOptions{}.total_shards;  // a given number may be wrong
+  options.shard_count = ShardCount::unknown;
+  return Client::find_total_shards(std::move(options), {.timeout = std::max(timeout, ConnectOptions{}.timeout)})
+      .map_error([&target](const Error& error) { return search_failure(error, target); });
+}
+
 Outcome<Target> with_shard_count(const Target& target) {
   if (!target.find_shards) return target;
   Outcome<Target> resolved = with_reusable_token(target);
   if (!resolved) return resolved;
-  const ConnectOptions how{.timeout = std::max(target.timeout, ConnectOptions{}.timeout)};
-  const ClientOptions options = options_for(*resolved, target.base);
-  Result<std::uint32_t> shards =
-      await_server(options).and_then([&] { return Client::find_total_shards(options, how); });
-  if (!shards) {
-    Failure failure = connect_failure(shards.error(), target);
-    if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(shards.error().message, target);
-    return tl::unexpected(std::move(failure));
-  }
-  resolved->shards = *shards;
-  return resolved;
+  if (const Result<void> ready = await_server(options_for(*resolved, target.base)); !ready)
+    return tl::unexpected(search_failure(ready.error(), target));
+  return count_shards(*resolved, target.timeout).map([&resolved](std::uint32_t shards) {
+    resolved->shards = shards;
+    return *resolved;
+  });
 }
 
 Outcome<Client> connect(const Target& target) { return connect(target, target.base); }

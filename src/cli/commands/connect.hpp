@@ -14,6 +14,10 @@ namespace norikv::cli {
 /// can be read only once. Fails if the token is unreadable or invalid.
 [[nodiscard]] Outcome<Target> with_reusable_token(Target target);
 
+/// Finds the number of shards, whatever number the target has. The search may take `timeout`, and at least a minute.
+/// The target must be a result of `with_reusable_token`.
+[[nodiscard]] Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout);
+
 /// Finds the number of shards, if the target asks for that.
 [[nodiscard]] Outcome<Target> with_shard_count(const Target& target);
 

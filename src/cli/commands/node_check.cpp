@@ -1,12 +1,16 @@
 #include "cli/commands/node_check.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <mutex>
 #include <optional>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include <norikv/observer.hpp>
 
+#include "cli/arguments/parse.hpp"
 #include "cli/commands/connect.hpp"
 
 namespace norikv::cli {
@@ -91,6 +95,27 @@ NodeReport NodeCheck::report() const {
   const std::shared_ptr<const ClusterView> view = client_.cluster();
   return {address_, view, result.round_trip, std::move(result.error),
           client_.stats().shard_count_mismatches > 0 && view->nodes.front().highest_shard >= view->total_shards};
+}
+
+Outcome<Checks> start_checks(const Target& target) {
+  Outcome<Target> one_node = with_reusable_token(target);
+  if (!one_node) return tl::unexpected(std::move(one_node.error()));
+  Checks checks;
+  for (const std::string& node : target.nodes) {
+    if (std::ranges::count(target.nodes, node) > 1)
+      return tl::unexpected(usage_failure(fmt::format("{}: {} is named twice", target.nodes_source, in_quotes(node))));
+    one_node->nodes = {node};
+    Outcome<NodeCheck> check = NodeCheck::start(*one_node);
+    if (!check) return tl::unexpected(std::move(check.error()));
+    checks.push_back(std::move(*check));
+  }
+  return checks;
+}
+
+std::vector<NodeReport> reports_of(const Checks& checks) {
+  std::vector<NodeReport> reports;
+  for (const NodeCheck& check : checks) reports.push_back(check.report());
+  return reports;
 }
 
 }  // namespace norikv::cli

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <norikv/client.hpp>
 
@@ -38,5 +39,11 @@ class NodeCheck {
   std::shared_ptr<Reads> reads_;
   Client client_;
 };
+
+using Checks = std::vector<NodeCheck>;
+
+/// Starts one check for each node of the target.
+[[nodiscard]] Outcome<Checks> start_checks(const Target& target);
+[[nodiscard]] std::vector<NodeReport> reports_of(const Checks& checks);
 
 }  // namespace norikv::cli

@@ -6,12 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-
-#include "cli/arguments/parse.hpp"
 #include "cli/commands/cluster_status.hpp"
 #include "cli/commands/commands.hpp"
-#include "cli/commands/connect.hpp"
 #include "cli/commands/node_check.hpp"
 #include "cli/commands/stop.hpp"
 #include "cli/output/output.hpp"
@@ -20,30 +16,8 @@
 namespace norikv::cli {
 namespace {
 
-using Checks = std::vector<NodeCheck>;
 using Clock = TimePoint::clock;
 using std::chrono::milliseconds;
-
-Outcome<Checks> start_checks(const Target& target) {
-  Outcome<Target> one_node = with_reusable_token(target);
-  if (!one_node) return tl::unexpected(std::move(one_node.error()));
-  Checks checks;
-  for (const std::string& node : target.nodes) {
-    if (std::ranges::count(target.nodes, node) > 1)
-      return tl::unexpected(usage_failure(fmt::format("{}: {} is named twice", target.nodes_source, in_quotes(node))));
-    one_node->nodes = {node};
-    Outcome<NodeCheck> check = NodeCheck::start(*one_node);
-    if (!check) return tl::unexpected(std::move(check.error()));
-    checks.push_back(std::move(*check));
-  }
-  return checks;
-}
-
-std::vector<NodeReport> reports_of(const Checks& checks) {
-  std::vector<NodeReport> reports;
-  for (const NodeCheck& check : checks) reports.push_back(check.report());
-  return reports;
-}
 
 /// Waits until the cluster is healthy or the timeout expires: a new shard has no leader at first, and nodes send their
 /// views once a second.

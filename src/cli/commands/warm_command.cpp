@@ -1,7 +1,9 @@
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <future>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -12,6 +14,7 @@
 
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
+#include "cli/commands/node_check.hpp"
 #include "cli/commands/work.hpp"
 #include "cli/output/load_report.hpp"
 #include "cli/output/output.hpp"
@@ -23,6 +26,12 @@ namespace {
 constexpr std::uint64_t mebibytes_per_shard = 256;
 /// An opening is mostly waiting on a new server, and mostly computing after a restart. Hundreds at once time out.
 constexpr std::size_t concurrent_openings = 8;
+/// A node sends a view at once, and then one per second. One that answers reads for so long without a view sends none.
+constexpr Duration wait_for_first_view = std::chrono::seconds{5};
+/// The search for the number opens so many shards if the number is a power of two. Each may take --timeout.
+constexpr int openings_of_search = 4;
+
+enum class Views : bool { missing, sent };
 
 std::string disk_text(std::uint32_t shards) {
   const std::uint64_t mebibytes = shards * mebibytes_per_shard;
@@ -42,71 +51,139 @@ std::vector<std::string> key_per_shard(std::uint32_t shards) {
   return keys;
 }
 
-/// Reads one key of each shard. The client sees to it that no shard is opened twice, also if the number is wrong.
-void open_shards(const Target& target, Client& client, std::uint64_t& opened, Work& work) {
-  const auto await = [&](auto future) {
-    while (future.wait_for(Work::redraw_interval) != std::future_status::ready) work.check();
-    if (const auto result = future.get(); !result) throw client_failure(result.error(), target);
-  };
-  await(future::wait_ready(client, {.need = Need::all_nodes}));
+std::string cost_text(std::uint32_t shards) {
+  return fmt::format("opening {} reserves {} of the server's disk", counted(shards, "shard"), disk_text(shards));
+}
+
+void write_note(const std::string& note, Format format) {
+  write_stderr(format == Format::json ? JsonObject{}.text("note", note).str() : "norikv: " + note);
+}
+
+/// Waits until each node answers a read of shard 0, which opens nothing.
+Outcome<Views> await_nodes(const Target& target) {
+  Outcome<Checks> checks = start_checks(target);
+  if (!checks) return tl::unexpected(std::move(checks.error()));
+  const TimePoint end = TimePoint::clock::now() + target.timeout;
+  Target one_node = target;
+  for (TimePoint last_silence = TimePoint::clock::now();;) {
+    for (NodeCheck& check : *checks) check.read();
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+    const TimePoint now = TimePoint::clock::now();
+    bool has_view = false;
+    for (const NodeReport& node : reports_of(*checks)) {
+      has_view = has_view || node.view->nodes.front().highest_shard.has_value();
+      one_node.nodes = {node.address};
+      std::optional<Failure> failure = no_answer({node}, one_node);
+      if (!failure) continue;
+      if (now >= end || failure->exit_code != ExitCode::unreachable) return tl::unexpected(std::move(*failure));
+      last_silence = now;
+    }
+    if (has_view && last_silence < now) return Views::sent;
+    if (now >= last_silence + wait_for_first_view) return Views::missing;
+  }
+}
+
+/// The number of shards to open: the server's own if it sends views, otherwise the given one.
+Outcome<std::uint32_t> shards_to_open(const Target& target, Views views, Format format) {
+  const bool is_given = !target.shards_source.empty();
+  if (views == Views::missing) {
+    if (!is_given) {
+      return tl::unexpected(Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::unavailable)},
+                                    "can't find the number of shards, because no node sends topology views: check any "
+                                    "proxy, or give the number with --shards"});
+    }
+    write_note(fmt::format("no node sends topology views, so the number of shards is taken from {} and not checked",
+                           target.shards_source),
+               format);
+    return target.shards;
+  }
+  Outcome<std::uint32_t> found =
+      count_shards(target, std::min(target.timeout, max_duration / openings_of_search) * openings_of_search);
+  if (found && is_given && *found != target.shards) {
+    write_note(fmt::format("the server has {}, not {}: correct {}", counted(*found, "shard"), grouped(target.shards),
+                           target.shards_source),
+               format);
+  }
+  return found;
+}
+
+/// Reads one key of each shard. Without views the number may be wrong, and two of these keys may be in one shard of the
+/// server. Each read then waits for the one before it.
+void open_shards(const Target& target, Views views, Client& client, std::uint64_t& opened, Work& work) {
   work.start("opening", [&] { return progress_of(opened, target.shards); });
+  const std::size_t at_once = views == Views::sent ? concurrent_openings : 1;
   const std::vector<std::string> keys = key_per_shard(target.shards);
   std::deque<std::future<Result<std::optional<Entry>>>> reads;
   for (auto next = keys.begin(); opened < keys.size(); ++opened) {
-    while (next != keys.end() && reads.size() < concurrent_openings) reads.push_back(future::get(client, *next++));
-    await(std::move(reads.front()));
+    while (next != keys.end() && reads.size() < at_once) reads.push_back(future::get(client, *next++));
+    while (reads.front().wait_for(Work::redraw_interval) != std::future_status::ready) work.check();
+    if (const auto result = reads.front().get(); !result) throw client_failure(result.error(), target);
     reads.pop_front();
     work.check();
   }
 }
 
-Outcome<Target> with_known_shards(const Warm& warm, Format format) {
-  if (!warm.finds_shards) return warm.target;
-  const std::string note = fmt::format(
-      "waiting for the server and counting its shards, which opens a few; each reserves {} of disk", disk_text(1));
-  write_stderr(format == Format::json ? JsonObject{}.text("note", note).str() : "norikv: " + note);
-  Target target = warm.target;
-  target.find_shards = true;
-  return with_shard_count(target);
+/// Programs that start next learn from the views that no shard needs an opening.
+void await_full_view(const Target& target, const Client& client, Work& work) {
+  const TimePoint end = TimePoint::clock::now() + std::max(target.timeout, wait_for_first_view);
+  for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
+    for (; !client.cluster()->shards[shard].listed; work.check()) {
+      if (TimePoint::clock::now() >= end) {
+        throw Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::deadline_exceeded)},
+                      fmt::format("shard {} has answered, but no topology view lists it: see `norikv status`", shard)};
+      }
+      work.pause();
+    }
+  }
+}
+
+Outcome<void> open_all(const Target& target, Views views, Format format) {
+  Work work{format};
+  work.tell(cost_text(target.shards));
+  ClientOptions options = target.base;
+  options.shard_count = ShardCount::pinned;
+  // A read that is repeated while the server opens its shard would open that shard again.
+  options.retry.attempt_timeout = target.timeout;
+  Outcome<Client> client = connect(target, std::move(options));
+  if (!client) return tl::unexpected(std::move(client.error()));
+  work.stop().listen();
+  std::uint64_t opened = 0;
+  const Outcome<void> outcome = attempt([&] {
+    open_shards(target, views, *client, opened, work);
+    if (views == Views::sent) await_full_view(target, *client, work);
+  });
+  JsonObject json;
+  json.number("open", opened).number("shards", target.shards).raw("seconds", seconds_text(work.passed()));
+  const std::string text = fmt::format("Opened {} of {} {}.", grouped(opened), counted(target.shards, "shard"),
+                                       pace_text(opened, work.passed()));
+  const Outcome<void> printed = attempt([&] { work.print((work.prints_json() ? json.str() : text) + '\n'); });
+  return outcome ? printed : outcome;
 }
 
 }  // namespace
 
 Outcome<void> run(const Warm& warm, Format format) {
-  Outcome<Target> target = with_known_shards(warm, format);
+  const auto is_too_many = [&warm](std::uint32_t shards) {
+    return shards > Warm::most_shards_unasked && !warm.allow_many;
+  };
+  const auto refusal = [](ExitCode code, std::uint32_t shards) {
+    return tl::unexpected(Failure{code, "usage", cost_text(shards) + ": pass --allow-many to do it"});
+  };
+  if (!warm.target.shards_source.empty() && is_too_many(warm.target.shards))
+    return refusal(ExitCode::usage, warm.target.shards);
+  Outcome<Target> target = with_reusable_token(warm.target);
   if (!target) return tl::unexpected(std::move(target.error()));
-  const std::uint32_t shards = target->shards;
-  const std::string cost =
-      fmt::format("opening {} reserves {} of the server's disk", counted(shards, "shard"), disk_text(shards));
-  if (shards > Warm::most_shards_unasked && !warm.allow_many) {
-    return tl::unexpected(
-        Failure{warm.finds_shards ? ExitCode::other : ExitCode::usage, "usage", cost + ": pass --allow-many to do it"});
-  }
-  if (warm.finds_shards) target->base.shard_count = ShardCount::pinned;
-
-  Work work{format};
-  work.tell(cost);
-  Outcome<Client> client = connect(*target);
-  if (!client) return tl::unexpected(std::move(client.error()));
-  work.stop().listen();
-  std::uint64_t opened = 0;
-  Outcome<void> outcome = attempt([&] { open_shards(*target, *client, opened, work); });
-  // A number that was too large has been corrected by now.
-  const std::uint64_t total = client->cluster()->total_shards == 0 ? shards : client->cluster()->total_shards;
-  opened = std::min(opened, total);
-  if (outcome && std::ranges::any_of(client->cluster()->nodes, [shards](const NodeView& node) {
-        return node.highest_shard.value_or(0) >= shards;
-      })) {
-    outcome = tl::unexpected(
-        Failure{ExitCode::other, "wrong_shard_count",
-                fmt::format("the server has more than {}: pass --shards auto", counted(shards, "shard"))});
-  }
-  JsonObject json;
-  json.number("open", opened).number("shards", total).raw("seconds", seconds_text(work.passed()));
-  const std::string text =
-      fmt::format("Opened {} of {} {}.", grouped(opened), counted(total, "shard"), pace_text(opened, work.passed()));
-  const Outcome<void> printed = attempt([&] { work.print((work.prints_json() ? json.str() : text) + '\n'); });
-  return outcome ? printed : outcome;
+  write_note(fmt::format("waiting for the server and counting its shards, which opens a few; each reserves {} of disk",
+                         disk_text(1)),
+             format);
+  const Outcome<Views> views = await_nodes(*target);
+  if (!views) return tl::unexpected(views.error());
+  const Outcome<std::uint32_t> shards = shards_to_open(*target, *views, format);
+  if (!shards) return tl::unexpected(shards.error());
+  if (is_too_many(*shards)) return refusal(ExitCode::other, *shards);
+  target->shards = *shards;
+  target->find_shards = *views == Views::sent;
+  return open_all(*target, *views, format);
 }
 
 }  // namespace norikv::cli

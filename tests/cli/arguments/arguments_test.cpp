@@ -245,10 +245,10 @@ TEST_CASE("options that would have no effect or contradict each other are refuse
 
 TEST_CASE("a dry run does not count shards, and warm does unless it is given the number") {
   CHECK_FALSE(parsed<Import>({"import", "f", "--dry-run", "--shards", "auto"}).target.find_shards);
-  CHECK(parsed<Warm>({"warm"}).finds_shards);
-  CHECK(parsed<Warm>({"warm", "--shards", "auto"}).finds_shards);
-  CHECK_FALSE(parsed<Warm>({"warm", "--shards", "1024"}).finds_shards);
-  CHECK_FALSE(parsed<Warm>({"warm", "--url", "a?shards=4"}).finds_shards);
+  CHECK(parsed<Warm>({"warm"}).target.shards_source.empty());
+  CHECK(parsed<Warm>({"warm", "--shards", "auto"}).target.shards_source.empty());
+  CHECK(parsed<Warm>({"warm", "--shards", "1024"}).target.shards_source == "--shards");
+  CHECK(parsed<Warm>({"warm", "--url", "a?shards=4"}).target.shards_source == "the URL parameter shards");
 }
 
 TEST_CASE("a key and a value may be any text") {
