@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <atomic>
 #include <chrono>
+#include <future>
 #include <map>
 #include <string>
 #include <thread>
@@ -42,12 +44,11 @@ ClientOptions options_of(const Bench& bench) {
   return options;
 }
 
-/// Calls `load.tick()` when needed and `show` periodically, until `over` returns true, `end` is reached or a stop
-/// signal arrives.
-template <class Over, class Show>
-void drive_load(Load& load, Clock::duration between, Stop& stop, TimePoint end, Over over, Show show) {
+/// Calls `load.tick()` when needed and `show` periodically, until `end` is reached or a stop signal arrives.
+template <class Show>
+void drive_load(Load& load, Clock::duration between, Stop& stop, TimePoint end, Show show) {
   auto next_progress = Clock::now();
-  while (!stop.requested() && !over() && Clock::now() < end) {
+  while (!stop.requested() && Clock::now() < end) {
     load.tick();
     if (Clock::now() >= next_progress) {
       show_progress(show());
@@ -61,18 +62,27 @@ void drive_load(Load& load, Clock::duration between, Stop& stop, TimePoint end, 
 }
 
 /// Stores every key once. Returns the error of the first failed write, if any.
-Outcome<void> fill(Client& client, Bench bench, Stop& stop) {
-  // Keep the queues short: with one write at a time, a shard may manage only six or seven writes per second, and some
-  // shards get far more than this average.
-  constexpr std::uint32_t writes_per_shard = 3;
-  if (bench.writes_per_shard == 1) bench.in_flight = std::min(bench.in_flight, writes_per_shard * bench.target.shards);
-  Load load(client, bench, {Verb::put, std::nullopt, bench.keys}, stop);
-  drive_load(
-      load, std::chrono::milliseconds{2}, stop, TimePoint::max(),
-      [&] { return load.failed() > 0 || load.succeeded() == bench.keys; },
-      [&] { return fmt::format("storing keys: {} of {} (--keys)", grouped(load.succeeded()), grouped(bench.keys)); });
-  if (load.first_error()) return tl::unexpected(client_failure(*load.first_error(), bench.target));
-  return {};
+Outcome<void> fill(Client& client, const Bench& bench, Stop& stop) {
+  const auto next = [&bench, number = std::uint32_t{0}]() mutable -> std::optional<KeyValue> {
+    if (number == bench.keys) return std::nullopt;
+    return KeyValue{bench_key(bench, number++), std::string(bench.value_bytes, 'v')};
+  };
+  std::atomic<std::uint64_t> stored = 0;
+  const auto count = [&stored](const BulkProgress& progress) { stored = progress.succeeded; };
+  std::promise<BulkResult> promise;
+  std::future<BulkResult> ended = promise.get_future();
+  const Operation call = client.put_many(
+      next, {.ttl = bench_ttl(bench), .max_failures = 1, .progress = count},
+      [promise = std::move(promise)](BulkResult result) mutable { promise.set_value(std::move(result)); });
+  do {
+    show_progress(fmt::format("storing keys: {} of {} (--keys)", grouped(stored), grouped(bench.keys)));
+    if (stop.requested()) call.cancel();
+  } while (ended.wait_for(progress_interval) != std::future_status::ready);
+  show_progress("");
+  const BulkResult result = ended.get();
+  if (result || stop.requested()) return {};
+  return tl::unexpected(
+      client_failure(result.failed.empty() ? result.error() : result.failed.front().error, bench.target));
 }
 
 /// Collects the client's warnings: a wrong number of shards or lost writes invalidate the results. Prints the first of
@@ -115,20 +125,17 @@ Outcome<void> run(const Bench& bench, Format format) {
   if (auto filled = fill(*client, bench, stop); !filled) return filled;
   if (stop.requested()) return {};
 
-  Load load(*client, bench, {bench.verb, bench.rate, std::nullopt}, stop);
+  Load load(*client, bench, stop);
   const auto began = Clock::now();
   auto last_time = began;
   std::uint64_t last_count = 0;
-  drive_load(
-      load, bench.rate ? Clock::duration{pause_at_rate} : Clock::duration{pause}, stop, began + bench.time,
-      [] { return false; },
-      [&] {
-        const auto now = Clock::now();
-        const std::uint64_t count = load.succeeded();
-        const double passed = std::chrono::duration<double>(now - std::exchange(last_time, now)).count();
-        const double since = static_cast<double>(count - std::exchange(last_count, count));
-        return progress_of(load, now - began, bench, passed > 0 ? since / passed : 0);
-      });
+  drive_load(load, bench.rate ? Clock::duration{pause_at_rate} : Clock::duration{pause}, stop, began + bench.time, [&] {
+    const auto now = Clock::now();
+    const std::uint64_t count = load.succeeded();
+    const double passed = std::chrono::duration<double>(now - std::exchange(last_time, now)).count();
+    const double since = static_cast<double>(count - std::exchange(last_count, count));
+    return progress_of(load, now - began, bench, passed > 0 ? since / passed : 0);
+  });
   if (load.succeeded() == 0 && load.first_error()) {
     return tl::unexpected(client_failure(*load.first_error(), bench.target));
   }

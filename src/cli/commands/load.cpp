@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <future>
-#include <limits>
 
 #include <fmt/format.h>
 
@@ -27,13 +26,15 @@ double own_cpu_seconds() {
 
 }  // namespace
 
-Load::Load(Client& client, const Bench& bench, LoadPlan plan, const Stop& stop)
-    : client_(client), bench_(bench), plan_(plan), stop_(stop), value_(bench.value_bytes, 'v') {
+std::string bench_key(const Bench& bench, std::uint32_t number) { return fmt::format("{}{}", bench.prefix, number); }
+
+Duration bench_ttl(const Bench& bench) { return std::min<Duration>(bench.time + spare_ttl, max_duration); }
+
+Load::Load(Client& client, const Bench& bench, const Stop& stop)
+    : client_(client), bench_(bench), stop_(stop), value_(bench.value_bytes, 'v') {
   keys_.reserve(bench.keys);
-  for (std::uint32_t number = 0; number < bench.keys; ++number) {
-    keys_.push_back(fmt::format("{}{}", bench.prefix, number));
-  }
-  put_options_.ttl = std::min<Duration>(bench.time + spare_ttl, max_duration);
+  for (std::uint32_t number = 0; number < bench.keys; ++number) keys_.push_back(bench_key(bench, number));
+  put_options_.ttl = bench_ttl(bench);
 }
 
 void Load::tick() {
@@ -49,7 +50,7 @@ void Load::tick() {
 void Load::finish() {
   std::promise<void> ended;
   client_.post([&] {
-    if (began_ && plan_.rate) start_due();  // operations that became due since the last tick
+    if (began_ && bench_.rate) start_due();  // operations that became due since the last tick
     finished_ = true;
     // Drain here, after the last start: until `finished_` is set, callbacks start more operations.
     client_.drain([&ended] { ended.set_value(); });
@@ -57,19 +58,18 @@ void Load::finish() {
     result_.seconds = std::chrono::duration<double>(Clock::now() - *began_).count();
     result_.cpu_seconds = own_cpu_seconds() - cpu_at_begin_;
     result_.in_time = succeeded_;
-    const auto due = static_cast<std::uint64_t>(result_.seconds * plan_.rate.value_or(0));
+    const auto due = static_cast<std::uint64_t>(result_.seconds * bench_.rate.value_or(0));
     result_.not_started = due > started_ && in_flight_ >= bench_.in_flight ? due - started_ : 0;
   });
   ended.get_future().wait();
 }
 
 void Load::start_due() {
-  const std::uint64_t all = plan_.operations.value_or(std::numeric_limits<std::uint64_t>::max());
   const TimePoint now = Clock::now();
-  while (!finished_ && in_flight_ < bench_.in_flight && started_ < all) {
+  while (!finished_ && in_flight_ < bench_.in_flight) {
     TimePoint due = now;
-    if (plan_.rate) {
-      const double seconds = static_cast<double>(started_) / *plan_.rate;
+    if (bench_.rate) {
+      const double seconds = static_cast<double>(started_) / *bench_.rate;
       due = *began_ + std::chrono::duration_cast<TimePoint::duration>(std::chrono::duration<double>(seconds));
       if (due > now) return need_tick(due);
     }
@@ -85,18 +85,14 @@ void Load::need_tick(TimePoint when) {
 void Load::start(TimePoint due) {
   const std::string& key = keys_[started_++ % keys_.size()];
   ++in_flight_;
-  if (plan_.verb == Verb::put) return put(key, due);
+  if (bench_.verb == Verb::put) {
+    client_.put(key, value_, put_options_,
+                [this, due](const Result<Written>& written) { on_end(due, written ? nullptr : &written.error()); });
+    return;
+  }
   client_.get(key, [this, due](const Result<std::optional<Entry>>& found) {
     if (found && !*found) ++result_.missing;
     on_end(due, found ? nullptr : &found.error());
-  });
-}
-
-void Load::put(const std::string& key, TimePoint due) {
-  client_.put(key, value_, put_options_, [this, &key, due](const Result<Written>& written) {
-    // While storing the keys, retry a write that a busy server may have lost. Writing it twice is harmless.
-    const bool again = !written && written.error().code == ErrorCode::aborted && plan_.operations && !finished_;
-    again ? put(key, due) : on_end(due, written ? nullptr : &written.error());
   });
 }
 
@@ -112,13 +108,7 @@ void Load::on_end(TimePoint due, const Error* error) {
   result_.latencies.add(std::chrono::duration_cast<Duration>(Clock::now() - due));
   ++succeeded_;
   if (finished_) return;
-  const bool more = !plan_.operations || started_ < *plan_.operations;
-  if (succeeded_ == plan_.operations) stop_.wake();
-  if (plan_.rate) {
-    start_due();
-  } else if (more) {
-    start(Clock::now());
-  }
+  bench_.rate ? start_due() : start(Clock::now());
 }
 
 }  // namespace norikv::cli

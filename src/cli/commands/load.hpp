@@ -13,19 +13,16 @@
 
 namespace norikv::cli {
 
-/// The settings that differ between the two phases of `bench`: storing the keys, and measuring.
-struct LoadPlan {
-  Verb verb;
-  std::optional<std::uint32_t> rate;
-  std::optional<std::uint64_t> operations;  ///< nullopt = run until `finish`.
-};
+/// The key with this number, and how long the keys of a run live.
+[[nodiscard]] std::string bench_key(const Bench& bench, std::uint32_t number);
+[[nodiscard]] Duration bench_ttl(const Bench& bench);
 
 /// Keeps operations in flight. The main thread owns it and calls the public methods; everything else runs on the
 /// client's thread. Must stay alive until `finish` has returned.
 class Load {
  public:
-  /// The load wakes `stop` when the plan is complete or `next_tick` moves to an earlier time.
-  Load(Client& client, const Bench& bench, LoadPlan plan, const Stop& stop);
+  /// The load wakes `stop` when `next_tick` moves to an earlier time.
+  Load(Client& client, const Bench& bench, const Stop& stop);
 
   /// Starts the operations that are due, and replacements for failed ones.
   void tick();
@@ -44,13 +41,11 @@ class Load {
  private:
   void start_due();
   void start(TimePoint due);
-  void put(const std::string& key, TimePoint due);
   void on_end(TimePoint due, const Error* error);
   void need_tick(TimePoint when);
 
   Client& client_;
   const Bench& bench_;
-  const LoadPlan plan_;
   const Stop& stop_;
   std::string value_;
   std::vector<std::string> keys_;
