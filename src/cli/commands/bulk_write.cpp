@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 namespace norikv::cli {
 namespace {
 
@@ -95,6 +97,19 @@ Failure bulk_failure(Error error, const Target& target) {
   return failure;
 }
 
+/// The client reports a collision only for writes that it has not confirmed, and can't tell which of them is lost.
+void report_collisions(Write write, Outcome<void>& outcome) {
+  const std::string message =
+      fmt::format("the server has lost writes that it acknowledged: {}",
+                  write == Write::put ? "run `norikv verify` to find the missing entries" : "repeat the command");
+  if (outcome) {
+    outcome = tl::unexpected(Failure{ExitCode::other, std::string{to_string(WarningKind::write_collision)}, message});
+  } else {
+    outcome.error().exit_code = ExitCode::other;
+    outcome.error().message += "; " + message;
+  }
+}
+
 }  // namespace
 
 WriteReport write_all(Client& client, const Target& target, Write write, BulkOptions options, RecordSource& source,
@@ -126,7 +141,9 @@ WriteReport write_all(Client& client, const Target& target, Write write, BulkOpt
   // The exit code for wrong input promises that nothing was sent.
   if (!outcome && outcome.error().exit_code == ExitCode::usage && result.taken > 0)
     outcome.error().exit_code = ExitCode::other;
-  return {std::move(feed->result), std::move(outcome)};
+  const bool has_lost_writes = client.stats().write_collisions > 0;
+  if (has_lost_writes) report_collisions(write, outcome);
+  return {std::move(feed->result), std::move(outcome), has_lost_writes};
 }
 
 }  // namespace norikv::cli

@@ -110,9 +110,12 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
   const Outcome<void> printed = attempt([&] { work.print((work.prints_json() ? json.str() : text) + '\n'); });
   if (report.outcome && (!saved || !printed)) throw Failure{saved ? printed.error() : saved.error()};
   if (report.outcome) return;
-  report.outcome.error().message += !saved   ? "; " + saved.error().message
-                                    : failed ? failed->advice(input)
-                                             : "; repeat the import, with --failed FILE to keep what is left";
+  std::string& message = report.outcome.error().message;
+  if (!saved) {
+    message += "; " + saved.error().message;
+  } else if (!report.has_lost_writes) {  // otherwise the file of --failed does not complete the load
+    message += failed ? failed->advice(input) : "; repeat the import, with --failed FILE to keep what is left";
+  }
   throw std::move(report.outcome.error());
 }
 
