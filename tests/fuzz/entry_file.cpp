@@ -10,8 +10,8 @@
 #include "fuzz/property.hpp"
 #include "util/encoding.hpp"
 
-// Files of entries: the result does not depend on how the bytes arrive, survives writing as CSV and reading again, and
-// for a JSON array agrees with the library's own parser. The first byte chooses the options.
+// Files of entries: the result does not depend on how the bytes arrive, survives writing as CSV or escaped TSV and
+// reading again, and for a JSON array agrees with the library's own parser. The first byte chooses the options.
 namespace {
 
 using namespace norikv;
@@ -48,6 +48,16 @@ void check_as_csv(const Entries& entries) {
           entries);
 }
 
+void check_as_escaped_tsv(const Entries& entries) {
+  std::string file;
+  for (const auto& [key, value] : entries) {
+    if (key.empty()) return;
+    file += printable(key) + '\t' + printable(value) + '\n';
+  }
+  const InputOptions options{.format = FileFormat::escaped_tsv, .encoding = Encoding::bytes, .has_header = false};
+  require(entries_of(file, options) == entries);
+}
+
 void check_with_library(std::string_view file, const Entries& entries) {
   if (!file.starts_with('[') || file.find('\0') != std::string_view::npos) return;
   const auto array = nlohmann::json::parse(file, nullptr, false);
@@ -70,6 +80,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if ((data[0] & 4U) != 0) options.encoding = Encoding::windows1252;
   const bool is_json = (data[0] & 15U) == 8;
   if (is_json) options.format = FileFormat::json;
+  if (!is_json && (data[0] & 64U) != 0) options.format = FileFormat::escaped_tsv;
 
   const std::optional<Entries> entries = entries_of(file, options);
   require(entries == entries_of(file, options, 3));
@@ -80,6 +91,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& [key, value] : *entries) bytes += key.size() + value.size();
   require(bytes <= 3 * file.size());  // a byte of Windows-1252 can become three
   check_as_csv(*entries);
+  check_as_escaped_tsv(*entries);
   if (is_json) check_with_library(file, *entries);
   return 0;
 }

@@ -23,7 +23,7 @@ struct FileOptions {
 
   static FileOptions for_entries(CLI::App& app) {
     FileOptions options{add_text(app, "FILE", "", "CSV, TSV, JSON Lines or a JSON array; - reads stdin")->required()};
-    options.format = add_text(app, "--format", "csv|tsv|raw-tsv|json", "raw-tsv has no quoting [from the content]");
+    options.format = add_text(app, "--format", "csv|tsv|raw-tsv|escaped-tsv|json", "See below [from the content]");
     options.add_key_field(app);
     options.value_field = add_text(app, "--value-field", "NAME", "The column or field of the values [value]");
     options.base64 = add_text(app, "--base64", "key|value|both|none", "What the file gives in base64");
@@ -34,7 +34,8 @@ struct FileOptions {
 
   static FileOptions for_keys(CLI::App& app) {
     FileOptions options{add_text(app, "--keys", "FILE", "Take the keys from a file, one per line; - reads stdin")};
-    options.format = add_text(app, "--format", "lines|csv|tsv|raw-tsv|json", "The format of --keys [lines]");
+    options.format =
+        add_text(app, "--format", "lines|csv|tsv|raw-tsv|escaped-tsv|json", "The format of --keys [lines]");
     options.add_key_field(app);
     options.base64 = add_text(app, "--base64", "key|none", "Whether the file gives the keys in base64");
     options.add_layout(app);
@@ -68,7 +69,7 @@ struct FileOptions {
     input.prefix_bytes = target.base.key_prefix.size();
     if (is_given(large)) input.entry_bytes = max_key_size + max_value_size;
     if (input.format == FileFormat::lines && !input.keys_only)
-      throw UsageError{"--format lines has no values: use csv, tsv, raw-tsv or json"};
+      throw UsageError{"--format lines has no values: name the format of a table or of JSON"};
     return input;
   }
 

@@ -66,6 +66,13 @@ inline constexpr const char* import_more =
 --no-header. A column or field whose name ends in _base64 is decoded. A JSON value that is no
 string is stored as its source text. Nothing is trimmed. Of equal keys the last wins.
 
+Formats:
+  csv          quotes enclose cells, as in RFC 4180
+  tsv          the same with tabs
+  raw-tsv      quotes and backslashes are text
+  escaped-tsv  with \t, \n, \\ and \N (empty), as from PostgreSQL's COPY and jq's @tsv
+  json         one object per entry, in lines or in an array
+
 A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A row or
 object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outcome is repeated.
 The file of --failed completes the load only if the error ends with "left to import".

@@ -88,11 +88,27 @@ void check_row(const Row& row, const TableLayout& table) {
         "the row repeats the header, as if files had been joined: read them one by one, or pass --no-header and "
         "--skip-lines if it is an entry");
   }
-  if (row.has_quotes && !table.quotes_are_known) {
-    throw wrong(
-        "a cell is in quotes, which in TSV may be part of its text: pass --format tsv to drop them, or "
-        "--format raw-tsv to keep them");
-  }
+  if (row.has_quotes && !table.dialect_is_known)
+    throw wrong("a cell is in quotes, which may be part of its text: " + format_choices(table.dialect.delimiter));
+}
+
+bool has_backslash(std::string_view cell) { return cell.find('\\') != std::string_view::npos; }
+
+bool has_backslash_as_text(const Row& row) {
+  return std::ranges::any_of(row.cells,
+                             [](const std::string& cell) { return has_backslash(cell) && !unescaped(cell); });
+}
+
+/// Looks no further than a row may be long, so that the memory stays bounded.
+bool backslash_follows_as_text(Text& text) {
+  return text.look_ahead([&text] {
+    for (std::size_t bytes = 0; bytes < most_record_bytes && text.peek() != Text::end; text.take()) {
+      const Row row = take_row(text, {'\t', false});
+      if (has_backslash_as_text(row)) return true;
+      for (const std::string& cell : row.cells) bytes += cell.size() + 1;
+    }
+    return false;
+  });
 }
 
 void check_sizes(const Record& record, const InputOptions& options) {
@@ -138,6 +154,7 @@ std::optional<Record> EntryReader::next_row() {
     if (row.is_empty()) continue;
     refuse_inner_mark(row.cells.front(), row.line, options_);
     check_row(row, *table_);
+    if (!table_->dialect_is_known && table_->dialect.delimiter == '\t') refuse_escapes(row);
     const auto bytes = [&](Part part, Field field) {
       return field_bytes(row.cells[field.index], part, field, options_, row.line);
     };
@@ -147,6 +164,23 @@ std::optional<Record> EntryReader::next_row() {
     return record;
   }
   return std::nullopt;
+}
+
+/// One backslash that is no escape shows that the program which wrote the file does not escape.
+void EntryReader::refuse_escapes(const Row& row) {
+  const std::string& key = row.cells[table_->key.index];
+  if (table_->header.empty() && has_backslash(key) && printable(unescaped(key).value_or("")) == key) {
+    throw InputError{row.line,
+                     "the key has an escape, as `norikv get` writes it in keys but not in values: export "
+                     "with get --json, or " +
+                         format_choices('\t')};
+  }
+  backslashes_are_text_ = backslashes_are_text_ || has_backslash_as_text(row);
+  const bool is_affected = has_backslash(key) || (table_->value && has_backslash(row.cells[table_->value->index]));
+  if (backslashes_are_text_ || !is_affected) return;
+  backslashes_are_text_ = backslash_follows_as_text(text_);
+  if (!backslashes_are_text_)
+    throw InputError{row.line, "every backslash may be an escape, such as \\n: " + format_choices('\t')};
 }
 
 std::optional<Record> EntryReader::next_key() {

@@ -23,11 +23,13 @@ class EntryReader {
 
  private:
   std::optional<Record> next_row();
+  void refuse_escapes(const Row& row);
   std::optional<Record> next_key();
 
   const InputOptions options_;
   Text text_;
   bool has_key_per_line_ = false;
+  bool backslashes_are_text_ = false;
   std::optional<JsonReader> json_;
   std::optional<TableLayout> table_;
 };

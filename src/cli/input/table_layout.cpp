@@ -18,7 +18,8 @@ constexpr int most_title_lines = 20;
 using Readings = std::map<char, Row>;
 
 Dialect dialect_of(char delimiter, const InputOptions& options) {
-  return {delimiter, options.format != FileFormat::raw_tsv};
+  const bool has_escapes = options.format == FileFormat::escaped_tsv;
+  return {delimiter, !has_escapes && options.format != FileFormat::raw_tsv, has_escapes};
 }
 
 /// The delimiters that are possible. Takes the line in which a spreadsheet names one.
@@ -32,10 +33,10 @@ std::string take_delimiters(Text& text, const InputOptions& options) {
     delimiters = delimiter;
   }
   if (options.delimiter) return {*options.delimiter};
-  return options.format == FileFormat::tsv || options.format == FileFormat::raw_tsv ? "\t" : delimiters;
+  return options.format && options.format != FileFormat::csv ? "\t" : delimiters;
 }
 
-/// Leaves out the delimiters with which the line is no valid row, and stores the first of their errors.
+/// Leaves out the delimiters with which the line is no valid row, and stores the error of the likeliest one.
 Readings read_ahead(Text& text, const std::string& delimiters, const InputOptions& options,
                     std::optional<InputError>& error) {
   Readings readings;
@@ -43,7 +44,10 @@ Readings read_ahead(Text& text, const std::string& delimiters, const InputOption
     try {
       readings.emplace(delimiter, text.look_ahead([&] { return take_row(text, dialect_of(delimiter, options)); }));
     } catch (InputError& wrong) {
-      if (!error) error = std::move(wrong);
+      const std::string line = next_line(text);
+      const bool is_likelier = line.find(delimiter) != std::string::npos &&
+                               (delimiter == '\t' || line.find_first_of(",;\t") == std::string::npos);
+      if (!error || is_likelier) error = std::move(wrong);
     }
   }
   return readings;
@@ -80,7 +84,7 @@ std::optional<TableLayout> layout_of_header(const Row& row, Dialect dialect, con
   if (!options.keys_only) layout.value = find_column(Part::value, row, options);
   if (!options.keys_only && !layout.value) return std::nullopt;
   while (layout.named_columns > 0 && row.cells[layout.named_columns - 1].empty()) --layout.named_columns;
-  layout.quotes_are_known = row.has_quotes;
+  layout.dialect_is_known = row.has_quotes;
   return layout;
 }
 
@@ -103,9 +107,11 @@ std::optional<InputError> explain_line(Text& text, const Readings& readings, con
 
 InputError no_header(std::uint64_t line, const std::string& text, const InputOptions& options) {
   const std::string value = options.keys_only ? "" : " and " + in_quotes(field_name(Part::value, options));
-  return {line, fmt::format("no header names {}{}; the table begins with {}: if that is an entry, pass --no-header; "
+  const bool may_have_escapes = !options.format && text.find('\t') != std::string::npos;
+  const char* const format = may_have_escapes ? " (for PostgreSQL's COPY or jq's @tsv, with --format escaped-tsv)" : "";
+  return {line, fmt::format("no header names {}{}; the table begins with {}: if that is an entry, pass --no-header{}; "
                             "otherwise name the columns with --key-field{}",
-                            in_quotes(field_name(Part::key, options)), value, in_quotes(text),
+                            in_quotes(field_name(Part::key, options)), value, in_quotes(text), format,
                             options.keys_only ? "" : " and --value-field")};
 }
 
@@ -168,15 +174,26 @@ TableLayout layout_of_first_row(const Readings& readings, const InputOptions& op
   layout.key = numbered_column(Part::key, row, options);
   if (!options.keys_only) layout.value = numbered_column(Part::value, row, options);
   if (!options.keys_only && !options.value_field) layout.named_columns = std::max<std::size_t>(2, layout.key.index + 1);
-  layout.quotes_are_known = false;
+  layout.dialect_is_known = false;
   return layout;
+}
+
+/// Whether the line is a row of entries only with a delimiter that gave an error. It is, if the other delimiters split
+/// it into too few cells, or leave an unquoted tab before a quote, which is how a cell of TSV begins.
+bool hides_error(const Readings& readings, const InputOptions& options) {
+  return std::ranges::all_of(readings, [&options](const auto& reading) {
+    const Row& row = reading.second;
+    const auto begins_cell = [](const std::string& cell) { return cell.find("\t\"") != std::string::npos; };
+    if (!options.format && !row.has_quotes && std::ranges::any_of(row.cells, begins_cell)) return true;
+    return row.cells.size() == 1 && !row.is_empty() && !options.keys_only && !options.value_field;
+  });
 }
 
 std::optional<TableLayout> find_first_row(Text& text, const std::string& delimiters, const InputOptions& options) {
   for (text.skip_line_ends(); text.peek() != Text::end; text.skip_line_ends()) {
     std::optional<InputError> error;
     const Readings readings = read_ahead(text, delimiters, options, error);
-    if (readings.empty()) throw std::move(*error);
+    if (error && hides_error(readings, options)) throw std::move(*error);
     const auto is_empty = [](const auto& reading) { return reading.second.is_empty(); };
     if (std::ranges::none_of(readings, is_empty)) return layout_of_first_row(readings, options);
     skip_line(text);
@@ -201,7 +218,8 @@ std::optional<TableLayout> take_layout(Text& text, const InputOptions& options) 
   std::optional<TableLayout> layout =
       options.has_header ? take_header(text, delimiters, options) : find_first_row(text, delimiters, options);
   if (!layout) return layout;
-  layout->quotes_are_known |= layout->dialect.delimiter != '\t' || options.format.has_value();
+  const bool is_from_spreadsheet = delimiters.size() == 1 && !options.delimiter;  // it has a line "sep="
+  layout->dialect_is_known |= options.format || is_from_spreadsheet || is_csv_delimiter(layout->dialect.delimiter);
   if (layout->value && layout->value->index == layout->key.index && !(options.key_field && options.value_field))
     throw InputError{text.line(), "key and value would be the same column: give both --key-field and --value-field"};
   return layout;

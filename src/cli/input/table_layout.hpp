@@ -19,8 +19,9 @@ struct TableLayout {
   std::size_t named_columns = 0;
   Field key{};
   std::optional<Field> value{};  ///< Unset if only keys are read.
-  /// Some programs quote cells of TSV and others do not, so this is false unless the options or the header show it.
-  bool quotes_are_known = true;
+  /// Some programs quote the cells of TSV, some escape them, and some do neither. So this is false for any delimiter
+  /// but those of CSV, unless the options or the start of the file show the dialect.
+  bool dialect_is_known = true;
   std::string note{};  ///< Tells the user what was skipped, if anything.
 };
 

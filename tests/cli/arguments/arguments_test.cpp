@@ -243,7 +243,7 @@ TEST_CASE("options that would have no effect or contradict each other are refuse
   CHECK(contains(complaint({"import", "f", "--format", "lines"}), "no values"));
 }
 
-TEST_CASE("a dry run does not count shards, and warm does unless it is given the number") {
+TEST_CASE("a dry run does not count shards, and warm knows where a given number is from") {
   CHECK_FALSE(parsed<Import>({"import", "f", "--dry-run", "--shards", "auto"}).target.find_shards);
   CHECK(parsed<Warm>({"warm"}).target.shards_source.empty());
   CHECK(parsed<Warm>({"warm", "--shards", "auto"}).target.shards_source.empty());

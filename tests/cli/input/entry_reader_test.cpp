@@ -219,6 +219,56 @@ TEST_CASE("exports with unmarked base64 need --base64") {
   CHECK(entries_of(etcd, {.base64 = Base64::both}) == Entries{{"a", "hi"}});
 }
 
+TEST_CASE("escaped TSV is decoded, and NULL is empty") {
+  InputOptions options{.format = FileFormat::escaped_tsv, .has_header = false};
+  CHECK(
+      entries_of("a\\tb\tC:\\\\new\n"
+                 "q\t\"x\" \\n\\r\\b\\f\\v\\0\\x41\n"
+                 "null\t\\N\n"
+                 "text\t\\\\N\n"
+                 "mysql\t1\\\t2\\\n3\n"
+                 "\\.\n",
+                 options) ==
+      Entries{{"a\tb", "C:\\new"}, {"q", "\"x\" \n\r\b\f\v\0A"s}, {"null", ""}, {"text", "\\N"}, {"mysql", "1\t2\n3"}});
+  for (const std::string value : {"C:\\dir", "\\x4", "a\\N", "\\"})
+    check_refusal("a\t1\nb\t" + value, 2, "no escape", options);
+  options.delimiter = '|';
+  CHECK(entries_of("a\\|b|c\n", options) == Entries{{"a|b", "c"}});
+}
+
+TEST_CASE("TSV without a format is refused if every backslash may be an escape") {
+  const std::string value = GENERATE("C:\\\\new", "one\\ntwo", "\\N", "\\x0a");
+  const std::string file = "key\tvalue\na\t1\nb\t" + value + "\n";
+  check_refusal(file, 3, "--format escaped-tsv");
+  check_refusal(file, 3, "--format raw-tsv", {.delimiter = '\t'});
+  const Entries as_written{{"a", "1"}, {"b", value}};
+  CHECK(entries_of(file, {.format = FileFormat::raw_tsv}) == as_written);
+  CHECK(entries_of(file, {.format = FileFormat::tsv}) == as_written);
+  CHECK(entries_of(file + "\nc\tC:\\dir\n").at(1).second == value);
+  CHECK(entries_of("key\tvalue\nc\tC:\\dir\nb\t" + value).at(1).second == value);
+  CHECK(entries_of("key,value\nb," + value) == Entries{{"b", value}});
+  CHECK(entries_of("key\tvalue\tnote\nb\t1\t" + value) == Entries{{"b", "1"}});
+}
+
+TEST_CASE("a key that get has escaped is refused, whatever its value has") {
+  check_refusal("a\\x5cb\tC:\\dir\n", 1, "get --json", {.has_header = false});
+}
+
+TEST_CASE("each refusal of TSV for its quotes offers the format with escapes") {
+  for (const std::string row : {"a\t\"x\"", "a\t\"x\" y", "a\t\"x", "a\t\"x, y\" z", "\"a\" b\tx"})
+    check_refusal(row + "\n", 1, "--format escaped-tsv", {.has_header = false});
+}
+
+TEST_CASE("quotes beside a delimiter that is not CSV's need a format") {
+  const std::string file = "key|value\na|\"x\"\n";
+  check_refusal(file, 2, "--format raw-tsv --delimiter '|'");
+  check_refusal("a|\"x\" y\n", 1, "--format raw-tsv --delimiter '|'", {.has_header = false});
+  CHECK(entries_of(file, {.format = FileFormat::raw_tsv, .delimiter = '|'}) == Entries{{"a", "\"x\""}});
+  CHECK(entries_of(file, {.format = FileFormat::csv}) == Entries{{"a", "x"}});
+  CHECK(entries_of("sep=|\n" + file) == Entries{{"a", "x"}});
+  CHECK(entries_of("key;value\na;\"x\"\n") == Entries{{"a", "x"}});
+}
+
 TEST_CASE("an empty file has no entries") { CHECK(entries_of(GENERATE("", "\n\n", "[]", "key,value\n")).empty()); }
 
 TEST_CASE("endless input is refused at a limit") {
