@@ -1,3 +1,4 @@
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,7 +12,7 @@
 #include "util/encoding.hpp"
 
 // Files of entries: the result does not depend on how the bytes arrive, survives writing as CSV or escaped TSV and
-// reading again, and for a JSON array agrees with the library's own parser. The first byte chooses the options.
+// reading again, and for a JSON array or map agrees with the library's own parser. The first byte chooses the options.
 namespace {
 
 using namespace norikv;
@@ -71,6 +72,19 @@ void check_with_library(std::string_view file, const Entries& entries) {
   }
 }
 
+void check_map_with_library(std::string_view file, const Entries& entries) {
+  if (!file.starts_with('{') || file.find('\0') != std::string_view::npos) return;
+  const auto object = nlohmann::json::parse(file, nullptr, false);
+  if (object.is_discarded()) return;  // more may follow the object
+  std::map<std::string, std::string> last;
+  for (const auto& [key, value] : entries) last[key] = value;
+  require(object.size() == last.size());
+  for (const auto& [key, stored] : last) {
+    const nlohmann::json& value = object.at(key);
+    require(value == (value.is_string() ? nlohmann::json(stored) : nlohmann::json::parse(stored)));
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -80,7 +94,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if ((data[0] & 4U) != 0) options.encoding = Encoding::windows1252;
   const bool is_json = (data[0] & 15U) == 8;
   if (is_json) options.format = FileFormat::json;
-  if (!is_json && (data[0] & 64U) != 0) options.format = FileFormat::escaped_tsv;
+  const bool is_map = (data[0] & 15U) == 9;
+  if (is_map) options.format = FileFormat::json_map;
+  if ((data[0] & 15U) == 10) options.format = FileFormat::json;  // keys, which may be strings and numbers
+  if (!options.format && (data[0] & 64U) != 0) options.format = FileFormat::escaped_tsv;
+  options.whole_record = !is_json && !is_map && !options.keys_only && (data[0] & 128U) != 0;
 
   const std::optional<Entries> entries = entries_of(file, options);
   require(entries == entries_of(file, options, 3));
@@ -89,9 +107,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!entries) return 0;
   std::size_t bytes = 0;
   for (const auto& [key, value] : *entries) bytes += key.size() + value.size();
-  require(bytes <= 3 * file.size());  // a byte of Windows-1252 can become three
+  // A byte of Windows-1252 can become three. A whole row repeats the header.
+  require(options.whole_record || bytes <= 3 * file.size());
+  for (const auto& [key, value] : *entries) require(!options.whole_record || nlohmann::json::accept(value));
   check_as_csv(*entries);
   check_as_escaped_tsv(*entries);
   if (is_json) check_with_library(file, *entries);
+  if (is_map) check_map_with_library(file, *entries);
   return 0;
 }

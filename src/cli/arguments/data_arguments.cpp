@@ -14,6 +14,7 @@ struct FileOptions {
   const CLI::Option* format = nullptr;
   const CLI::Option* key_field = nullptr;
   const CLI::Option* value_field = nullptr;
+  const CLI::Option* whole_record = nullptr;
   const CLI::Option* base64 = nullptr;
   const CLI::Option* no_header = nullptr;
   const CLI::Option* delimiter = nullptr;
@@ -23,9 +24,11 @@ struct FileOptions {
 
   static FileOptions for_entries(CLI::App& app) {
     FileOptions options{add_text(app, "FILE", "", "CSV, TSV, JSON Lines or a JSON array; - reads stdin")->required()};
-    options.format = add_text(app, "--format", "csv|tsv|raw-tsv|escaped-tsv|json", "See below [from the content]");
+    options.format =
+        add_text(app, "--format", "csv|tsv|raw-tsv|escaped-tsv|json|json-map", "See below [from the content]");
     options.add_key_field(app);
     options.value_field = add_text(app, "--value-field", "NAME", "The column or field of the values [value]");
+    options.whole_record = add_flag(app, "--whole-record", "The value is the whole object or row, as JSON");
     options.base64 = add_text(app, "--base64", "key|value|both|none", "What the file gives in base64");
     options.add_layout(app);
     options.large = add_allow_large(app);
@@ -35,7 +38,7 @@ struct FileOptions {
   static FileOptions for_keys(CLI::App& app) {
     FileOptions options{add_text(app, "--keys", "FILE", "Take the keys from a file, one per line; - reads stdin")};
     options.format =
-        add_text(app, "--format", "lines|csv|tsv|raw-tsv|escaped-tsv|json", "The format of --keys [lines]");
+        add_text(app, "--format", "lines|csv|tsv|raw-tsv|escaped-tsv|json|json-map", "The format of --keys [lines]");
     options.add_key_field(app);
     options.base64 = add_text(app, "--base64", "key|none", "Whether the file gives the keys in base64");
     options.add_layout(app);
@@ -70,6 +73,11 @@ struct FileOptions {
     if (is_given(large)) input.entry_bytes = max_key_size + max_value_size;
     if (input.format == FileFormat::lines && !input.keys_only)
       throw UsageError{"--format lines has no values: name the format of a table or of JSON"};
+    input.whole_record = is_given(whole_record);
+    if (input.whole_record && (input.value_field || input.base64 == Base64::value || input.base64 == Base64::both))
+      throw UsageError{"--whole-record can't be combined with --value-field, or with --base64 for values"};
+    if (input.format == FileFormat::json_map && (input.key_field || input.value_field || input.whole_record))
+      throw UsageError{"--format json-map has no records with fields: each name is a key, and has its value"};
     return input;
   }
 

@@ -64,7 +64,8 @@ With --keys it prints a summary.
 inline constexpr const char* import_more =
     R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
 --no-header. A column or field whose name ends in _base64 is decoded. A JSON value that is no
-string is stored as its source text. Nothing is trimmed. Of equal keys the last wins.
+string is stored as its source text. With --base64 a missing or null value is empty.
+Nothing is trimmed. Of equal keys the last wins.
 
 Formats:
   csv          quotes enclose cells, as in RFC 4180
@@ -72,6 +73,7 @@ Formats:
   raw-tsv      quotes and backslashes are text
   escaped-tsv  with \t, \n, \\ and \N (empty), as from PostgreSQL's COPY and jq's @tsv
   json         one object per entry, in lines or in an array
+  json-map     one object whose names are the keys, as in {"host":"db1"}
 
 A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A row or
 object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outcome is repeated.

@@ -123,7 +123,7 @@ Parsed<TransportKind> parse_transport(std::string_view text) {
 Parsed<FileFormat> parse_file_format(std::string_view text) {
   return parse_choice(text, "a format",
                       std::array{FileFormat::csv, FileFormat::tsv, FileFormat::raw_tsv, FileFormat::escaped_tsv,
-                                 FileFormat::json, FileFormat::lines});
+                                 FileFormat::json, FileFormat::json_map, FileFormat::lines});
 }
 
 Parsed<Encoding> parse_encoding(std::string_view text) {

@@ -134,7 +134,8 @@ EntryReader::EntryReader(ReadBytes read, InputOptions options)
   if (is_list) refuse_entries_as_keys(text_);
   if (is_list || options_.format == FileFormat::lines) {
     has_key_per_line_ = true;
-  } else if (options_.format == FileFormat::json || (!options_.format && begins_like_json(text_))) {
+  } else if (options_.format == FileFormat::json || options_.format == FileFormat::json_map ||
+             (!options_.format && begins_like_json(text_))) {
     json_.emplace(text_, options_);
   } else {
     table_ = take_layout(text_, options_);
@@ -161,6 +162,8 @@ std::optional<Record> EntryReader::next_row() {
     Record record{bytes(Part::key, table_->key), {}, row.line};
     if (record.key.empty()) throw InputError{row.line, "the cell of the key is empty"};
     if (table_->value) record.value = bytes(Part::value, *table_->value);
+    if (options_.whole_record)
+      record.value = row_as_json(table_->header, std::span{row.cells}.first(table_->named_columns), row.line);
     return record;
   }
   return std::nullopt;
@@ -176,7 +179,8 @@ void EntryReader::refuse_escapes(const Row& row) {
                          format_choices('\t')};
   }
   backslashes_are_text_ = backslashes_are_text_ || has_backslash_as_text(row);
-  const bool is_affected = has_backslash(key) || (table_->value && has_backslash(row.cells[table_->value->index]));
+  const bool is_affected = has_backslash(key) || (table_->value && has_backslash(row.cells[table_->value->index])) ||
+                           (options_.whole_record && std::ranges::any_of(row.cells, has_backslash));
   if (backslashes_are_text_ || !is_affected) return;
   backslashes_are_text_ = backslash_follows_as_text(text_);
   if (!backslashes_are_text_)

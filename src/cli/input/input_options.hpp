@@ -12,13 +12,14 @@
 // What the command line says about a file of entries or keys. Plain values; what is unset is read from the file.
 namespace norikv::cli {
 
-enum class FileFormat : std::uint8_t { csv, tsv, raw_tsv, json, lines, escaped_tsv };
+enum class FileFormat : std::uint8_t { csv, tsv, raw_tsv, json, lines, escaped_tsv, json_map };
 enum class Encoding : std::uint8_t { utf8, utf16le, utf16be, windows1252, bytes };
 /// Which parts of an entry are given in base64.
 enum class Base64 : std::uint8_t { none, key, value, both };
 
 [[nodiscard]] constexpr std::string_view to_string(FileFormat format) noexcept {
-  return std::array{"csv", "tsv", "raw-tsv", "json", "lines", "escaped-tsv"}[static_cast<std::size_t>(format)];
+  return std::array{
+      "csv", "tsv", "raw-tsv", "json", "lines", "escaped-tsv", "json-map"}[static_cast<std::size_t>(format)];
 }
 [[nodiscard]] constexpr std::string_view to_string(Encoding encoding) noexcept {
   return std::array{"utf-8", "utf-16le", "utf-16be", "windows-1252", "bytes"}[static_cast<std::size_t>(encoding)];
@@ -41,6 +42,9 @@ struct InputOptions {
   bool keys_only = false;
   std::size_t prefix_bytes = 0;  ///< The client's key prefix counts towards the limits on sizes.
   std::size_t entry_bytes = LimitOptions{}.entry_bytes;
+  bool whole_record = false;  ///< The value is the whole object or row, as JSON.
+
+  [[nodiscard]] bool reads_value_field() const noexcept { return !keys_only && !whole_record; }
 };
 
 }  // namespace norikv::cli

@@ -9,6 +9,7 @@
 
 #include "cli/arguments/parse.hpp"
 #include "cli/input/fields.hpp"
+#include "util/encoding.hpp"
 
 // The library validates and decodes. It can neither stop after one element of an array nor tell where a value was, so
 // the text of an object is first cut out by counting brackets.
@@ -21,13 +22,20 @@ struct ObjectSource {
   std::string problem;                                      ///< Why the text ends before the object does.
 };
 
-ObjectSource cut_object(Text& text) {
+enum class Extent : bool { object, member };
+
+/// A member is given the braces of an object. What ends it, a comma or a brace, is not taken.
+ObjectSource cut_object(Text& text, Extent extent) {
+  const bool is_member = extent == Extent::member;
   ObjectSource source;
-  std::size_t depth = 0;
+  source.text = is_member ? "{" : "";
+  std::size_t depth = is_member ? 1 : 0;
+  const char* const map_hint = is_member ? "" : "; if its names are the keys, pass --format json-map";
   bool in_string = false;
   bool escaped = false;
   do {
-    const int byte = text.take();
+    const bool ends_member = is_member && depth == 1 && !in_string && (text.peek() == ',' || text.peek() == '}');
+    const int byte = ends_member ? '}' : text.take();
     if (byte == Text::end) {
       source.problem = "the file ends inside this object";
       break;
@@ -48,9 +56,10 @@ ObjectSource cut_object(Text& text) {
     if (depth > most_json_depth)
       source.problem = fmt::format("the object is nested deeper than {} levels, which is the limit", most_json_depth);
     if (source.values.size() > most_fields)
-      source.problem = fmt::format("the object has more than {} fields, which is the limit", most_fields);
+      source.problem = fmt::format("the object has more than {} fields, which is the limit{}", most_fields, map_hint);
     if (source.text.size() > most_record_bytes)
-      source.problem = fmt::format("the object is longer than {} MiB, which is the limit", most_record_bytes >> 20U);
+      source.problem =
+          fmt::format("the object is longer than {} MiB, which is the limit{}", most_record_bytes >> 20U, map_hint);
   } while (depth > 0 && source.problem.empty());
   return source;
 }
@@ -107,11 +116,7 @@ std::string json_cause(std::string_view message) {
   return fmt::format("invalid JSON: {}", message.substr(0, message.find("; last read")));
 }
 
-}  // namespace
-
-JsonFields take_json_object(Text& text) {
-  const std::uint64_t line = text.line();
-  const ObjectSource source = cut_object(text);
+JsonFields parse_object(ObjectSource source, std::uint64_t line) {
   FieldCollector collector;
   nlohmann::json::sax_parse(source.text, &collector);
   // A missing bracket is better explained by the syntax error that follows it than by a limit.
@@ -129,7 +134,59 @@ JsonFields take_json_object(Text& text) {
     const auto [begin, end] = source.values[index];
     fields.values[index].text = trimmed(std::string_view{source.text}.substr(begin, end - begin));
   }
+  fields.source = std::move(source.text);
   return fields;
+}
+
+}  // namespace
+
+JsonFields take_json_object(Text& text) {
+  const std::uint64_t line = text.line();
+  return parse_object(cut_object(text, Extent::object), line);
+}
+
+JsonFields take_json_member(Text& text) {
+  const std::uint64_t line = text.line();
+  return parse_object(cut_object(text, Extent::member), line);
+}
+
+JsonFields take_json_scalar(Text& text) {
+  const std::uint64_t line = text.line();
+  ObjectSource source;
+  source.text = R"({"":)";
+  const std::size_t begin = source.text.size();
+  const auto take = [&] {
+    source.text += static_cast<char>(text.take());
+    return source.text.back();
+  };
+  const auto has_more = [&] { return !ends_line(text.peek()) && source.text.size() < most_record_bytes; };
+  if (take() == '"') {
+    for (bool escaped = false; has_more();) {
+      const char byte = take();
+      if (byte == '"' && !escaped) break;
+      escaped = !escaped && byte == '\\';
+    }
+  } else {
+    constexpr std::string_view of_number = "0123456789+-.eE";
+    while (has_more() && of_number.find(static_cast<char>(text.peek())) != std::string_view::npos) take();
+  }
+  source.values.emplace_back(begin, source.text.size());
+  source.text += '}';
+  return parse_object(std::move(source), line);
+}
+
+std::string row_as_json(std::span<const std::string> names, std::span<const std::string> cells, std::uint64_t line) {
+  const auto quoted = [line](const std::string& text) {
+    if (!util::is_utf8(text)) throw InputError{line, fmt::format("the row is not UTF-8: {}", encoding_advice)};
+    return nlohmann::json(text).dump();
+  };
+  std::string json;  // the library's objects would drop one of two columns with the same name
+  for (std::size_t column = 0; column < cells.size(); ++column) {
+    if (column > 0) json += ',';
+    if (!names.empty()) json += quoted(names[column]) + ':';
+    json += quoted(cells[column]);
+  }
+  return names.empty() ? '[' + json + ']' : '{' + json + '}';
 }
 
 }  // namespace norikv::cli

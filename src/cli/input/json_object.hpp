@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,9 +22,19 @@ struct JsonFields {
   std::vector<std::string> names;
   std::vector<Value> values;
   std::uint64_t line = 0;
+  std::string source;  ///< The text of the whole object.
 };
 
 /// Takes the object that begins at the next byte.
 [[nodiscard]] JsonFields take_json_object(Text& text);
+
+/// Takes one name and its value from inside an object, which can thus have any size. Returns an object of this field.
+[[nodiscard]] JsonFields take_json_member(Text& text);
+/// Takes the string or number that begins at the next byte. Returns an object that has it as its only field.
+[[nodiscard]] JsonFields take_json_scalar(Text& text);
+
+/// The cells of a row as strings, in an object; in an array if there are no names. Throws if one is not UTF-8.
+[[nodiscard]] std::string row_as_json(std::span<const std::string> names, std::span<const std::string> cells,
+                                      std::uint64_t line);
 
 }  // namespace norikv::cli

@@ -33,35 +33,60 @@ void refuse_unmarked_base64(const JsonFields& object) {
 InputError missing_field(Part part, const JsonFields& object, const InputOptions& options) {
   if (has_field(object, "kvs"))
     return {object.line, "this looks like the output of etcdctl: pipe it through jq .kvs, and pass --base64 both"};
+  const char* const other_way = part == Part::key
+                                    ? ", or pass --format json-map if the names are the keys, as for jq's to_entries"
+                                    : ", or pass --whole-record to store the whole object";
   std::vector<std::string> names(std::min<std::size_t>(object.names.size(), 8));
   std::transform(object.names.begin(), object.names.begin() + std::ssize(names), names.begin(), in_quotes);
-  return {object.line, fmt::format("the object has no field {} (it has {}{}): name the field with --{}-field",
+  return {object.line, fmt::format("the object has no field {} (it has {}{}): name the field with --{}-field{}",
                                    in_quotes(field_name(part, options)),
                                    names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", ")),
-                                   names.size() < object.names.size() ? " and more" : "", to_string(part))};
+                                   names.size() < object.names.size() ? " and more" : "", to_string(part), other_way)};
 }
 
-std::string json_part(Part part, const JsonFields& object, const InputOptions& options) {
-  const std::optional<Field> field = find_field(part, object.names, options, object.line);
-  if (!field) throw missing_field(part, object, options);
-  const JsonFields::Value& value = object.values[field->index];
-  if (!value.is_string && field->is_base64)
-    throw InputError{object.line, fmt::format("the {} is in base64, so it must be a string", to_string(part))};
+std::string json_bytes(const JsonFields::Value& value, Part part, Field field, const InputOptions& options,
+                       std::uint64_t line) {
+  if (!value.is_string && field.is_base64) {
+    if (part == Part::value && value.text == "null") return {};  // Consul writes an empty value so
+    throw InputError{line, fmt::format("the {} is in base64, so it must be a string", to_string(part))};
+  }
   if (!value.is_string && part == Part::key && value.text.find_first_of("-0123456789") != 0)
-    throw InputError{object.line, fmt::format("the key must be a string or a number, not {}", in_quotes(value.text))};
-  return field_bytes(value.text, part, *field, options, object.line);
+    throw InputError{line, fmt::format("the key must be a string or a number, not {}", in_quotes(value.text))};
+  return field_bytes(value.text, part, field, options, line);
 }
+
+std::string json_key(const JsonFields& object, const InputOptions& options) {
+  const std::optional<Field> field = find_field(Part::key, object.names, options, object.line);
+  if (!field) throw missing_field(Part::key, object, options);
+  return json_bytes(object.values[field->index], Part::key, *field, options, object.line);
+}
+
+/// Whether a field other than the key holds base64, so that the value may only have another name. etcd's HTTP API
+/// writes its numbers as strings.
+bool has_other_base64(const JsonFields& object, const InputOptions& options) {
+  const std::size_t key = find_field(Part::key, object.names, options, object.line).value_or(Field{}).index;
+  for (std::size_t index = 0; index < object.values.size(); ++index) {
+    const auto& [text, is_string] = object.values[index];
+    if (index != key && is_string && text.find_first_not_of("0123456789") != std::string::npos && from_base64(text))
+      return true;
+  }
+  return false;
+}
+
+bool is_white(int byte) { return byte == ' ' || byte == '\t' || byte == '\n' || byte == '\r'; }
 
 }  // namespace
 
-/// Takes what stands between objects. Returns false at the end of the text.
-bool JsonReader::find_object() {
+/// Takes what stands between elements. Returns false at the end of the text.
+bool JsonReader::find_element() {
+  const bool allows_scalars = options_.keys_only && !options_.key_field && options_.format == FileFormat::json;
   for (;; text_.take()) {
     while (place_ == Place::outside && text_.try_take(byte_order_mark)) {  // files may have been joined
     }
     const int byte = text_.peek();
-    if (byte == ' ' || byte == '\t' || byte == '\n' || byte == '\r') continue;
-    if (byte == '{' && place_ != Place::after_element) return true;
+    if (is_white(byte)) continue;
+    const bool is_scalar = byte == '"' || byte == '-' || (byte >= '0' && byte <= '9');
+    if ((byte == '{' || (is_scalar && allows_scalars)) && place_ != Place::after_element) return true;
     if (byte == Text::end && place_ == Place::outside) return false;
     if (byte == Text::end) throw InputError{text_.line(), "the file ends inside the array"};
     if (byte == '[' && place_ == Place::outside) {
@@ -78,13 +103,58 @@ bool JsonReader::find_object() {
   }
 }
 
+/// Takes what stands before the next name of a map. Returns false at the end of the text.
+bool JsonReader::find_member() {
+  const auto peek = [this] {
+    while (is_white(text_.peek())) text_.take();
+    return text_.peek();
+  };
+  for (;;) {
+    if (!is_in_map_ && !find_element()) return false;
+    // A member ends only before a comma or a closing brace, and an element begins with an opening one.
+    const int separator = text_.take();
+    is_in_map_ = separator != '}';
+    if (is_in_map_ && peek() == '"') return true;
+    if (is_in_map_ && (separator == ',' || text_.peek() != '}'))
+      throw InputError{text_.line(), fmt::format("expected a key in quotes, not {}", in_quotes(next_line(text_)))};
+    if (place_ != Place::outside) place_ = Place::after_element;
+  }
+}
+
+std::optional<Record> JsonReader::next_member() {
+  if (!find_member()) return std::nullopt;
+  const JsonFields member = take_json_member(text_);
+  const auto bytes = [&](const JsonFields::Value& value, Part part) {
+    return json_bytes(value, part, {0, is_given_in_base64(part, options_)}, options_, member.line);
+  };
+  return Record{bytes({member.names.front(), true}, Part::key),
+                options_.keys_only ? "" : bytes(member.values.front(), Part::value), member.line};
+}
+
+std::string JsonReader::value_of(const JsonFields& object) {
+  if (options_.whole_record) return object.source;
+  if (const std::optional<Field> field = find_field(Part::value, object.names, options_, object.line)) {
+    has_seen_value_ = true;
+    return json_bytes(object.values[field->index], Part::value, *field, options_, object.line);
+  }
+  // etcd leaves out an empty value.
+  if (is_given_in_base64(Part::value, options_) && (has_seen_value_ || !has_other_base64(object, options_))) return {};
+  throw missing_field(Part::value, object, options_);
+}
+
 std::optional<Record> JsonReader::next() {
-  if (!find_object()) return std::nullopt;
-  const JsonFields object = take_json_object(text_);
+  if (options_.format == FileFormat::json_map) return next_member();
+  if (!find_element()) return std::nullopt;
   if (place_ != Place::outside) place_ = Place::after_element;
-  Record record{json_part(Part::key, object, options_), {}, object.line};
+  if (text_.peek() != '{') {
+    const JsonFields key = take_json_scalar(text_);
+    const Field field{0, is_given_in_base64(Part::key, options_)};
+    return Record{json_bytes(key.values.front(), Part::key, field, options_, key.line), {}, key.line};
+  }
+  const JsonFields object = take_json_object(text_);
+  Record record{json_key(object, options_), {}, object.line};
   if (!options_.base64) refuse_unmarked_base64(object);
-  if (!options_.keys_only) record.value = json_part(Part::value, object, options_);
+  if (!options_.keys_only) record.value = value_of(object);
   return record;
 }
 

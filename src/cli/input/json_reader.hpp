@@ -4,10 +4,12 @@
 #include <optional>
 
 #include "cli/input/fields.hpp"
+#include "cli/input/json_object.hpp"
 
 namespace norikv::cli {
 
-/// Reads entries from JSON objects that follow each other or stand in an array, one object at a time.
+/// Reads entries from JSON objects that follow each other or stand in an array, one object at a time. In the format
+/// json-map each member of an object is an entry. If only keys are read, a string or a number may replace an object.
 class JsonReader {
  public:
   JsonReader(Text& text, const InputOptions& options) : text_(text), options_(options) {}
@@ -15,11 +17,16 @@ class JsonReader {
 
  private:
   enum class Place : std::uint8_t { outside, after_bracket, after_element, after_comma };
-  bool find_object();
+  bool find_element();
+  bool find_member();
+  std::optional<Record> next_member();
+  std::string value_of(const JsonFields& object);
 
   Text& text_;
   const InputOptions& options_;
   Place place_ = Place::outside;
+  bool is_in_map_ = false;
+  bool has_seen_value_ = false;  // an earlier object had the field of the value
 };
 
 }  // namespace norikv::cli

@@ -81,8 +81,8 @@ std::optional<TableLayout> layout_of_header(const Row& row, Dialect dialect, con
   const std::optional<Field> key = find_column(Part::key, row, options);
   if (!key) return std::nullopt;
   TableLayout layout{dialect, row.cells, row.cells.size(), row.cells.size(), *key};
-  if (!options.keys_only) layout.value = find_column(Part::value, row, options);
-  if (!options.keys_only && !layout.value) return std::nullopt;
+  if (options.reads_value_field()) layout.value = find_column(Part::value, row, options);
+  if (options.reads_value_field() && !layout.value) return std::nullopt;
   while (layout.named_columns > 0 && row.cells[layout.named_columns - 1].empty()) --layout.named_columns;
   layout.dialect_is_known = row.has_quotes;
   return layout;
@@ -98,21 +98,23 @@ std::optional<InputError> explain_line(Text& text, const Readings& readings, con
   }
   for (const auto& [delimiter, row] : readings) {
     if (row.cells.size() == 1 || !find_column(Part::key, row, options)) continue;
-    return InputError{row.line,
-                      fmt::format("the header {} has no column {}: name that of the values with --value-field",
-                                  in_quotes(line), in_quotes(field_name(Part::value, options)))};
+    return InputError{
+        row.line,
+        fmt::format(
+            "the header {} has no column {}: name that of the values with --value-field, or pass --whole-record",
+            in_quotes(line), in_quotes(field_name(Part::value, options)))};
   }
   return std::nullopt;
 }
 
 InputError no_header(std::uint64_t line, const std::string& text, const InputOptions& options) {
-  const std::string value = options.keys_only ? "" : " and " + in_quotes(field_name(Part::value, options));
+  const std::string value = !options.reads_value_field() ? "" : " and " + in_quotes(field_name(Part::value, options));
   const bool may_have_escapes = !options.format && text.find('\t') != std::string::npos;
   const char* const format = may_have_escapes ? " (for PostgreSQL's COPY or jq's @tsv, with --format escaped-tsv)" : "";
   return {line, fmt::format("no header names {}{}; the table begins with {}: if that is an entry, pass --no-header{}; "
                             "otherwise name the columns with --key-field{}",
                             in_quotes(field_name(Part::key, options)), value, in_quotes(text), format,
-                            options.keys_only ? "" : " and --value-field")};
+                            !options.reads_value_field() ? "" : " and --value-field")};
 }
 
 std::optional<TableLayout> take_header(Text& text, const std::string& delimiters, const InputOptions& options) {
@@ -140,7 +142,7 @@ std::optional<TableLayout> take_header(Text& text, const std::string& delimiters
       (void)take_row(text, layout->dialect);
       return layout;
     }
-    if (!explained && !options.keys_only) explained = explain_line(text, readings, options);
+    if (!explained && options.reads_value_field()) explained = explain_line(text, readings, options);
     if (titles++ > 0) continue;
     note = in_quotes(next_line(text));
     missing = no_header(text.line(), next_line(text), options);
@@ -172,8 +174,9 @@ TableLayout layout_of_first_row(const Readings& readings, const InputOptions& op
   const Row& row = chosen->second;
   TableLayout layout{dialect_of(chosen->first, options), {}, row.cells.size(), row.cells.size()};
   layout.key = numbered_column(Part::key, row, options);
-  if (!options.keys_only) layout.value = numbered_column(Part::value, row, options);
-  if (!options.keys_only && !options.value_field) layout.named_columns = std::max<std::size_t>(2, layout.key.index + 1);
+  if (options.reads_value_field()) layout.value = numbered_column(Part::value, row, options);
+  if (options.reads_value_field() && !options.value_field)
+    layout.named_columns = std::max<std::size_t>(2, layout.key.index + 1);
   layout.dialect_is_known = false;
   return layout;
 }
@@ -185,7 +188,7 @@ bool hides_error(const Readings& readings, const InputOptions& options) {
     const Row& row = reading.second;
     const auto begins_cell = [](const std::string& cell) { return cell.find("\t\"") != std::string::npos; };
     if (!options.format && !row.has_quotes && std::ranges::any_of(row.cells, begins_cell)) return true;
-    return row.cells.size() == 1 && !row.is_empty() && !options.keys_only && !options.value_field;
+    return row.cells.size() == 1 && !row.is_empty() && options.reads_value_field() && !options.value_field;
   });
 }
 

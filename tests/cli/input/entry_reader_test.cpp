@@ -269,6 +269,49 @@ TEST_CASE("quotes beside a delimiter that is not CSV's need a format") {
   CHECK(entries_of("key;value\na;\"x\"\n") == Entries{{"a", "x"}});
 }
 
+TEST_CASE("an object of keys and values is loaded as a map, of any size") {
+  const InputOptions map{.format = FileFormat::json_map};
+  const std::string file = R"({"host":"db1", "a,}\"" : {"b":[1,2]} ,"port":5432})";
+  check_refusal(file, 1, "--format json-map");
+  CHECK(entries_of(file, map) == Entries{{"host", "db1"}, {"a,}\"", R"({"b":[1,2]})"}, {"port", "5432"}});
+  CHECK(entries_of("[{ },{\"a\":\"\"},\n{\"b\":null}] {\"c\":1}", map) ==
+        Entries{{"a", ""}, {"b", "null"}, {"c", "1"}});
+  std::string large = "{\"k\":0";
+  for (std::size_t field = 0; field < most_fields; ++field) large += ",\"k\":0";
+  check_refusal(large + "}", 1, "--format json-map");
+  CHECK(drain(bytes_of(large + "}"), map).size() == most_fields + 1);
+  check_refusal("{\"a\":1,\n}", 2, "expected a key", map);
+  check_refusal("{\"a\":1,\n\"b\"}", 2, "invalid JSON", map);
+  check_refusal("{\"a\":1 \"b\":2}", 1, "invalid JSON", map);
+  check_refusal("{\"a\":1]", 1, "invalid JSON", map);
+  check_refusal("{\"a\":1", 1, "ends inside", map);
+}
+
+TEST_CASE("a whole object or row can be the value") {
+  const InputOptions whole{.key_field = "id", .whole_record = true};
+  check_refusal(R"({"id":7,"name":"a"})", 1, "--whole-record", {.key_field = "id"});
+  CHECK(entries_of(R"([{"id":7, "n":1.10}])", whole) == Entries{{"7", R"({"id":7, "n":1.10})"}});
+  CHECK(entries_of("id,name,\n007,\"a\"\"\n\",\n", whole) == Entries{{"007", R"({"id":"007","name":"a\"\n"})"}});
+  CHECK(entries_of("a,b,c\n", {.has_header = false, .whole_record = true}) == Entries{{"a", R"(["a","b","c"])"}});
+  check_refusal("id,name\n1,\xe9\n", 2, "not UTF-8", whole);
+  check_refusal("id\tname\n1\ta\\nb\n", 2, "--format escaped-tsv", whole);
+}
+
+TEST_CASE("with --base64 a missing or null value is empty, unless it may have another name") {
+  CHECK(entries_of(R"([{"key":"YQ==","mod_revision":"1234"}])", {.base64 = Base64::both}) == Entries{{"a", ""}});
+  CHECK(entries_of(R"([{"Key":"dir/","Flags":0,"Value":null}])", {.base64 = Base64::value}) == Entries{{"dir/", ""}});
+  check_refusal(R"({"key":"a","data":"aGk="})", 1, "--value-field", {.base64 = Base64::value});
+  check_refusal(R"({"key":"YQ=="})", 1, "--value-field", {.base64 = Base64::key});
+  check_refusal(R"({"key":null,"value":""})", 1, "must be a string", {.base64 = Base64::both});
+}
+
+TEST_CASE("keys may be JSON strings and numbers") {
+  const InputOptions keys{.format = FileFormat::json, .keys_only = true};
+  CHECK(entries_of("\"a\\\"\\\\\"\n[\"b\", -7,8]\n", keys) == Entries{{"a\"\\", ""}, {"b", ""}, {"-7", ""}, {"8", ""}});
+  check_refusal("\"a\"\n\"b\n", 2, "invalid JSON", keys);
+  check_refusal("\"a\"\n", 1, "expected an object", {.format = FileFormat::json});
+}
+
 TEST_CASE("an empty file has no entries") { CHECK(entries_of(GENERATE("", "\n\n", "[]", "key,value\n")).empty()); }
 
 TEST_CASE("endless input is refused at a limit") {
