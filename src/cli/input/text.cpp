@@ -27,12 +27,30 @@ char32_t from_windows1252(unsigned char byte) {
 }
 
 /// The first bytes of files that people take for tables or JSON, and what to do about each.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 5> unreadable_starts{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 12> unreadable_starts{
     {{"\xff\xfe\0\0"sv, "the file is in UTF-32: save it as UTF-8"},
      {"\0\0\xfe\xff"sv, "the file is in UTF-32: save it as UTF-8"},
      {"\x1f\x8b", "the file is compressed: pipe it through zcat"},
+     {"\x1f\x9d", "the file is compressed: pipe it through zcat"},
+     {"\x28\xb5\x2f\xfd", "the file is compressed with Zstandard: pipe it through zstdcat"},
+     {"\xfd\x37zX", "the file is compressed with XZ: pipe it through xzcat"},
+     {"\x04\x22\x4d\x18", "the file is compressed with LZ4: pipe it through lz4cat"},
+     {"7z\xbc\xaf", "the file is a compressed 7-Zip archive: unpack it"},
+     {"SQLite format 3\0"sv, "the file is an SQLite database: export its table with sqlite3 -json"},
+     {"PGDMP\x01", "the file is a compressed dump of PostgreSQL: export its table with COPY"},
      {"PK\x03\x04", "the file is a workbook or a ZIP archive: save the table as CSV"},
      {"\xd0\xcf\x11\xe0", "the file is a workbook: save the table as CSV"}}};
+
+/// The signature of bzip2 is text, so the number that begins its first block counts too.
+bool is_bzip2(std::string_view start) { return start.starts_with("BZh") && start.find("1AY&SY") == 4; }
+
+/// Whether more bytes could show that the file is unreadable.
+bool is_too_short(std::string_view start) {
+  if (start.size() < 4 || (start.starts_with("BZh") && start.size() < 10)) return true;
+  return std::ranges::any_of(unreadable_starts, [start](const auto& each) {
+    return start.size() < each.first.size() && each.first.starts_with(start);
+  });
+}
 
 }  // namespace
 
@@ -45,7 +63,7 @@ ReadBytes bytes_of(std::string_view text, std::size_t chunk) {
 }
 
 Text::Text(ReadBytes read, std::optional<Encoding> encoding) : read_(std::move(read)) {
-  while (undecoded_.size() < 4 && read_more()) {
+  while (is_too_short(undecoded_) && read_more()) {
   }
   find_encoding(encoding);
 }
@@ -56,6 +74,7 @@ void Text::find_encoding(std::optional<Encoding> given) {
   for (const auto& [start, advice] : unreadable_starts) {
     if (undecoded_.starts_with(start)) throw InputError{1, std::string{advice}};
   }
+  if (is_bzip2(undecoded_)) throw InputError{1, "the file is compressed with bzip2: pipe it through bzcat"};
   for (const auto& [mark, marked] : {std::pair{byte_order_mark, Encoding::utf8},
                                      {"\xff\xfe"sv, Encoding::utf16le},
                                      {"\xfe\xff"sv, Encoding::utf16be}}) {

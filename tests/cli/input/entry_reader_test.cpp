@@ -312,6 +312,17 @@ TEST_CASE("keys may be JSON strings and numbers") {
   check_refusal("\"a\"\n", 1, "expected an object", {.format = FileFormat::json});
 }
 
+TEST_CASE("a compressed file is named as such") {
+  const auto [start, tool] = GENERATE(table<std::string, std::string>({{"\x1f\x8b\x08", "zcat"},
+                                                                       {"BZh91AY&SY", "bzcat"},
+                                                                       {"\xfd\x37zXZ", "xzcat"},
+                                                                       {"\x28\xb5\x2f\xfd", "zstdcat"},
+                                                                       {"\x04\x22\x4d\x18", "lz4cat"}}));
+  check_refusal(start + "\x01\x02", 1, "through " + tool);
+  CHECK(refusal(bytes_of(start, 1), {.keys_only = true}).find("compressed") != std::string::npos);
+  CHECK(entries_of("BZh9,1\n", {.has_header = false}) == Entries{{"BZh9", "1"}});
+}
+
 TEST_CASE("an empty file has no entries") { CHECK(entries_of(GENERATE("", "\n\n", "[]", "key,value\n")).empty()); }
 
 TEST_CASE("endless input is refused at a limit") {
