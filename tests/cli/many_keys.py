@@ -22,6 +22,9 @@ import end_to_end
 from end_to_end import LIMIT, Case, Running, environment, free_port, report, run, serving
 
 
+OLD = '{"key":"old","value":"","left_by":"norikv import"}\n'
+
+
 def table(count: int) -> bytes:
     return b"key,value\n" + b"".join(b"k%d,v%d\n" % (number, number) for number in range(count))
 
@@ -135,7 +138,7 @@ class Import(WithServer):
     def test_hangup(self) -> None:
         """SIGHUP gives a summary and the file of --failed, unless it was ignored at the start"""
         for inherited, code in ((signal.SIG_DFL, 4), (signal.SIG_IGN, 0)):
-            Path(self.left).write_text("old")
+            Path(self.left).write_text(OLD)
             before = signal.signal(signal.SIGHUP, inherited)
             process = self.start("import", "-", "--failed", self.left)
             signal.signal(signal.SIGHUP, before)
@@ -150,9 +153,9 @@ class Import(WithServer):
     def test_incomplete_failed_file(self) -> None:
         """neither the error nor the help advises to import a file of --failed that is old or incomplete"""
         content = table(2) + b"oops\nz,1\n"
-        Path(self.left).write_text("old")
+        Path(self.left).write_text(OLD)
         code, _, stderr = run(*self.url, "import", self.file(content), "--failed", self.left)
-        self.assertEqual((code, Path(self.left).read_text()), (2, "old"))
+        self.assertEqual((code, Path(self.left).read_text()), (2, OLD))
         self.assertNotIn("left to import", stderr)
         code, _, stderr = run(*self.url, "import", "-", "--failed", self.left, stdin=content)
         self.assertEqual(code, 4)
@@ -163,9 +166,33 @@ class Import(WithServer):
         """--failed does not overwrite the input, and is empty after a complete load"""
         name = self.file(table(1))
         self.assert_failure(2, "--failed", *self.url, "import", name, "--failed", name)
-        Path(self.left).write_text("old")
+        Path(self.left).write_text(OLD)
         self.assertEqual(run(*self.url, "import", name, "--failed", self.left)[0], 0)
         self.assertEqual(Path(self.left).read_text(), "")
+
+    def test_failed_keeps_other_files(self) -> None:
+        """--failed replaces neither another input nor a log, and continues the log that stderr leads to"""
+        name = self.file(table(1))
+        for content in ("key,value\na,1\n", '{"key":"a","value":"1"}\n', OLD + "a line of a log\n"):
+            Path(self.left).write_text(content)
+            self.assert_failure(2, "--failed would overwrite", *self.url, "import", "--failed", self.left, name)
+            self.assertEqual(Path(self.left).read_text(), content)
+        with open(self.left, "ab") as log:
+            self.assertEqual(self.start("import", name, "--failed", "/dev/stderr", stderr=log.fileno()).wait(LIMIT), 0)
+        self.assertEqual(Path(self.left).read_text(), content)
+
+    def test_failed_is_private(self) -> None:
+        """the file of --failed, new or old, is as private as the input, and completes the load under the same options"""
+        self.addCleanup(os.umask, os.umask(0o022))
+        content = b"Title\nkey,value\nGr\xfc\xdfe,ODA4MA==\n"
+        name, options = self.file(content), ["--skip-lines", "1", "--encoding", "windows-1252", "--base64", "value"]
+        nowhere = ["--nodes", f"127.0.0.1:{free_port()}", "--timeout", "100ms", "--failed", self.left]
+        for source, mode, expected in ((name, 0o644, 0o644), (name, 0o440, 0o640), ("-", 0o644, 0o600)):
+            os.chmod(name, mode)
+            self.assertEqual(run("import", source, *options, *nowhere, stdin=content)[0], 3)
+            self.assertEqual(os.stat(self.left).st_mode & 0o777, expected)
+        self.assertEqual(run(*self.url, "import", self.left, *options)[0], 0)
+        self.assert_run(b"8080", *self.url, "get", "Gr\u00fc\u00dfe")
 
     def test_progress(self) -> None:
         """on a terminal there is a progress bar with the time left"""

@@ -8,6 +8,7 @@
 
 #include "cli/arguments/parse.hpp"
 #include "cli/input/entry_reader.hpp"
+#include "cli/input/left_entries.hpp"
 #include "fuzz/property.hpp"
 #include "util/encoding.hpp"
 
@@ -109,10 +110,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& [key, value] : *entries) bytes += key.size() + value.size();
   // A byte of Windows-1252 can become three. A whole row repeats the header.
   require(options.whole_record || bytes <= 3 * file.size());
-  for (const auto& [key, value] : *entries) require(!options.whole_record || nlohmann::json::accept(value));
+  const bool follows_options = !is_left_entry(file.substr(0, file.find('\n')));
+  for (const auto& [key, value] : *entries)
+    require(!follows_options || !options.whole_record || nlohmann::json::accept(value));
   check_as_csv(*entries);
   check_as_escaped_tsv(*entries);
   if (is_json) check_with_library(file, *entries);
-  if (is_map) check_map_with_library(file, *entries);
+  if (is_map && follows_options) check_map_with_library(file, *entries);
   return 0;
 }

@@ -74,13 +74,6 @@ void EntryFile::rewind() {
   offset_ = start_;
 }
 
-bool EntryFile::is_same_as(const std::string& path) const {
-  struct stat own {};
-  struct stat other {};
-  return ::fstat(::fileno(file_.get()), &own) == 0 && ::stat(path.c_str(), &other) == 0 && own.st_dev == other.st_dev &&
-         own.st_ino == other.st_ino;
-}
-
 std::size_t EntryFile::read(std::span<char> buffer) {
   std::FILE* const stored = size_ ? file_.get() : offset_ < copied_ ? copy_.get() : nullptr;
   const std::size_t count =

@@ -32,7 +32,7 @@ class EntryFile {
   [[nodiscard]] std::optional<Record> next();
   void rewind();
 
-  [[nodiscard]] bool is_same_as(const std::string& path) const;
+  [[nodiscard]] int descriptor() const { return ::fileno(file_.get()); }
   [[nodiscard]] const std::string& name() const { return name_; }
 
   /// Called about ten times a second while a pipe has no data.

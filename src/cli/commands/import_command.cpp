@@ -1,11 +1,6 @@
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <cerrno>
+#include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
@@ -13,68 +8,11 @@
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/entry_file.hpp"
+#include "cli/commands/failed_file.hpp"
 #include "cli/output/load_report.hpp"
 
 namespace norikv::cli {
 namespace {
-
-/// The file of --failed. It keeps its old content until the end, because a pipe may still be reading it.
-class FailedFile {
- public:
-  explicit FailedFile(std::string path) : path_(std::move(path)), file_(std::fopen(path_.c_str(), "a")) {
-    if (!file_) throw usage_failure(unwritable().message);
-  }
-
-  /// Writes the entries that were not stored, in the order of the input, so that the last of equal keys still wins.
-  void write(const WriteReport& report, EntryFile& input, Work& work) {
-    const BulkResult& result = report.result;
-    struct stat status {};
-    const int descriptor = ::fileno(file_.get());
-    if (::fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode) && ::ftruncate(descriptor, 0) != 0)
-      throw unwritable();
-    std::vector<std::uint64_t> listed;
-    listed.reserve(result.failed.size() + result.not_tried.size());
-    for (const BulkResult::Failed& entry : result.failed) listed.push_back(entry.index);
-    for (const BulkResult::NotTried& entry : result.not_tried) listed.push_back(entry.index);
-    std::ranges::sort(listed);
-    if (!report.outcome) {
-      work.start("saving", [this] { return Progress{entries_}; });
-      input.rewind();
-      unread_ = attempt([&] {
-        for (std::uint64_t index = 0; const std::optional<Record> record = input.next(); ++index) {
-          if (index >= result.taken || std::ranges::binary_search(listed, index)) add(*record);
-          last_line_ = record->line;
-          work.draw();
-        }
-      });
-    }
-    if (std::fflush(file_.get()) != 0 || std::ferror(file_.get()) != 0) throw unwritable();
-  }
-
-  [[nodiscard]] std::uint64_t entries() const { return entries_; }
-
-  [[nodiscard]] std::string advice(const EntryFile& input) const {
-    if (entries_ == 0 && unread_) return "";
-    std::string left = fmt::format("; {} has {} left to import", path_, counted(entries_, "entry"));
-    if (unread_) return left;
-    return fmt::format("{}, but lacks what follows the entry in line {} of {}", left, last_line_, input.name());
-  }
-
- private:
-  void add(const Record& record) {
-    const std::string line = JsonObject{}.bytes("key", record.key).bytes("value", record.value).str() + '\n';
-    if (std::fwrite(line.data(), 1, line.size(), file_.get()) != line.size()) throw unwritable();
-    ++entries_;
-  }
-
-  [[nodiscard]] Failure unwritable() const { return system_failure("--failed: can't write " + path_, errno); }
-
-  const std::string path_;
-  const File file_;
-  std::uint64_t entries_ = 0;
-  std::uint64_t last_line_ = 0;
-  Outcome<void> unread_;  // why the input could not be read to its end
-};
 
 void check_only(EntryFile& input, Work& work) {
   const std::uint64_t entries = input.check();
@@ -83,8 +21,7 @@ void check_only(EntryFile& input, Work& work) {
 }
 
 void load_file(const Import& import, Client& client, EntryFile& input, Work& work) {
-  if (import.failed && input.is_same_as(*import.failed))
-    throw usage_failure("--failed names the file that is imported, which would be overwritten: choose another");
+  if (import.failed) FailedFile::check(*import.failed, input);
   if (import.failed) input.keep_copy();
   RecordSource source{[&input] { return input.next(); }};
   if (Outcome<void> checked = attempt([&] { source.total = input.check_if_regular(); }); !checked) {
@@ -92,7 +29,7 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
     throw std::move(checked.error());
   }
   std::optional<FailedFile> failed;
-  if (import.failed) failed.emplace(*import.failed);
+  if (import.failed) failed.emplace(*import.failed, input);
   input.on_idle = [&source] { source.on_idle ? source.on_idle() : void(); };
 
   WriteReport report = write_all(client, import.target, Write::put, {.ttl = import.ttl}, source, work);

@@ -1,11 +1,13 @@
 #include "cli/input/entry_reader.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/input/left_entries.hpp"
 #include "util/given_text.hpp"
 
 namespace norikv::cli {
@@ -123,10 +125,64 @@ void check_sizes(const Record& record, const InputOptions& options) {
         ", because NoriKV 0.1.0 can't read more after a restart: pass --allow-large if your server can");
 }
 
+/// The options for a file of --failed: only those that do not describe the file are kept.
+InputOptions for_left_entries(const InputOptions& given) {
+  return {.format = FileFormat::json,
+          .keys_only = given.keys_only,
+          .prefix_bytes = given.prefix_bytes,
+          .entry_bytes = given.entry_bytes};
+}
+
+bool describes_file(const InputOptions& options) {
+  return options.format.value_or(FileFormat::json) != FileFormat::json || options.encoding || options.key_field ||
+         options.value_field || options.base64 || options.skip_lines > 0 || options.whole_record ||
+         has_table_options(options);
+}
+
 }  // namespace
 
+struct EntryReader::Source {
+  ReadBytes read;  ///< From the first byte on.
+  bool has_left_entries = false;
+};
+
+/// Looks at the bytes before they are decoded, because the encoding is among the options that may be wrong.
+EntryReader::Source EntryReader::read_first_line(ReadBytes read) {
+  std::string start;
+  const auto may_be_left_entry = [&start] {
+    return left_entry_start.starts_with(std::string_view{start}.substr(0, left_entry_start.size()));
+  };
+  std::size_t line_end = std::string::npos;
+  while (line_end == std::string::npos && start.size() < most_record_bytes && may_be_left_entry()) {
+    std::array<char, 4096> chunk{};
+    const std::size_t count = read(chunk);
+    if (count == 0) {
+      read = bytes_of("");
+      break;
+    }
+    start.append(chunk.data(), count);
+    line_end = start.find('\n', start.size() - count);
+  }
+  const bool has_left_entries = is_left_entry(std::string_view{start}.substr(0, line_end));
+  auto again = [start = std::move(start), offset = std::size_t{0},
+                read = std::move(read)](std::span<char> buffer) mutable {
+    if (offset == start.size()) return read(buffer);
+    const std::size_t count = start.copy(buffer.data(), buffer.size(), offset);
+    offset += count;
+    return count;
+  };
+  return {std::move(again), has_left_entries};
+}
+
 EntryReader::EntryReader(ReadBytes read, InputOptions options)
-    : options_(std::move(options)), text_(std::move(read), options_.encoding) {
+    : EntryReader(read_first_line(std::move(read)), std::move(options)) {}
+
+EntryReader::EntryReader(Source source, InputOptions options)
+    : note_(source.has_left_entries && describes_file(options)
+                ? "this is a file of --failed, so the options that describe a file are ignored"
+                : ""),
+      options_(source.has_left_entries ? for_left_entries(options) : std::move(options)),
+      text_(std::move(source.read), options_.encoding) {
   while (text_.line() <= options_.skip_lines && text_.take() != Text::end) {
   }
   const bool is_open = !options_.format && !has_table_options(options_);
@@ -139,6 +195,7 @@ EntryReader::EntryReader(ReadBytes read, InputOptions options)
     json_.emplace(text_, options_);
   } else {
     table_ = take_layout(text_, options_);
+    if (table_) note_ = table_->note;
   }
 }
 

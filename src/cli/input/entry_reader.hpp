@@ -18,14 +18,19 @@ class EntryReader {
   EntryReader& operator=(const EntryReader&) = delete;
 
   [[nodiscard]] std::optional<Record> next();
-  /// What was skipped above the header; empty if nothing.
-  [[nodiscard]] std::string note() const { return table_ ? table_->note : ""; }
+  /// What was skipped above the header, or that options were ignored; empty if neither.
+  [[nodiscard]] const std::string& note() const { return note_; }
 
  private:
+  struct Source;
+  EntryReader(Source source, InputOptions options);
+  static Source read_first_line(ReadBytes read);
+
   std::optional<Record> next_row();
   void refuse_escapes(const Row& row);
   std::optional<Record> next_key();
 
+  std::string note_;
   const InputOptions options_;
   Text text_;
   bool has_key_per_line_ = false;

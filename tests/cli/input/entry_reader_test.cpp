@@ -323,6 +323,22 @@ TEST_CASE("a compressed file is named as such") {
   CHECK(entries_of("BZh9,1\n", {.has_header = false}) == Entries{{"BZh9", "1"}});
 }
 
+TEST_CASE("a file of --failed is read right under the options of the first import") {
+  const std::string file = "{\"key\":\"Gr\u00fc\u00dfe\",\"value\":\"8080\",\"left_by\":\"norikv import\"}\n";
+  for (const InputOptions& options : std::vector<InputOptions>{{.format = FileFormat::escaped_tsv, .has_header = false},
+                                                               {.format = FileFormat::json_map},
+                                                               {.encoding = Encoding::windows1252},
+                                                               {.encoding = Encoding::utf16le},
+                                                               {.key_field = "value", .value_field = "key"},
+                                                               {.base64 = Base64::value},
+                                                               {.skip_lines = 1},
+                                                               {.whole_record = true}}) {
+    CHECK(entries_of(file, options) == Entries{{"Gr\u00fc\u00dfe", "8080"}});
+    CHECK(EntryReader{bytes_of(file), options}.note().find("ignored") != std::string::npos);
+  }
+  CHECK(EntryReader{bytes_of(file), {}}.note().empty());
+}
+
 TEST_CASE("an empty file has no entries") { CHECK(entries_of(GENERATE("", "\n\n", "[]", "key,value\n")).empty()); }
 
 TEST_CASE("endless input is refused at a limit") {
