@@ -8,7 +8,7 @@ cli_dep = testing_enabled ? norikv_testing_package_dep : norikv_dep
 # Reads files of entries, without I/O.
 norikv_cli_input = static_library('norikv_cli_input',
   files('input/entry_reader.cpp', 'input/fields.cpp', 'input/json_object.cpp', 'input/json_reader.cpp', 'input/row.cpp',
-        'input/table_layout.cpp', 'input/text.cpp'),
+        'input/key_list.cpp', 'input/table_layout.cpp', 'input/text.cpp'),
   include_directories: source_include, build_by_default: false, dependencies: [cli_dep, fmt_dep, json_dep],
   override_options: layer_options)
 

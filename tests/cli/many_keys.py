@@ -220,6 +220,28 @@ class Keys(WithServer):
         self.assertRegex(run(*self.url, "del", "--keys", name)[1], rb"\ARemoved 1,500 keys")
         self.assertEqual(run(*self.url, "get", "--keys", name)[:2], (1, b""))
 
+    def test_table_as_keys(self) -> None:
+        """del refuses a table or JSON as a list of keys, and the option that it names removes them"""
+        for content, options in ((b"id,profile\nu1,a\n", "--format csv --key-field id"), (b"Users\nu1|a\nu2|b\n", "--format csv --no-header --skip-lines 1"),
+                                 (b"u1\ta\n", "--format tsv --no-header"), (b'"u1"\n"u2"\n', "--format json")):
+            with self.subTest(content=content):
+                run(*self.url, "put", "u1", "a")
+                advice = " ".join(options.split()[:2])
+                self.assert_failure(2, advice, *self.url, "del", "--keys", self.file(content))
+                self.assertIn(advice, run(*self.url, "get", "--keys", self.file(content))[2])
+                self.assertEqual(run(*self.url, "del", "--keys", self.file(content), *options.split())[0], 0)
+                self.assertEqual(run(*self.url, "get", "u1")[0], 1)
+        self.assert_failure(2, "stdin:1: ", *self.url, "del", "--keys", "-", stdin=b"u1,a\nu2,b\n")
+
+    def test_keys_like_rows(self) -> None:
+        """keys with a delimiter are removed if one of the first is stored, or with --format lines"""
+        content = b"a,1\nb,2\nc,3\n"
+        for name in (self.file(content), "-"):
+            run(*self.url, "put", "b,2", "v")
+            self.assertRegex(run(*self.url, "del", "--keys", name, stdin=content)[1], rb"\ARemoved 3 keys")
+            self.assertEqual(run(*self.url, "get", "b,2")[0], 1)
+        self.assertEqual(run(*self.url, "del", "--keys", "-", "--format", "lines", stdin=content)[0], 0)
+
     def test_copy(self) -> None:
         """get --json can be imported again, with binary keys and values, here under a key prefix"""
         entries = b'{"key_base64":"/wAK","value_base64":"AP8="}\n{"key":"","value":"\\u0000\\r"}\n'

@@ -25,7 +25,7 @@ Environment (options take precedence; empty = not set):
 Exit codes:
   0  done
   1  a key does not exist, a condition of `put` failed, or `status` or `verify` found a problem
-  2  wrong usage or input: nothing was sent
+  2  wrong usage or input: nothing was written
   3  no node can be reached, or the time ran out
   4  any other error, or a signal ended the work
 On failure, one line on stderr says what to do, unless `status` printed the problems to stdout (1)
@@ -58,7 +58,8 @@ until SIGINT or SIGTERM. It polls, so it can miss a value. An outage and its end
 
 inline constexpr const char* del_more =
     R"(Prints nothing. Removing a missing key succeeds: the server reports no difference.
-With --keys it prints a summary.
+With --keys it prints a summary. A list that looks like a table or like JSON needs --format, unless
+one of its first lines is a stored key. `norikv help import` describes the formats.
 --json: {"key":"k","version":"0:8"}; with several keys or --keys {"removed":2,"seconds":0.2})";
 
 inline constexpr const char* import_more =

@@ -65,8 +65,12 @@ std::optional<Record> EntryFile::next() {
     }
     return reader_->next();
   } catch (const InputError& error) {
-    throw Failure{ExitCode::usage, "input", fmt::format("{}:{}: {}", name_, error.line, error.message)};
+    throw failure(error);
   }
+}
+
+Failure EntryFile::failure(const InputError& error) const {
+  return {ExitCode::usage, "input", fmt::format("{}:{}: {}", name_, error.line, error.message)};
 }
 
 void EntryFile::rewind() {

@@ -32,6 +32,10 @@ class EntryFile {
   [[nodiscard]] std::optional<Record> next();
   void rewind();
 
+  /// As in `EntryReader`; valid after `next`.
+  [[nodiscard]] bool is_guessed_list() const { return reader_ && reader_->is_guessed_list(); }
+  /// The error with the name of this file.
+  [[nodiscard]] Failure failure(const InputError& error) const;
   [[nodiscard]] int descriptor() const { return ::fileno(file_.get()); }
   [[nodiscard]] const std::string& name() const { return name_; }
 

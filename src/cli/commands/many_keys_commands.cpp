@@ -1,7 +1,12 @@
+#include <algorithm>
+#include <future>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+
+#include <norikv/future.hpp>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/commands/bulk_read.hpp"
@@ -9,6 +14,7 @@
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
 #include "cli/commands/entry_file.hpp"
+#include "cli/input/key_list.hpp"
 #include "cli/output/events.hpp"
 #include "cli/output/load_report.hpp"
 #include "cli/output/output.hpp"
@@ -17,7 +23,8 @@
 namespace norikv::cli {
 namespace {
 
-/// Connects, and calls `use(client, source, work)` with the keys of the command line or of the file.
+/// Connects, and calls `use(client, source, input, work)` with the keys of the command line or of the file. Only a file
+/// has an `input`.
 template <class Use>
 Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format, Use use) {
   Outcome<File> file = keys.file ? EntryFile::open(keys.file->path) : File{};
@@ -31,12 +38,14 @@ Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format
       return index < keys.given.size() ? std::optional{Record{keys.given[index++], {}}} : std::nullopt;
     };
     RecordSource source{next, keys.given.size()};
-    return use(*client, source, work);
+    return use(*client, source, nullptr, work);
   }
   EntryFile input{std::move(*file), *keys.file, work};
   RecordSource source{[&input] { return input.next(); }};
-  input.on_idle = [&source] { source.on_idle(); };
-  return attempt([&] { source.total = input.check_if_regular(); }).and_then([&] { return use(*client, source, work); });
+  input.on_idle = [&source] { source.on_idle ? source.on_idle() : void(); };
+  return attempt([&] { source.total = input.check_if_regular(); }).and_then([&] {
+    return use(*client, source, &input, work);
+  });
 }
 
 void print_entry(const std::string& key, const Entry& entry, Work& work) {
@@ -58,48 +67,94 @@ void name_not_removed(const std::string& key, Work& work) {
             JsonObject{}.text("note", "may not be removed").bytes("key", key));
 }
 
+bool is_stored(Client& client, const Target& target, const std::string& key, Work& work) {
+  auto read = future::get(client, key);
+  while (read.wait_for(Work::redraw_interval) != std::future_status::ready) work.check();
+  const Result<std::optional<Entry>> found = read.get();
+  if (found) return found->has_value();
+  Failure failure = client_failure(found.error(), target);
+  failure.message += "; the command reads the first lines to see whether they are keys, unless you pass --format";
+  throw std::move(failure);
+}
+
+/// The server reports no difference if a key is missing, so `del` would remove nothing of a table, and succeed. Only
+/// missing keys are held back while a pipe is waited for. `source` gives them again.
+void refuse_other_format(Client& client, const Target& target, RecordSource& source, const EntryFile& input,
+                         Work& work) {
+  work.start("checking", [] { return Progress{}; });
+  std::vector<Record> first;
+  const auto take = [&] {
+    std::optional<Record> record = first.size() < first_lines_of_list ? source.next() : std::nullopt;
+    if (record) first.push_back(std::move(*record));
+    return record.has_value();
+  };
+  while (take() && source.total) {
+  }
+  if (const std::optional<InputError> doubt = input.is_guessed_list() ? doubt_about_list(first) : std::nullopt) {
+    for (std::size_t index = 0; !is_stored(client, target, first[index].key, work);) {
+      if (++index == first.size() && !take()) throw input.failure(*doubt);
+    }
+  }
+  source.next = [first = std::move(first), index = std::size_t{0}, next = std::move(source.next)]() mutable {
+    return index < first.size() ? std::optional{std::move(first[index++])} : next();
+  };
+}
+
 }  // namespace
 
 Outcome<void> run(const GetMany& get, Format format) {
-  return with_keys(get.target, get.keys, format, [&get](Client& client, RecordSource& source, Work& work) {
-    std::uint64_t done = 0;
-    std::uint64_t missing = 0;
-    work.start("reading", [&] { return progress_of(done, source.total); });
-    const auto visit = [&](const Record& record, const std::optional<Entry>& stored) {
-      stored ? print_entry(record.key, *stored, work) : name_missing(record.key, work);
-      ++done;
-      if (!stored) ++missing;
-    };
-    Outcome<void> read = read_all(client, get.target, {.consistency = get.consistency}, source, visit, work);
-    if (!read && read.error().name == "broken_pipe") return read;
-    if (get.keys.file || work.stop().requested()) {
-      work.tell(
-          fmt::format("read {} {}: {} missing", counted(done, "key"), pace_text(done, work.passed()), grouped(missing)),
-          JsonObject{}.number("read", done).number("missing", missing).raw("seconds", seconds_text(work.passed())));
-    }
-    if (read && missing > 0) read = tl::unexpected(Failure{ExitCode::refused, "not_found", ""});
-    return read;
-  });
+  return with_keys(
+      get.target, get.keys, format, [&get](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
+        std::uint64_t done = 0;
+        std::uint64_t missing = 0;
+        std::vector<Record> first_missing;
+        work.start("reading", [&] { return progress_of(done, source.total); });
+        const auto visit = [&](const Record& record, const std::optional<Entry>& stored) {
+          stored ? print_entry(record.key, *stored, work) : name_missing(record.key, work);
+          ++done;
+          if (!stored) ++missing;
+          if (done <= first_lines_of_list && !stored) first_missing.push_back(record);
+        };
+        Outcome<void> read = read_all(client, get.target, {.consistency = get.consistency}, source, visit, work);
+        if (!read && read.error().name == "broken_pipe") return read;
+        if (input != nullptr && input->is_guessed_list() &&
+            first_missing.size() == std::min<std::uint64_t>(done, first_lines_of_list)) {
+          if (const auto doubt = doubt_about_list(first_missing)) work.tell(input->failure(*doubt).message);
+        }
+        if (get.keys.file || work.stop().requested()) {
+          work.tell(
+              fmt::format("read {} {}: {} missing", counted(done, "key"), pace_text(done, work.passed()),
+                          grouped(missing)),
+              JsonObject{}.number("read", done).number("missing", missing).raw("seconds", seconds_text(work.passed())));
+        }
+        if (read && missing > 0) read = tl::unexpected(Failure{ExitCode::refused, "not_found", ""});
+        return read;
+      });
 }
 
 Outcome<void> run(const DelMany& del, Format format) {
-  return with_keys(del.target, del.keys, format, [&del](Client& client, RecordSource& source, Work& work) {
-    WriteReport report = write_all(client, del.target, Write::remove, {.repeatable = del.repeatable}, source, work);
-    const BulkResult& result = report.result;
-    const std::uint64_t removed = result.succeeded;
-    if (!result.stopped) {  // otherwise these are thousands of keys, and not all that are left
-      for (const BulkResult::Failed& entry : result.failed) name_not_removed(entry.key, work);
-      for (const BulkResult::NotTried& entry : result.not_tried) name_not_removed(entry.key, work);
-    }
-    const Outcome<void> printed = attempt([&] {
-      if (work.prints_json()) {
-        work.print(JsonObject{}.number("removed", removed).raw("seconds", seconds_text(work.passed())).str() + '\n');
-      } else if (del.keys.file || !report.outcome) {
-        work.print(fmt::format("Removed {} {}.\n", counted(removed, "key"), pace_text(removed, work.passed())));
-      }
-    });
-    return report.outcome ? printed : report.outcome;
-  });
+  return with_keys(
+      del.target, del.keys, format, [&del](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
+        Outcome<void> checked =
+            attempt([&] { input != nullptr ? refuse_other_format(client, del.target, source, *input, work) : void(); });
+        if (!checked) return checked;
+        WriteReport report = write_all(client, del.target, Write::remove, {.repeatable = del.repeatable}, source, work);
+        const BulkResult& result = report.result;
+        const std::uint64_t removed = result.succeeded;
+        if (!result.stopped) {  // otherwise these are thousands of keys, and not all that are left
+          for (const BulkResult::Failed& entry : result.failed) name_not_removed(entry.key, work);
+          for (const BulkResult::NotTried& entry : result.not_tried) name_not_removed(entry.key, work);
+        }
+        const Outcome<void> printed = attempt([&] {
+          if (work.prints_json()) {
+            work.print(JsonObject{}.number("removed", removed).raw("seconds", seconds_text(work.passed())).str() +
+                       '\n');
+          } else if (del.keys.file || !report.outcome) {
+            work.print(fmt::format("Removed {} {}.\n", counted(removed, "key"), pace_text(removed, work.passed())));
+          }
+        });
+        return report.outcome ? printed : report.outcome;
+      });
 }
 
 }  // namespace norikv::cli

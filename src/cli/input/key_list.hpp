@@ -1,0 +1,19 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/input/fields.hpp"
+
+namespace norikv::cli {
+
+/// How many lines show what a list of keys is. The same number is compared with the server.
+inline constexpr std::size_t first_lines_of_list = 16;
+
+/// If the first lines of a list of keys look like a table or like JSON: a message with the options for that, which is
+/// true if the server has none of these keys. Keys may have any form, so the look alone proves nothing.
+[[nodiscard]] std::optional<InputError> doubt_about_list(const std::vector<Record>& first_lines);
+
+}  // namespace norikv::cli
