@@ -41,6 +41,7 @@ Outcome<void> run_command(Command command, Format format) {
 int run_program(const std::vector<std::string>& arguments) {
   const Outcome<Invocation> invocation = parse_arguments(arguments, variable);
   if (!invocation) return finish(invocation.error(), asks_for_json(arguments) ? Format::json : Format::text);
+  if (!invocation->shows_progress) turn_progress_off();
   const Format format = invocation->json ? Format::json : Format::text;
   const Outcome<void> done =
       std::visit([format](const auto& command) { return run_command(command, format); }, invocation->command);

@@ -9,11 +9,13 @@ import json
 import os
 import pty
 import re
+import select
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
+import termios
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -204,6 +206,27 @@ class Import(WithServer):
         self.assertRegex(os.read(ours, 1000), rb"\r\x1b\[Kstoring \[\.+\] +0% .* left")
         self.server.process.send_signal(signal.SIGCONT)
         self.assertEqual(process.wait(timeout=LIMIT), 0)
+
+    def test_no_bar(self) -> None:
+        """no bar is drawn with --no-progress, while the writer of a pipe may ask something, or beside a reader; in real time"""
+        name = self.file(table(3))
+        self.server.process.send_signal(signal.SIGSTOP)
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        processes = [self.start(*arguments, "--timeout", "20s", stderr=theirs)
+                     for arguments in (["import", name, "--no-progress"], ["verify", name], ["import", "-"], ["import", "-"])]
+        processes[-1].stdin.write(table(3))
+        shown = self.start("import", name, "--timeout", "20s", stderr=theirs)  # it starts last, so its bar is due last
+        screen = b""
+        while screen.count(b"storing [") < 5:
+            screen += os.read(ours, 1000)
+        self.assertEqual(set(re.findall(rb"\x1b\[K(\w+ .)", screen)), {b"storing ["})
+        shown.kill()
+        shown.wait()
+        termios.tcflush(ours, termios.TCIFLUSH)
+        self.assertEqual(select.select([ours], [], [], 0.3)[0], [])
+        self.server.process.send_signal(signal.SIGCONT)
 
 
 class Keys(WithServer):

@@ -200,6 +200,7 @@ Subcommand warm_entry(CLI::App& program) {
   own.shards = add_text(app, "--shards", "N", "The number to open if the server sends no views [NORIKV_SHARDS]");
   own.add_timeout(app, "How long to wait for the server, and for each shard [60s]");
   own.add_json(app);
+  own.add_no_progress(app);
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Warm warm{settings.target(own, timeout), is_given(many)};
@@ -278,7 +279,8 @@ class Grammar {
     }
     for (const Subcommand& entry : entries_) {
       if (!entry.app->parsed()) continue;
-      return {is_given(program_.json) || is_given(entry.own.json), entry.take(Settings{program_, environment})};
+      return {is_given(program_.json) || is_given(entry.own.json), entry.take(Settings{program_, environment}),
+              !is_given(program_.no_progress) && !is_given(entry.own.no_progress)};
     }
     throw UsageError{"no command"};  // unreachable because of require_subcommand
   }

@@ -173,6 +173,7 @@ struct Invocation {
   std::variant<Put, Get, Del, Watch, Status, Serve, Shard, Bench, Show, CountShards, GetMany, DelMany, WatchKey, Import,
                Verify, Warm>
       command;
+  bool shows_progress = true;
 };
 
 }  // namespace norikv::cli

@@ -58,6 +58,10 @@ void SharedOptions::add_timeout(CLI::App& app, const char* help) { timeout = add
 
 void SharedOptions::add_json(CLI::App& app) { json = add_flag(app, "--json", "Print JSON, errors too"); }
 
+void SharedOptions::add_no_progress(CLI::App& app) {
+  no_progress = add_flag(app, "--no-progress", "Show no progress on the terminal");
+}
+
 void SharedOptions::add_security(CLI::App& app) {
   tls = add_flag(app, "--tls", "Use TLS; implied by the other --tls options");
   tls_ca = add_text(app, "--tls-ca", "FILE", "CA certificates to trust [the system's]");
@@ -80,6 +84,7 @@ SharedOptions SharedOptions::all(CLI::App& app) {
   options.add_shards(app);
   options.add_timeout(app);
   options.add_json(app);
+  options.add_no_progress(app);
   options.add_security(app);
   return options;
 }

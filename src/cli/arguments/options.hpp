@@ -41,6 +41,7 @@ struct SharedOptions {
   const CLI::Option* shards = nullptr;
   const CLI::Option* timeout = nullptr;
   const CLI::Option* json = nullptr;
+  const CLI::Option* no_progress = nullptr;
   const CLI::Option* tls = nullptr;
   const CLI::Option* tls_ca = nullptr;
   const CLI::Option* tls_cert = nullptr;
@@ -56,6 +57,7 @@ struct SharedOptions {
   void add_shards(CLI::App& app);
   void add_timeout(CLI::App& app, const char* help = "How long to try, retries included [5s]");
   void add_json(CLI::App& app);
+  void add_no_progress(CLI::App& app);
   void add_security(CLI::App& app);
   /// Whether any TLS or token option is given.
   [[nodiscard]] bool asks_for_security() const;

@@ -28,7 +28,10 @@ EntryFile::EntryFile(File file, InputOptions options, Work& work)
       name_(options_.path == "-" ? "stdin" : options_.path),
       work_(work) {
   struct stat status {};
-  if (::fstat(::fileno(file_.get()), &status) != 0 || !S_ISREG(status.st_mode)) return;
+  if (::fstat(::fileno(file_.get()), &status) != 0 || !S_ISREG(status.st_mode)) {
+    work_.set_pipe(Work::Pipe::silent);
+    return;
+  }
   size_ = static_cast<std::uint64_t>(status.st_size);
   offset_ = start_ = static_cast<std::uint64_t>(::lseek(::fileno(file_.get()), 0, SEEK_CUR));
 }
@@ -89,6 +92,7 @@ std::size_t EntryFile::read(std::span<char> buffer) {
 
 std::size_t EntryFile::read_pipe(std::span<char> buffer) {
   if (pipe_has_ended_) return 0;
+  work_.set_pipe(Work::Pipe::silent);
   ssize_t result = -1;
   do {
     work_.check();
@@ -101,6 +105,7 @@ std::size_t EntryFile::read_pipe(std::span<char> buffer) {
   const std::size_t count = checked(result);
   if (count == 0) work_.check();  // the same signal may have ended the writer
   pipe_has_ended_ = count == 0;
+  work_.set_pipe(pipe_has_ended_ ? Work::Pipe::none : Work::Pipe::flowing);
   if (copy_) {
     if (std::fwrite(buffer.data(), 1, count, copy_.get()) != count || std::fflush(copy_.get()) != 0)
       throw system_failure(fmt::format("can't keep a copy of {} in TMPDIR", name_), errno);

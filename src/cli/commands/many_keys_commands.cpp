@@ -23,13 +23,17 @@
 namespace norikv::cli {
 namespace {
 
+/// When a command prints to stdout.
+enum class Printing : bool { at_the_end, for_each_key };
+
 /// Connects, and calls `use(client, source, input, work)` with the keys of the command line or of the file. Only a file
 /// has an `input`.
 template <class Use>
-Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format, Use use) {
+Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format, Printing printing, Use use) {
   Outcome<File> file = keys.file ? EntryFile::open(keys.file->path) : File{};
   if (!file) return tl::unexpected(std::move(file.error()));
   Work work{format};
+  if (printing == Printing::for_each_key) work.yield_to_reader();
   Outcome<Client> client = connect(target);
   if (!client) return tl::unexpected(std::move(client.error()));
   work.stop().listen();
@@ -104,7 +108,8 @@ void refuse_other_format(Client& client, const Target& target, RecordSource& sou
 
 Outcome<void> run(const GetMany& get, Format format) {
   return with_keys(
-      get.target, get.keys, format, [&get](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
+      get.target, get.keys, format, Printing::for_each_key,
+      [&get](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
         std::uint64_t done = 0;
         std::uint64_t missing = 0;
         std::vector<Record> first_missing;
@@ -134,7 +139,8 @@ Outcome<void> run(const GetMany& get, Format format) {
 
 Outcome<void> run(const DelMany& del, Format format) {
   return with_keys(
-      del.target, del.keys, format, [&del](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
+      del.target, del.keys, format, Printing::at_the_end,
+      [&del](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
         Outcome<void> checked =
             attempt([&] { input != nullptr ? refuse_other_format(client, del.target, source, *input, work) : void(); });
         if (!checked) return checked;

@@ -69,6 +69,7 @@ Outcome<void> run(const Verify& verify, Format format) {
   Outcome<File> file = EntryFile::open(verify.input.path);
   if (!file) return tl::unexpected(std::move(file.error()));
   Work work{format};
+  work.yield_to_reader();
   EntryFile input{std::move(*file), verify.input, work};
   Outcome<Client> client = connect(verify.target);
   if (!client) return tl::unexpected(std::move(client.error()));

@@ -1,5 +1,6 @@
 #include "cli/commands/work.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "cli/arguments/parse.hpp"
@@ -16,12 +17,27 @@ void Work::start(std::string label, std::function<Progress()> progress) {
   next_draw_ = started_ + shortest_stage_with_bar;
 }
 
+void Work::set_pipe(Pipe pipe) {
+  pipe_ = pipe;
+  if (pipe == Pipe::flowing && !next_line_) next_line_ = TimePoint::clock::now() + between_lines_;
+}
+
+void Work::yield_to_reader() { has_reader_ = stdout_is_pipe(); }
+
+void Work::print_progress(TimePoint now, std::size_t columns) {
+  if (now < next_line_.value_or(now)) return;
+  between_lines_ = std::min<Duration>(2 * between_lines_, std::chrono::minutes{1});
+  next_line_ = now + between_lines_;
+  write_stderr(progress_line(label_, progress_(), now - started_, columns));
+}
+
 void Work::draw() {
   const TimePoint now = TimePoint::clock::now();
   if (now < next_draw_) return;
   next_draw_ = now + redraw_interval;
   const std::optional<std::size_t> columns = progress_columns();
-  if (!columns) return;
+  if (!columns || has_reader_ || pipe_ == Pipe::silent) return;
+  if (pipe_ == Pipe::flowing) return print_progress(now, *columns);
   show_progress(progress_line(label_, progress_(), now - started_, *columns));
   bar_is_shown_ = true;
 }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -28,6 +30,13 @@ class Work {
   void start(std::string label, std::function<Progress()> progress);
   [[nodiscard]] Duration passed() const { return TimePoint::clock::now() - started_; }
 
+  /// The program that writes an input pipe may use the terminal too, for instance to ask for a password. So no bar is
+  /// drawn while the pipe is open. While data flows, the progress is printed in whole lines, which erase nothing.
+  enum class Pipe : std::uint8_t { none, silent, flowing };
+  void set_pipe(Pipe pipe);
+  /// For a command that prints results as it works. If a program reads them, that program gets the terminal.
+  void yield_to_reader();
+
   /// Redraws the bar if that is due.
   void draw();
   /// Like `draw`, but throws after a stop signal.
@@ -46,6 +55,7 @@ class Work {
 
  private:
   void hide_bar();
+  void print_progress(TimePoint now, std::size_t columns);
 
   const Format format_;
   Stop stop_{Stop::Hangup::stops};
@@ -54,6 +64,10 @@ class Work {
   TimePoint started_ = TimePoint::clock::now();
   TimePoint next_draw_ = TimePoint::max();
   bool bar_is_shown_ = false;
+  bool has_reader_ = false;
+  Pipe pipe_ = Pipe::none;
+  std::optional<TimePoint> next_line_;
+  Duration between_lines_ = std::chrono::seconds{1};
 };
 
 [[nodiscard]] Failure interruption();

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -41,6 +42,15 @@ void open_missing_streams() {
   }
 }
 
+bool progress_is_wanted = true;  // only the main thread uses it
+
+/// A job in the background would draw over the shell's prompt.
+bool may_show_progress() {
+  if (!progress_is_wanted || ::isatty(STDERR_FILENO) != 1) return false;
+  const pid_t foreground = ::tcgetpgrp(STDERR_FILENO);
+  return foreground <= 0 || foreground == ::getpgrp();
+}
+
 #ifdef __linux__
 // gRPC opens a descriptor while its library is being loaded; only .preinit_array runs earlier.
 __attribute__((section(".preinit_array"), used)) void (*const before_all_libraries)() = open_missing_streams;
@@ -63,19 +73,25 @@ Outcome<void> write_stdout(std::string_view bytes) {
 
 void write_stderr(std::string_view line) { (void)write_all(STDERR_FILENO, fmt::format("{}\n", line)); }
 
+void turn_progress_off() { progress_is_wanted = false; }
+
 void show_progress(std::string_view line) {
-  if (::isatty(STDERR_FILENO) == 1) (void)write_all(STDERR_FILENO, fmt::format("\r\x1b[K{}", line));
+  if (may_show_progress()) (void)write_all(STDERR_FILENO, fmt::format("\r\x1b[K{}", line));
 }
 
 std::optional<std::size_t> progress_columns() {
   const char* const terminal = std::getenv("TERM");
-  if (::isatty(STDERR_FILENO) != 1 || (terminal != nullptr && std::string_view{terminal} == "dumb"))
-    return std::nullopt;
+  if (!may_show_progress() || (terminal != nullptr && std::string_view{terminal} == "dumb")) return std::nullopt;
   winsize size{};
   return ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
 }
 
 bool stdout_is_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
+
+bool stdout_is_pipe() {
+  struct stat status {};
+  return ::fstat(STDOUT_FILENO, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+}
 
 Outcome<std::string> read_stdin(std::size_t limit) {
   std::string bytes;

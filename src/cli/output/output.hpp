@@ -19,13 +19,17 @@ void prepare_streams();
 /// One line. A failure is ignored.
 void write_stderr(std::string_view line);
 
-/// Replaces the progress line on stderr; an empty `line` clears it. Does nothing unless stderr is a terminal.
+/// For --no-progress.
+void turn_progress_off();
+/// Replaces the progress line on stderr; an empty `line` clears it. Does nothing unless stderr is a terminal, and the
+/// command runs in its foreground.
 void show_progress(std::string_view line);
 
-/// The width of the terminal at stderr; nothing if there is none that can redraw a line.
+/// The width of the terminal at stderr; nothing if no progress is shown there, or it can't redraw a line.
 [[nodiscard]] std::optional<std::size_t> progress_columns();
 
 [[nodiscard]] bool stdout_is_terminal();
+[[nodiscard]] bool stdout_is_pipe();
 
 /// All of stdin, which must not be more than `limit` bytes.
 [[nodiscard]] Outcome<std::string> read_stdin(std::size_t limit);
