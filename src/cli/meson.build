@@ -32,6 +32,7 @@ norikv_command = executable('norikv',
         'commands/bulk_read.cpp', 'commands/bulk_write.cpp', 'commands/entry_file.cpp', 'commands/failed_file.cpp',
         'commands/import_command.cpp',
         'commands/many_keys_commands.cpp', 'commands/verify_command.cpp', 'commands/warm_command.cpp', 'commands/work.cpp',
+        'commands/warnings.cpp',
         testing_enabled ? 'commands/serve_command.cpp' : 'commands/no_serve_command.cpp'),
   dependencies: [norikv_cli_parts_dep, threads_dep], override_options: layer_options, install: true,
   install_rpath: fs.is_absolute(libdir) ? libdir : origin / '..' / libdir)

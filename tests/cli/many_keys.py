@@ -196,6 +196,16 @@ class Import(WithServer):
         self.assertEqual(run(*self.url, "import", self.left, *options)[0], 0)
         self.assert_run(b"8080", *self.url, "get", "Gr\u00fc\u00dfe")
 
+    def test_warnings(self) -> None:
+        """the commands for many keys show the client's warnings as they arrive"""
+        options = ["--nodes", self.server.addresses[0], "--shards", "2"]
+        for command in (["import", "-", "--no-header"], ["get", "--keys", "-"]):
+            with self.subTest(command=command), subprocess.Popen([end_to_end.norikv, *options, *command], stdin=subprocess.PIPE,
+                                                                 stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:
+                self.assertTrue(select.select([process.stderr], [], [], LIMIT)[0])
+                self.assertRegex(process.stderr.readline(), rb"\Anorikv: warning: .* --shards\n")
+                process.communicate(timeout=LIMIT)
+
     def test_progress(self) -> None:
         """on a terminal there is a progress bar with the time left"""
         ours, theirs = pty.openpty()

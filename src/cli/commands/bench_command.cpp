@@ -2,7 +2,6 @@
 #include <atomic>
 #include <chrono>
 #include <future>
-#include <map>
 #include <string>
 #include <thread>
 #include <utility>
@@ -13,7 +12,7 @@
 #include "cli/commands/connect.hpp"
 #include "cli/commands/load.hpp"
 #include "cli/commands/stop.hpp"
-#include "cli/output/events.hpp"
+#include "cli/commands/warnings.hpp"
 #include "cli/output/output.hpp"
 
 namespace norikv::cli {
@@ -85,27 +84,6 @@ Outcome<void> fill(Client& client, const Bench& bench, Stop& stop) {
       client_failure(result.failed.empty() ? result.error() : result.failed.front().error, bench.target));
 }
 
-/// Collects the client's warnings: a wrong number of shards or lost writes invalidate the results. Prints the first of
-/// each kind at the end, so that the progress line does not overwrite it.
-class Warnings {
- public:
-  Warnings(Format format, const Target& target) : format_(format), target_(target) {}
-  ~Warnings() {
-    for (const auto& [kind, event] : first_)
-      write_stderr(format_ == Format::json ? to_json(event, target_) : to_line(event, target_));
-  }
-  Warnings(const Warnings&) = delete;
-  Warnings& operator=(const Warnings&) = delete;
-
-  /// Called on the client's thread, which ends before this object is destroyed.
-  void note(const WarningEvent& event) { first_.try_emplace(event.kind, event); }
-
- private:
-  const Format format_;
-  const Target& target_;
-  std::map<WarningKind, WarningEvent> first_;
-};
-
 std::string progress_of(const Load& load, Clock::duration passed, const Bench& bench, double rate) {
   const auto seconds = [](Duration duration) { return std::chrono::duration<double>(duration).count(); };
   return fmt::format("{:.1f} of {:.1f} s: {} per second, {} failed", seconds(passed), seconds(bench.time),
@@ -116,11 +94,10 @@ std::string progress_of(const Load& load, Clock::duration passed, const Bench& b
 
 Outcome<void> run(const Bench& bench, Format format) {
   Stop stop;
-  Warnings warnings{format, bench.target};
   Outcome<Client> client = connect(bench.target, options_of(bench));
   if (!client) return tl::unexpected(std::move(client.error()));
-  const Subscription watching =
-      client->warnings().subscribe([&warnings](const WarningEvent& event) { warnings.note(event); });
+  // A wrong number of shards or lost writes invalidate the results. They are printed at the end, below the progress.
+  const Warnings warnings{*client, bench.target, format};
   stop.listen();
   if (auto filled = fill(*client, bench, stop); !filled) return filled;
   if (stop.requested()) return {};

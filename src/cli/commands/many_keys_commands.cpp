@@ -36,7 +36,7 @@ Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format
   if (printing == Printing::for_each_key) work.yield_to_reader();
   Outcome<Client> client = connect(target);
   if (!client) return tl::unexpected(std::move(client.error()));
-  work.stop().listen();
+  work.begin_with(*client, target);
   if (!keys.file) {
     auto next = [&keys, index = std::size_t{0}]() mutable {
       return index < keys.given.size() ? std::optional{Record{keys.given[index++], {}}} : std::nullopt;

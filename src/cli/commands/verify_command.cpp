@@ -73,7 +73,7 @@ Outcome<void> run(const Verify& verify, Format format) {
   EntryFile input{std::move(*file), verify.input, work};
   Outcome<Client> client = connect(verify.target);
   if (!client) return tl::unexpected(std::move(client.error()));
-  work.stop().listen();
+  work.begin_with(*client, verify.target);
   return compare(verify, *client, input, work);
 }
 

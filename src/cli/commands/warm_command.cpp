@@ -146,7 +146,7 @@ Outcome<void> open_all(const Target& target, Views views, Format format) {
   options.retry.attempt_timeout = target.timeout;
   Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
-  work.stop().listen();
+  work.begin_with(*client, target);
   std::uint64_t opened = 0;
   const Outcome<void> outcome = attempt([&] {
     open_shards(target, views, *client, opened, work);

@@ -8,6 +8,11 @@
 
 namespace norikv::cli {
 
+void Work::begin_with(Client& client, const Target& target) {
+  warnings_.emplace(client, target, format_);
+  stop_.listen();
+}
+
 void Work::start(std::string label, std::function<Progress()> progress) {
   constexpr auto shortest_stage_with_bar = std::chrono::milliseconds{300};
   hide_bar();
@@ -35,6 +40,7 @@ void Work::draw() {
   const TimePoint now = TimePoint::clock::now();
   if (now < next_draw_) return;
   next_draw_ = now + redraw_interval;
+  print_warnings();
   const std::optional<std::size_t> columns = progress_columns();
   if (!columns || has_reader_ || pipe_ == Pipe::silent) return;
   if (pipe_ == Pipe::flowing) return print_progress(now, *columns);
@@ -59,8 +65,17 @@ void Work::print(std::string_view bytes) {
 }
 
 void Work::tell(std::string_view text, const JsonObject& json) {
+  print_warnings();
   hide_bar();
   write_stderr(prints_json() ? json.str() : "norikv: " + one_line(text));
+}
+
+void Work::print_warnings() {
+  if (!warnings_) return;
+  for (const std::string& line : warnings_->take()) {
+    hide_bar();
+    write_stderr(line);
+  }
 }
 
 void Work::hide_bar() {

@@ -9,6 +9,7 @@
 
 #include "cli/commands/commands.hpp"
 #include "cli/commands/stop.hpp"
+#include "cli/commands/warnings.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/progress.hpp"
 
@@ -25,6 +26,8 @@ class Work {
   Work& operator=(const Work&) = delete;
 
   [[nodiscard]] Stop& stop() { return stop_; }
+  /// Call it once the client exists. Its warnings go to stderr from now on, and the stop signals are received.
+  void begin_with(Client& client, const Target& target);
 
   /// Begins a stage, with a bar and a clock of its own. `progress` is called whenever the bar is drawn.
   void start(std::string label, std::function<Progress()> progress);
@@ -55,10 +58,12 @@ class Work {
 
  private:
   void hide_bar();
+  void print_warnings();
   void print_progress(TimePoint now, std::size_t columns);
 
   const Format format_;
   Stop stop_{Stop::Hangup::stops};
+  std::optional<Warnings> warnings_;
   std::string label_;
   std::function<Progress()> progress_;
   TimePoint started_ = TimePoint::clock::now();
