@@ -206,6 +206,13 @@ class Import(WithServer):
                 self.assertRegex(process.stderr.readline(), rb"\Anorikv: warning: .* --shards\n")
                 process.communicate(timeout=LIMIT)
 
+    def test_no_entries(self) -> None:
+        """an input without entries is reported once, and is no error"""
+        for command in (["import"], ["import", "--dry-run"], ["verify"], ["del", "--keys"], ["get", "--keys"]):
+            for name in ("-", self.file(b"\n")):
+                code, _, stderr = run(*self.url, *command, name)
+                self.assertEqual((code, len(re.findall("has no (entries|keys)\n", stderr))), (0, 1), command)
+
     def test_progress(self) -> None:
         """on a terminal there is a progress bar with the time left"""
         ours, theirs = pty.openpty()

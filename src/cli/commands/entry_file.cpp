@@ -66,7 +66,10 @@ std::optional<Record> EntryFile::next() {
       if (!std::exchange(note_was_told_, true) && !reader_->note().empty())
         work_.tell(fmt::format("{}: {}", name_, reader_->note()));
     }
-    return reader_->next();
+    std::optional<Record> record = reader_->next();
+    if (!std::exchange(first_was_read_, true) && !record)
+      work_.tell(fmt::format("{} has no {}", name_, options_.keys_only ? "keys" : "entries"));
+    return record;
   } catch (const InputError& error) {
     throw failure(error);
   }

@@ -59,6 +59,7 @@ class EntryFile {
   bool pipe_has_ended_ = false;
   std::optional<EntryReader> reader_;
   bool note_was_told_ = false;
+  bool first_was_read_ = false;
 };
 
 }  // namespace norikv::cli
