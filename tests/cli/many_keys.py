@@ -376,6 +376,32 @@ class Manual(Case):
             done = subprocess.run(["bash", "-c", script + call], capture_output=True, text=True, check=True)
             self.assertEqual(done.stdout.strip(), expected)
 
+    def test_zsh(self) -> None:
+        """zsh completes a command's options, also after a common one"""
+        if not shutil.which("zsh"):
+            self.skipTest("zsh is not installed")
+        script = Path(self.enterContext(tempfile.TemporaryDirectory()), "script")
+        script.write_bytes(run("completion", "zsh")[1])
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        shell = self.enterContext(subprocess.Popen(["zsh", "-f", "-i", "+m"], stdin=theirs, stdout=theirs, stderr=theirs,
+                                                   env=environment({"TERM": "dumb"}), start_new_session=True))
+        self.addCleanup(shell.kill)
+        os.close(theirs)
+
+        def answer(typed: str) -> str:
+            os.write(ours, typed.encode() + b"\n")
+            screen = b""
+            while not (found := re.search(rb"<<(.*)>>", screen)):
+                self.assertTrue(select.select([ours], [], [], LIMIT)[0], screen)
+                screen += os.read(ours, 1000)
+            return found[1].decode()
+
+        answer(rf'autoload compinit; compinit -u -D; source {script}; norikv() {{ print "<\x3c$*>\x3e" }}; norikv')
+        for typed, rest in (("import --json --dry", "-run"), ("--json import --dry", "-run"), ("--nodes a:1 ver", "ify"),
+                            ("get --timeout 1s --consistency st", "ale")):
+            self.assertEqual(answer(f"norikv {typed}\t"), typed + rest)
+
 
 if __name__ == "__main__":
     if len(sys.argv) < 2:

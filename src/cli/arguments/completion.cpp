@@ -143,13 +143,14 @@ std::string zsh_completion(const CommandDescription& program) {
     commands += "\n    " + in_zsh_quotes(command.name + ':' + command.summary);
     branches += fmt::format("    {}) _arguments -S{} ;;\n", command.name, zsh_arguments(command));
   }
+  // Without (-), the options of the program would also be taken from the words after the command.
   return fmt::format(R"(#compdef norikv
 _norikv() {{
   local curcontext=$curcontext state state_descr line
   local -A opt_args
   local -a subcommands=({})
   _arguments -C{} \
-      ':command:->command' '*::argument:->argument' && return
+      '(-):command:->command' '(-)*::argument:->argument' && return
   [[ $state == command ]] && {{ _describe command subcommands; return }}
   [[ $state == argument ]] || return
   case $words[1] in
