@@ -350,10 +350,13 @@ class Warm(Case):
 
 
 class Manual(Case):
+    def commands(self) -> list[str]:
+        listed = run("--help")[1].decode().split("Commands:")[1].split("\n\n")[0]
+        return re.findall(r"^  ([a-z-]+)  ", listed, re.M)
+
     def test_complete(self) -> None:
         """the man page and each completion script have every option of --help"""
-        listed = re.split("(?i)subcommands:", run("--help")[1].decode())[1].split("\n\n")[0]
-        commands = re.findall(r"^  ([a-z-]+)  ", listed, re.M)
+        commands = self.commands()
         self.assertIn("import", commands)
         options = {name for command in commands for name in re.findall(r"^ +--([a-z0-9-]+)", run(command, "--help")[1].decode(), re.M)}
         self.assertIn("dry-run", options)
@@ -362,8 +365,19 @@ class Manual(Case):
             self.assertEqual([name for name in [*commands, *options] if name not in text], [], arguments)
 
     def test_layout(self) -> None:
-        """the help keeps its line breaks and indentation"""
-        self.assertIn(b"\n  replicated  one leader per shard, every node has all data, compare-and-swap is atomic\n", run("serve", "--help")[1])
+        """the help fits 80 columns, keeps its lists, and has the commands and examples before the options"""
+        for command in ["", *self.commands()]:
+            text = run(*command.split(), "--help")[1].decode()
+            self.assertEqual([line for line in text.splitlines() if len(line) > 79], [], command)
+        self.assertRegex(run("--help")[1], rb"(?s)\nCommands:\n  put .*\nExamples:\n  norikv .*\nOptions:\n")
+        self.assertRegex(run("serve", "--help")[1], rb"\n  replicated  one leader per shard, .*\n {14}\w")
+
+    def test_man_sections(self) -> None:
+        """the man page has the usual sections, and a NAME line that whatis can show"""
+        page = run("man")[1].decode()
+        self.assertEqual(re.findall(r"^\.SH (.*)", page, re.M),
+                         ["NAME", "SYNOPSIS", "DESCRIPTION", "OPTIONS", "COMMANDS", "EXIT STATUS", "ENVIRONMENT", "EXAMPLES"])
+        self.assertRegex(page.replace("\\-", "-"), r"\n\.SH NAME\nnorikv - [\w -]+\n")
 
     def test_bash(self) -> None:
         """bash completes commands, options and their choices"""

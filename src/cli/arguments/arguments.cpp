@@ -6,17 +6,16 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
 #include <norikv/version.hpp>
 
-#include "cli/arguments/description.hpp"
 #include "cli/arguments/help.hpp"
 #include "cli/arguments/options.hpp"
 #include "cli/arguments/parse.hpp"
 #include "cli/arguments/shield.hpp"
 #include "cli/arguments/subcommand.hpp"
+#include "cli/arguments/suggestion.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -211,43 +210,6 @@ Subcommand warm_entry(CLI::App& program) {
           }};
 }
 
-CommandDescription description_of(const CLI::App& app) {
-  CommandDescription command{app.get_name(), app.get_description(), app.get_footer()};
-  for (const CLI::Option* option : app.get_options()) {
-    const bool is_flag = option->get_items_expected_max() == 0;
-    command.options.push_back({option->get_name(), is_flag ? "" : option->get_type_name(), option->get_description(),
-                               option->get_required(), option->get_expected_max() > 1});
-  }
-  for (const CLI::App* each : app.get_subcommands([](const CLI::App*) { return true; }))
-    command.commands.push_back(description_of(*each));
-  return command;
-}
-
-Subcommand completion_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "completion", "Print the completion script for a shell", help::completion_more);
-  const CLI::Option* shell = add_text(app, "SHELL", "bash|zsh|fish", "The shell that reads the script")->required();
-  return {&app, {}, [shell, &program](const Settings&) -> Command {
-            const std::string name = *given(shell);
-            if (name == "bash") return Show{bash_completion(description_of(program))};
-            if (name == "zsh") return Show{zsh_completion(description_of(program))};
-            if (name == "fish") return Show{fish_completion(description_of(program))};
-            throw UsageError{fmt::format("{} is not a known shell: use one of bash, zsh, fish", in_quotes(name))};
-          }};
-}
-
-Subcommand man_entry(CLI::App& program) {
-  CLI::App& app = add_command(program, "man", "Print the man page in roff", help::man_more);
-  return {&app, {}, [&program](const Settings&) -> Command { return Show{man_page(description_of(program))}; }};
-}
-
-/// Newer versions of CLI11 wrap the texts of the help again and drop their indentation, which breaks tables.
-void keep_line_breaks(auto& formatter) {
-  if constexpr (requires { formatter.enable_footer_formatting(false); }) {
-    formatter.enable_description_formatting(false);
-    formatter.enable_footer_formatting(false);
-  }
-}
-
 /// The CLI11 definition of the command line.
 class Grammar {
  public:
@@ -255,12 +217,10 @@ class Grammar {
     app_.require_subcommand(1);
     app_.footer(help::program_more);
     app_.set_version_flag("--version", fmt::format("norikv {}", version()), "Print the version and exit");
-    app_.get_formatter()->column_width(32);
-    keep_line_breaks(*app_.get_formatter());
     program_ = SharedOptions::all(app_);
     for (const auto make :
          {put_entry, get_entry, del_entry, status_entry, watch_entry, serve_entry, shard_entry, bench_entry,
-          count_shards_entry, import_entry, verify_entry, warm_entry, completion_entry, man_entry}) {
+          count_shards_entry, import_entry, verify_entry, warm_entry, completion_entry, man_entry, help_entry}) {
       entries_.push_back(make(app_));
     }
   }
@@ -273,7 +233,7 @@ class Grammar {
     } catch (const CLI::CallForVersion& call) {
       return {false, Show{fmt::format("{}\n", call.what())}};
     } catch (const CLI::Success&) {
-      return {false, Show{app_.help()}};
+      return {false, Show{help_of(app_, shielded.command)}};
     } catch (const CLI::ParseError& error) {
       throw UsageError{usage_message(error, shielded)};
     }
@@ -287,23 +247,19 @@ class Grammar {
 
  private:
   [[nodiscard]] std::string usage_message(const CLI::ParseError& error, const Shielded& shielded) const {
-    std::vector<std::string> names;
-    const CLI::App* parsed = nullptr;
-    for (const Subcommand& entry : entries_) {
-      names.push_back(entry.app->get_name());
-      if (names.back() == shielded.command) parsed = entry.app;
-    }
-    if (shielded.command.empty()) {
-      return fmt::format("name a command: {} (see norikv --help)", fmt::join(names, ", "));
-    }
-    if (parsed == nullptr) {
-      return fmt::format("{} is not a command: use one of {}", in_quotes(shielded.command), fmt::join(names, ", "));
-    }
+    const auto entry =
+        std::ranges::find(entries_, shielded.command, [](const Subcommand& each) { return each.app->get_name(); });
+    if (entry == entries_.end()) return no_command(app_, shielded.command);
+    const CLI::App* const parsed = entry->app;
     const std::string where = fmt::format("see norikv {} --help", parsed->get_name());
     const std::vector<std::string> extra = app_.remaining(true);
     if (extra.empty()) return fmt::format("{}: {} ({})", parsed->get_name(), error.what(), where);
     const std::string word = unshield(extra.front());
-    const char* const hint = word.size() > 1 && word.front() == '-' ? "; a key or value with a dash goes after --" : "";
+    std::string hint = word.size() > 1 && word.front() == '-' ? "; a key or value with a dash goes after --" : "";
+    std::vector<std::string> options;
+    for (const CLI::Option* option : parsed->get_options()) options.push_back(option->get_name());
+    const auto likely = word.starts_with("--") ? likely_name(word.substr(0, word.find('=')), options) : std::nullopt;
+    if (likely) hint = fmt::format("; did you mean {}?", *likely);
     return fmt::format("{}: {} is not expected here{} ({})", parsed->get_name(), in_quotes(word), hint, where);
   }
 

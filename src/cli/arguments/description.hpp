@@ -29,6 +29,13 @@ struct CommandDescription {
   std::vector<CommandDescription> commands{};
 };
 
+/// "norikv import FILE", with the positional arguments.
+[[nodiscard]] std::string synopsis(const CommandDescription& command);
+
+/// The text of --help, for a terminal of 80 columns.
+[[nodiscard]] std::string program_help(const CommandDescription& program);
+[[nodiscard]] std::string command_help(const CommandDescription& command);
+
 [[nodiscard]] std::string bash_completion(const CommandDescription& program);
 [[nodiscard]] std::string zsh_completion(const CommandDescription& program);
 [[nodiscard]] std::string fish_completion(const CommandDescription& program);

@@ -1,6 +1,7 @@
 #pragma once
 
-// The longer texts of --help.
+// The longer texts of --help and of the man page. Running text is filled again. An indented line is an item of a list
+// if it has two columns, and otherwise an example, which must fit into 79 columns.
 namespace norikv::cli::help {
 
 inline constexpr const char* program =
@@ -14,16 +15,23 @@ TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
 --shards auto runs count-shards first, which takes seconds and can create shards.
 
 The other options override the parts of a URL. With a URL the number of shards is found while the
-command works, unless the URL pins it with shards=N.
+command works, unless the URL pins it with shards=N.)";
 
-Environment (options take precedence; empty = not set):
-  NORIKV_URL      URL as --url; it replaces NORIKV_NODES and NORIKV_SHARDS
+inline constexpr const char* examples = R"(  norikv serve &
+  norikv put user:alice hello
+  norikv get user:alice
+  norikv import users.csv --key-field id --value-field profile
+  norikv status --url norikv://db1:7447
+  norikv help import)";
+
+inline constexpr const char* environment = R"(  NORIKV_URL      URL as --url; it replaces NORIKV_NODES and NORIKV_SHARDS
   NORIKV_NODES    HOST:PORT,... as --nodes
   NORIKV_SHARDS   N as --shards, also for `serve`
   NORIKV_TOKEN    TEXT as --token
+  TMPDIR          where `verify` and --failed keep the copy of a pipe
+An option takes precedence over a variable. An empty variable counts as not set.)";
 
-Exit codes:
-  0  done
+inline constexpr const char* exit_codes = R"(  0  done
   1  a key does not exist, a condition of `put` failed, or `status` or `verify` found a problem
   2  wrong usage or input: nothing was written
   3  no node can be reached, or the time ran out
@@ -43,7 +51,12 @@ A script that passes values which it does not know needs --literal, or a value -
 two such writes at the same time can both succeed, and so can two with --if-absent.
 
 --ttl: NoriKV 0.1.0 forgets times to live at every flush, about every 30 s on an active shard; the
-value then stays. A value that does expire can uncover an older value of its key.)";
+value then stays. A value that does expire can uncover an older value of its key.
+
+Examples:
+  norikv put user:alice hello
+  norikv put logo - < logo.png
+  norikv put lock me --if-absent)";
 
 inline constexpr const char* get_more = R"(Writes the value as it is, with a newline only if stdout is a terminal.
 A missing key: exit code 1 and nothing on stdout.
@@ -54,13 +67,22 @@ names each missing key on stderr. Use --json for programs: `import` reads it.
 
 --watch prints `current VALUE` or `missing`, then `created VALUE`, `updated VALUE` or `removed`,
 until SIGINT or SIGTERM. It polls, so it can miss a value. An outage and its end go to stderr.
---json: {"event":"updated","key":"k","value":"v","version":"0:7"}; no value if the key is missing)";
+--json: {"event":"updated","key":"k","value":"v","version":"0:7"}; no value if the key is missing
+
+Examples:
+  norikv get user:alice
+  norikv get --keys keys.txt --json > backup.jsonl
+  norikv get config --watch)";
 
 inline constexpr const char* del_more =
     R"(Prints nothing. Removing a missing key succeeds: the server reports no difference.
 With --keys it prints a summary. A list that looks like a table or like JSON needs --format, unless
 one of its first lines is a stored key. `norikv help import` describes the formats.
---json: {"key":"k","version":"0:8"}; with several keys or --keys {"removed":2,"seconds":0.2})";
+--json: {"key":"k","version":"0:8"}; with several keys or --keys {"removed":2,"seconds":0.2}
+
+Examples:
+  norikv del user:alice user:bob
+  norikv del --keys users.csv --format csv --key-field id)";
 
 inline constexpr const char* import_more =
     R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
@@ -82,7 +104,13 @@ The file of --failed completes the load only if the error ends with "left to imp
 Otherwise it lacks the rest of the input, or is still that of an earlier run: repeat the import.
 --failed replaces only an empty file or one that it has written, which is as private as the input.
 --json: {"stored":2,"seconds":0.2,"entries":2,"left":0}; "entries" not for a pipe, "left" with
---failed; with --dry-run only "entries")";
+--failed; with --dry-run only "entries"
+
+Examples:
+  norikv import users.csv --key-field id --value-field profile
+  norikv import users.jsonl --key-field id --whole-record
+  norikv import copy.txt --no-header --format escaped-tsv
+  consul kv export | norikv import - --base64 value)";
 
 inline constexpr const char* verify_more =
     R"(Reads files as `import` does. Prints `missing KEY` or `differs KEY`, and a summary on stderr. Exit
@@ -97,7 +125,10 @@ is printed first, on stderr. It waits for all nodes, and writes nothing.
 
 It finds the number of shards itself, reports a given number that differs, and ends when a topology
 view lists all shards. If the server sends no views, it opens the given number, one at a time.
---json: {"open":4,"shards":4,"seconds":0.5})";
+--json: {"open":4,"shards":4,"seconds":0.5}
+
+Examples:
+  norikv warm --nodes db1:7447 && exec my-service)";
 
 inline constexpr const char* completion_more = R"(The scripts are installed with the command. To load one by hand:
   bash  source <(norikv completion bash)
@@ -106,6 +137,8 @@ inline constexpr const char* completion_more = R"(The scripts are installed with
 
 inline constexpr const char* man_more = R"(The page is installed with the command. To read it without that:
   norikv man | man -l -)";
+
+inline constexpr const char* help_more = R"(`norikv COMMAND --help` prints the same.)";
 
 inline constexpr const char* status_more =
     R"(Prints for each node its health, the round trip of a read and the number of shards it leads, then
@@ -120,7 +153,10 @@ shards is given or proven, it says how many there are at least, and counts only 
 "members":[{"id","address","state","reported_by":["a:1"]}],"shards_unconfirmed":true};
 null = not known. "well": there is no problem. "health": up, suspect, down or unknown. "unused": how
 many shards are not open. "copies": the shards that so many nodes have. "least_shards" is added if
-the number of shards is not known.)";
+the number of shards is not known.
+
+Examples:
+  norikv status --nodes db1:7447,db2:7447)";
 
 inline constexpr const char* watch_more =
     R"(Prints one line per event until SIGINT or SIGTERM, then exits with 0. The first line is the current
@@ -129,7 +165,10 @@ state: the nodes and the known leaders.
 "health"}],"leaders":[{"shard":0,"before":null,"after":"127.0.0.1:7447","source":"view"}]}; a
 replay has all known leaders, a change those that changed. A member's line adds {"event":"member",
 "change":"joined"|"suspected"|"failed"|"recovered"|"left","member":{"id","address","state",
-"reported_by"}}. Warnings go to stderr.)";
+"reported_by"}}. Warnings go to stderr.
+
+Examples:
+  norikv watch --url norikv://db1:7447 --json)";
 
 inline constexpr const char* count_shards_more =
     R"(Reads a few keys, and sees which shards the server lists afterwards. That takes some seconds, and can
@@ -142,13 +181,19 @@ Prints `listening 127.0.0.1:PORT` per node once all of them listen.
 --json: {"listening":"127.0.0.1:7447"}
 
 Profiles:
-  norikv      like NoriKV 0.1.0: a shard elects its leader at its first request, nodes do not
-              replicate; with --commit-delay some overlapping writes of one shard get lost
-  replicated  one leader per shard, every node has all data, compare-and-swap is atomic)";
+  norikv      like NoriKV 0.1.0: a shard elects its leader at its first request, and nodes do not replicate
+  replicated  one leader per shard, every node has all data, compare-and-swap is atomic
+With the profile norikv and --commit-delay, some overlapping writes of one shard get lost.
+
+Examples:
+  norikv serve --nodes 3 --shards 16 --profile replicated)";
 
 inline constexpr const char* shard_more = R"(Prints `KEY HASH SHARD` per key; contacts no server.
 --json: {"key":"k","hash":"123","shard":4}, with --hex "key_hex"; the hash is a string because
-it does not fit into the numbers of many JSON readers.)";
+it does not fit into the numbers of many JSON readers.
+
+Examples:
+  norikv shard --shards 4 user:alice)";
 
 inline constexpr const char* bench_more =
     R"(Stores its keys, with a TTL of --time plus one hour, then repeats one operation and prints the
@@ -161,6 +206,9 @@ Operations due within 0.25 ms start together. Failures are counted but excluded 
 --transport, --writes-per-shard and --timeout set the corresponding fields of ClientOptions.
 --json: {"op","in_flight","rate","value_bytes","keys","transport","seconds","operations",
 "ops_per_s","cpu_us_per_op","not_started","missing","failed","errors":{"unavailable":1},"p50_us",
-"p90_us","p99_us","p999_us","max_us"})";
+"p90_us","p99_us","p999_us","max_us"}
+
+Examples:
+  norikv bench --op put --time 30s --rate 200)";
 
 }  // namespace norikv::cli::help

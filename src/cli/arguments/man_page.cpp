@@ -7,6 +7,7 @@
 #include <norikv/version.hpp>
 
 #include "cli/arguments/description.hpp"
+#include "cli/arguments/help.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -54,7 +55,7 @@ std::string roff_paragraphs(std::string_view text) {
     } else if (in_list) {
       roff += fmt::format(".IP \"\" 2\n{}\n", roff_text(line.substr(2)));
     } else {
-      if (line.empty() || was_in_list || line.starts_with("--json")) roff += roff.ends_with(".PP\n") ? "" : ".PP\n";
+      if (line.empty() || was_in_list || line.starts_with("--json:")) roff += roff.ends_with(".PP\n") ? "" : ".PP\n";
       if (!line.empty()) roff += roff_text(line) + '\n';
     }
   }
@@ -67,16 +68,11 @@ std::string roff_option(const OptionDescription& option) {
 }
 
 std::string roff_command(const CommandDescription& command, const CommandDescription& program) {
-  std::string title = "norikv " + command.name;
   std::string options;
   for (const OptionDescription& option : command.options) {
-    if (option.is_positional()) {
-      const std::string name = option.name + (option.is_repeated ? "..." : "");
-      title += option.is_required ? " " + name : " [" + name + "]";
-    }
     if (std::ranges::find(program.options, option) == program.options.end()) options += roff_option(option);
   }
-  return fmt::format(".SS \"{}\"\n{}.\n{}{}", roff_text(title), roff_text(command.summary), options,
+  return fmt::format(".SS \"{}\"\n{}.\n{}{}", roff_text(synopsis(command)), roff_text(command.summary), options,
                      roff_paragraphs(command.details));
 }
 
@@ -84,8 +80,9 @@ std::string roff_command(const CommandDescription& command, const CommandDescrip
 
 std::string man_page(const CommandDescription& program) {
   std::string page = fmt::format(
-      ".TH NORIKV 1 \"\" \"norikv {}\"\n.ad l\n.nh\n.SH NAME\nnorikv \\- {}\n.SH SYNOPSIS\n"
-      "\\fBnorikv\\fR \\fICOMMAND\\fR [\\fIOPTION\\fR...] [\\fIARGUMENT\\fR...]\n.SH DESCRIPTION\n",
+      ".TH NORIKV 1 \"\" \"norikv {}\"\n.ad l\n.nh\n.SH NAME\nnorikv \\- command\\-line client for the NoriKV "
+      "key\\-value store\n.SH SYNOPSIS\n"
+      "\\fBnorikv\\fR \\fICOMMAND\\fR [\\fIOPTION\\fR...] [\\fIARGUMENT\\fR...]\n.SH DESCRIPTION\n{}\n",
       version(), roff_text(program.summary));
   for (const CommandDescription& command : program.commands)
     page += fmt::format(".TP 14\n.B {}\n{}\n", roff_text(command.name), roff_text(command.summary));
@@ -93,7 +90,11 @@ std::string man_page(const CommandDescription& program) {
   for (const OptionDescription& option : program.options) page += roff_option(option);
   page += ".SH COMMANDS\n";
   for (const CommandDescription& command : program.commands) page += roff_command(command, program);
-  return page;
+  const auto section = [](const char* title, std::string_view text) {
+    return fmt::format(".SH {}\n{}", title, roff_paragraphs(text).substr(std::string_view{".PP\n"}.size()));
+  };
+  return page + section("EXIT STATUS", help::exit_codes) + section("ENVIRONMENT", help::environment) +
+         section("EXAMPLES", help::examples);
 }
 
 }  // namespace norikv::cli

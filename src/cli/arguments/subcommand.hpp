@@ -28,4 +28,13 @@ Subcommand del_entry(CLI::App& program);
 Subcommand import_entry(CLI::App& program);
 Subcommand verify_entry(CLI::App& program);
 
+// The commands that describe the others, in manual_arguments.cpp. `help` must be added last.
+Subcommand completion_entry(CLI::App& program);
+Subcommand man_entry(CLI::App& program);
+Subcommand help_entry(CLI::App& program);
+/// The help of the command with this name; that of the program if there is none.
+[[nodiscard]] std::string help_of(const CLI::App& program, const std::string& name);
+/// The usage error for a word that is no command, or is empty.
+[[nodiscard]] std::string no_command(const CLI::App& program, const std::string& word);
+
 }  // namespace norikv::cli

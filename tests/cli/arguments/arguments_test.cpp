@@ -304,8 +304,26 @@ TEST_CASE("the error for a missing or unknown command lists the commands") {
   CHECK(contains(complaint({"--json"}), "name a command"));
   CHECK(complaint({"frob", "x"}) ==
         "\"frob\" is not a command: use one of put, get, del, status, watch, serve, shard, bench, count-shards, "
-        "import, verify, warm, completion, man");
+        "import, verify, warm, completion, man, help");
   CHECK(contains(complaint({"set", "--wat"}), "\"set\" is not a command"));
+}
+
+TEST_CASE("a mistyped command or option gets a suggestion") {
+  const auto [typed, meant] = GENERATE(table<std::string, std::string>({{"improt", "import"},
+                                                                        {"stat", "status"},
+                                                                        {"gte", "get"},
+                                                                        {"PUT", "put"},
+                                                                        {"set", "put"},
+                                                                        {"count_shards", "count-shards"}}));
+  CHECK(contains(complaint({typed, "x"}), "did you mean " + meant + "?"));
+  CHECK(contains(complaint({"help", typed}), "did you mean " + meant + "?"));
+  CHECK(contains(complaint({"import", "f", "--dryrun"}), "did you mean --dry-run?"));
+}
+
+TEST_CASE("help with a command prints the help of that command") {
+  CHECK(parsed<Show>({"help", "import"}).text == parsed<Show>({"import", "--help"}).text);
+  CHECK(contains(parsed<Show>({"help", "import"}).text, "Usage: norikv import FILE"));
+  CHECK(parsed<Show>({"help"}).text == parsed<Show>({"--help"}).text);
 }
 
 TEST_CASE("an option that lacks its text, or comes twice, is a usage error") {
