@@ -93,6 +93,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view file = fuzz::text_of(data + 1, size - 1);
   InputOptions options{.has_header = (data[0] & 1U) == 0, .keys_only = (data[0] & 2U) != 0};
   if ((data[0] & 4U) != 0) options.encoding = Encoding::windows1252;
+  options.only_lf = (data[0] & 48U) == 16;
   const bool is_json = (data[0] & 15U) == 8;
   if (is_json) options.format = FileFormat::json;
   const bool is_map = (data[0] & 15U) == 9;

@@ -18,6 +18,7 @@ struct FileOptions {
   const CLI::Option* base64 = nullptr;
   const CLI::Option* no_header = nullptr;
   const CLI::Option* delimiter = nullptr;
+  const CLI::Option* line_end = nullptr;
   const CLI::Option* skip_lines = nullptr;
   const CLI::Option* encoding = nullptr;
   const CLI::Option* large = nullptr;
@@ -52,6 +53,7 @@ struct FileOptions {
   void add_layout(CLI::App& app) {
     no_header = add_flag(app, "--no-header", "The first row is an entry; columns have numbers, from 1");
     delimiter = add_text(app, "--delimiter", "CHAR", "One character, or tab [from the first row]");
+    line_end = add_text(app, "--line-end", "any|lf", "With lf, a carriage return is text [any: LF, CRLF or CR]");
     skip_lines = add_text(app, "--skip-lines", "N", "Ignore the first N lines");
     encoding = add_text(app, "--encoding", "utf-8|utf-16le|utf-16be|windows-1252|bytes",
                         "Of a file without a byte-order mark [utf-8]");
@@ -65,6 +67,10 @@ struct FileOptions {
     if (const auto text = given(base64)) input.base64 = checked("--base64", parse_base64_parts(*text));
     if (const auto text = given(skip_lines))
       input.skip_lines = checked("--skip-lines", parse_number(*text, 0, std::numeric_limits<std::uint32_t>::max()));
+    const std::string ends = given(line_end).value_or("any");
+    if (ends != "any" && ends != "lf")
+      throw UsageError{fmt::format("--line-end: {} is neither any nor lf", in_quotes(ends))};
+    input.only_lf = ends == "lf";
     input.key_field = given(key_field);
     input.value_field = given(value_field);
     input.has_header = !is_given(no_header);
@@ -86,7 +92,8 @@ struct FileOptions {
     if (is_given(keys) && is_given(file)) throw UsageError{"KEY and --keys: give one of them"};
     if (is_given(file)) return {{}, take(target)};
     if (!is_given(keys)) throw UsageError{"KEY is required, or --keys FILE"};
-    for (const CLI::Option* option : {format, key_field, base64, no_header, delimiter, skip_lines, encoding}) {
+    for (const CLI::Option* option :
+         {format, key_field, base64, no_header, delimiter, line_end, skip_lines, encoding}) {
       if (is_given(option)) throw UsageError{option->get_name() + " describes the file of --keys, which is not given"};
     }
     KeyList list{std::vector<std::string>(keys->results().size())};

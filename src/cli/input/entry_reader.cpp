@@ -94,6 +94,10 @@ void check_row(const Row& row, const TableLayout& table) {
     throw wrong("a cell is in quotes, which may be part of its text: " + format_choices(table.dialect.delimiter));
 }
 
+bool is_at_lone_return(Text& text) {
+  return text.peek() == '\r' && !text.look_ahead([&text] { return text.try_take("\r\n"); });
+}
+
 bool has_backslash(std::string_view cell) { return cell.find('\\') != std::string_view::npos; }
 
 bool has_backslash_as_text(const Row& row) {
@@ -183,6 +187,7 @@ EntryReader::EntryReader(Source source, InputOptions options)
                 : ""),
       options_(source.has_left_entries ? for_left_entries(options) : std::move(options)),
       text_(std::move(source.read), options_.encoding) {
+  if (options_.only_lf) text_.take_returns_as_text();
   while (text_.line() <= options_.skip_lines && text_.take() != Text::end) {
   }
   const bool is_open = !options_.format && !has_table_options(options_);
@@ -208,8 +213,14 @@ std::optional<Record> EntryReader::next() {
 std::optional<Record> EntryReader::next_row() {
   if (!table_) return std::nullopt;
   for (text_.skip_line_ends(); text_.peek() != Text::end; text_.skip_line_ends()) {
+    const bool follows_return = text_.follows_return();
     const Row row = take_row(text_, table_->dialect);
     if (row.is_empty()) continue;
+    if (row.cells.size() != table_->columns && (follows_return || is_at_lone_return(text_))) {
+      throw InputError{row.line, fmt::format("the row has {} of {} columns, beside a carriage return: if that is part "
+                                             "of a cell, as pandas may write it, pass --line-end lf",
+                                             row.cells.size(), table_->columns)};
+    }
     refuse_inner_mark(row.cells.front(), row.line, options_);
     check_row(row, *table_);
     if (!table_->dialect_is_known && table_->dialect.delimiter == '\t') refuse_escapes(row);
@@ -249,7 +260,7 @@ std::optional<Record> EntryReader::next_key() {
   if (text_.peek() == Text::end) return std::nullopt;
   const std::uint64_t line = text_.line();
   std::string key;
-  while (!ends_line(text_.peek())) {
+  while (!text_.at_line_end()) {
     key += static_cast<char>(text_.take());
     if (key.size() > most_record_bytes)
       throw InputError{line, fmt::format("the line is longer than a key, which has at most {} bytes", max_key_size)};

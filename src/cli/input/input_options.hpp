@@ -43,6 +43,7 @@ struct InputOptions {
   std::size_t prefix_bytes = 0;  ///< The client's key prefix counts towards the limits on sizes.
   std::size_t entry_bytes = LimitOptions{}.entry_bytes;
   bool whole_record = false;  ///< The value is the whole object or row, as JSON.
+  bool only_lf = false;       ///< A carriage return is text, and ends no line.
 
   [[nodiscard]] bool reads_value_field() const noexcept { return !keys_only && !whole_record; }
 };

@@ -24,12 +24,12 @@ class RowScanner {
       if (dialect_.has_quotes && text_.peek() == '"') take_quoted(cell);
       if (dialect_.has_escapes) take_escaped(cell);
       while (!at_end_of_cell()) append(cell, text_.take(), "");
-    } while (!ends_line(text_.peek()) && text_.take() != Text::end);
+    } while (!text_.at_line_end() && text_.take() != Text::end);
     return std::move(row_);
   }
 
  private:
-  bool at_end_of_cell() { return text_.peek() == dialect_.delimiter || ends_line(text_.peek()); }
+  bool at_end_of_cell() { return text_.peek() == dialect_.delimiter || text_.at_line_end(); }
 
   void append(std::string& cell, int byte, std::string_view hint) {
     if (++bytes_ > most_record_bytes) {

@@ -59,7 +59,7 @@ bool is_blank(const Readings& readings) {
 
 void skip_line(Text& text) {
   const std::uint64_t line = text.line();
-  for (std::size_t bytes = 0; !ends_line(text.peek()); text.take()) {
+  for (std::size_t bytes = 0; !text.at_line_end(); text.take()) {
     if (++bytes <= most_record_bytes) continue;
     throw InputError{line, fmt::format("the line is longer than {} MiB, which is the limit", most_record_bytes >> 20U)};
   }
@@ -210,7 +210,7 @@ std::string next_line(Text& text) {
   return text.look_ahead([&text] {
     constexpr std::size_t most_bytes = 256;  // more than a message shows
     std::string line;
-    while (line.size() < most_bytes && !ends_line(text.peek())) line += static_cast<char>(text.take());
+    while (line.size() < most_bytes && !text.at_line_end()) line += static_cast<char>(text.take());
     return line;
   });
 }

@@ -100,7 +100,7 @@ bool Text::try_take(std::string_view prefix) {
 }
 
 void Text::skip_line_ends() {
-  while (peek() == '\n' || peek() == '\r') take();
+  while (peek() != end && at_line_end()) take();
 }
 
 bool Text::read_more() {

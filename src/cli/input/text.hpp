@@ -40,14 +40,20 @@ class Text {
   int take() {
     const int byte = peek();
     if (byte == end) return end;
-    if (byte == '\r' || (byte == '\n' && !at_.follows_return)) ++at_.line;
-    at_.follows_return = byte == '\r';
+    const bool is_return = byte == '\r' && !returns_are_text_;
+    if (is_return || (byte == '\n' && !at_.follows_return)) ++at_.line;
+    at_.follows_return = is_return;
     ++at_.offset;
     return byte;
   }
   /// Takes `prefix` if it comes next.
   bool try_take(std::string_view prefix);
-  /// Takes CR and LF, and with them empty lines.
+  /// From now on only LF ends a line.
+  void take_returns_as_text() { returns_are_text_ = true; }
+  /// Whether a line end or the end of the text comes next.
+  [[nodiscard]] bool at_line_end() { return peek() == '\n' || peek() == end || (peek() == '\r' && !returns_are_text_); }
+  [[nodiscard]] bool follows_return() const { return at_.follows_return; }
+  /// Takes line ends, and with them empty lines.
   void skip_line_ends();
   /// The line of the next byte, from 1. A line ends with LF, CRLF or CR.
   [[nodiscard]] std::uint64_t line() const { return at_.line; }
@@ -82,6 +88,7 @@ class Text {
 
   ReadBytes read_;
   bool ended_ = false;
+  bool returns_are_text_ = false;
   Encoding encoding_ = Encoding::utf8;
   std::string undecoded_;
   std::string text_;

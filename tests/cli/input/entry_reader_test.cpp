@@ -339,6 +339,13 @@ TEST_CASE("a file of --failed is read right under the options of the first impor
   CHECK(EntryReader{bytes_of(file), {}}.note().empty());
 }
 
+TEST_CASE("a carriage return outside quotes, as pandas may write it, is text with --line-end lf") {
+  const std::string file = "key,value\na,1\r2\n\rb,3\r\n";
+  check_refusal(file, 3, "--line-end lf");
+  check_refusal("key,value\na\rb,1\n", 2, "--line-end lf");
+  CHECK(entries_of(file, {.only_lf = true}) == Entries{{"a", "1\r2"}, {"\rb", "3\r"}});
+}
+
 TEST_CASE("an empty file has no entries") { CHECK(entries_of(GENERATE("", "\n\n", "[]", "key,value\n")).empty()); }
 
 TEST_CASE("endless input is refused at a limit") {
