@@ -6,7 +6,7 @@ import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
   RemoveOptions, RetryOptions, SearchOptions, TlsOptions, UpdateOptions, WatchKeyOptions, WriteOptions,
 } from './options';
-import type { ServeOptions } from './testing';
+import type { ServeOptions, ServerOptions } from './testing_options';
 
 type Rule = [expected: string, holds: (value: unknown) => boolean];
 type Rules<Options> = Record<keyof Options, Rule>;
@@ -120,7 +120,7 @@ const rulesOf = {
     command: ['a string', isString],
     arguments: ['an array of strings', (value) => Array.isArray(value) && value.every(isString)],
   } satisfies Rules<ServeOptions>,
-  startServer: { command: ['a string', isString], totalShards, timeout: time },
+  startServer: { command: ['a string', isString], totalShards, timeout: time } satisfies Rules<ServerOptions>,
 } satisfies Record<string, Record<string, Rule>>;
 
 export type CallName = keyof typeof rulesOf;

@@ -18,9 +18,14 @@ import type {
 } from './options';
 import { nativeOptions } from './settings';
 import { clearTimeout, setTimeout } from './timers';
-import { traced } from './tracing';
+import { type TracedCall, traced } from './tracing';
 import { update } from './update';
 import { Vectors } from './vectors';
+
+/** The message of the tracing channel `norikv:call`; the same object in all events of a call. */
+export interface CallTrace extends TracedCall {
+  client: Client;
+}
 
 type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
 

@@ -1,8 +1,7 @@
-export { Client } from './client';
+export { type CallTrace, Client } from './client';
 export { AbortError, BulkError, NorikvError, PreconditionError, TimeoutError } from './errors';
 export type { Attempt, BulkResult, ErrorCode, ErrorReason } from './errors';
 export type * from './options';
 export type * from './cluster';
 export type { KeyEvent } from './key_watch';
-export type { CallTrace } from './tracing';
 export type { Vector, VectorMatch, Vectors } from './vectors';

@@ -8,16 +8,8 @@ import { join, resolve } from 'node:path';
 import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
+import type { ServerOptions } from './testing_options';
 import { now, setTimeout } from './timers';
-
-export interface ServerOptions {
-  /** The server's program: a path, or a name in the PATH; default: the environment variable NORIKV_SERVER. */
-  command?: string | undefined;
-  /** Default 4. NoriKV 0.1.0 reserves 256 MiB of disk space for each shard that is used. */
-  totalShards?: number | undefined;
-  /** Milliseconds that a start may take; default 60,000. */
-  timeout?: number | undefined;
-}
 
 const host = '127.0.0.1';
 

@@ -9,25 +9,10 @@ import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
 import { urlOf } from './server';
+import type { ServeOptions } from './testing_options';
 
-export { type Server, type ServerOptions, startServer } from './server';
-
-export interface ServeOptions {
-  /** How many nodes; default 1. */
-  nodes?: number | undefined;
-  /** Default 16. */
-  totalShards?: number | undefined;
-  /**
-   * `replicated`, the default, behaves as a cluster should. `realistic` behaves as NoriKV 0.1.0, which needs one node:
-   * writes take as long and get lost as often, and conditions are not atomic. With `norikv` they commit at once and
-   * are never lost.
-   */
-  profile?: 'replicated' | 'realistic' | 'norikv' | undefined;
-  /** The program; default: that of this package, or else the `norikv` in the PATH. */
-  command?: string | undefined;
-  /** More arguments of `norikv serve`. */
-  arguments?: string[] | undefined;
-}
+export { type Server, startServer } from './server';
+export type * from './testing_options';
 
 /** An in-memory cluster in a child process. It stops when this process exits, at the latest. */
 export interface Cluster {

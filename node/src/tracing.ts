@@ -1,11 +1,9 @@
 import * as diagnostics from 'node:diagnostics_channel';
 
-import type { Client } from './client';
 import type { Bytes } from './options';
 
-/** The message of the tracing channel `norikv:call`; the same object in all events of a call. */
-export interface CallTrace {
-  client: Client;
+/** What a message of the tracing channel says about its call. */
+export interface TracedCall {
   /** The method, such as `get` or `vectors.search`. */
   operation: string;
   /** As it was passed; for vectors the name of the index; undefined for calls with many keys. */
@@ -18,10 +16,10 @@ export interface CallTrace {
 const channel = diagnostics.tracingChannel?.('norikv:call') as diagnostics.TracingChannel | undefined;
 
 /** Runs a call, and publishes its events if there are subscribers. */
-export function traced<T>(client: Client, operation: string, key: Bytes | undefined, call: () => Promise<T>): Promise<T> {
+export function traced<T>(client: object, operation: string, key: Bytes | undefined, call: () => Promise<T>): Promise<T> {
   // `channel.hasSubscribers` needs Node 20.13.
   const subscribed = channel !== undefined && (channel.start.hasSubscribers || channel.end.hasSubscribers ||
     channel.asyncStart.hasSubscribers || channel.asyncEnd.hasSubscribers || channel.error.hasSubscribers);
   if (!subscribed) return call();
-  return channel.tracePromise(call, { client, operation, key } satisfies CallTrace) as unknown as Promise<T>;
+  return channel.tracePromise(call, { client, operation, key } satisfies TracedCall & { client: object }) as unknown as Promise<T>;
 }

@@ -2,7 +2,6 @@ import { isFloat32Array, isFloat64Array } from 'node:util/types';
 
 import type { Calls } from './calls';
 import { type CallName, checkCount, checkOptions, wrongType } from './checks';
-import type { Client } from './client';
 import type { VectorRequest } from './native';
 import type { IndexOptions, ReadOptions, SearchOptions, Version, WriteOptions } from './options';
 import { traced } from './tracing';
@@ -19,11 +18,12 @@ export interface VectorMatch {
 
 /** The cluster's Vector service. NoriKV 0.1.0 does not have it: every call fails with `NOT_SUPPORTED`. */
 export class Vectors {
-  readonly #client: Client;
+  /** Only for the messages of the tracing channel. */
+  readonly #client: object;
   readonly #calls: Calls;
 
   /** @internal */
-  constructor(client: Client, calls: Calls) {
+  constructor(client: object, calls: Calls) {
     this.#client = client;
     this.#calls = calls;
   }

@@ -1,0 +1,25 @@
+export interface ServeOptions {
+  /** How many nodes; default 1. */
+  nodes?: number | undefined;
+  /** Default 16. */
+  totalShards?: number | undefined;
+  /**
+   * `replicated`, the default, behaves as a cluster should. `realistic` behaves as NoriKV 0.1.0, which needs one node:
+   * writes take as long and get lost as often, and conditions are not atomic. With `norikv` they commit at once and
+   * are never lost.
+   */
+  profile?: 'replicated' | 'realistic' | 'norikv' | undefined;
+  /** The program; default: that of this package, or else the `norikv` in the PATH. */
+  command?: string | undefined;
+  /** More arguments of `norikv serve`. */
+  arguments?: string[] | undefined;
+}
+
+export interface ServerOptions {
+  /** The server's program: a path, or a name in the PATH; default: the environment variable NORIKV_SERVER. */
+  command?: string | undefined;
+  /** Default 4. NoriKV 0.1.0 reserves 256 MiB of disk space for each shard that is used. */
+  totalShards?: number | undefined;
+  /** Milliseconds that a start may take; default 60,000. */
+  timeout?: number | undefined;
+}
