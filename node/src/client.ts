@@ -7,6 +7,7 @@ import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } fr
 import { encode, parse } from './codec';
 import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
+import { endingAtOnce } from './ending';
 import { type BulkResult, invalid, toError } from './errors';
 import { Events } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
@@ -213,7 +214,7 @@ export class Client extends EventEmitter {
   watchKey<T = unknown>(key: Bytes, options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<T>, void, undefined>;
   watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<Buffer | string>, void, undefined>;
   watchKey(key: Bytes, options: AnyEncoding<WatchKeyOptions> = {}): AsyncGenerator<KeyEvent<unknown>, void, undefined> {
-    return watchKey(this.#events, key, options);
+    return endingAtOnce((ended) => watchKey(this.#events, key, options, ended));
   }
 
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */

@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 
 import { checkOptions } from './checks';
 import { detached } from './context';
+import { endingAtOnce, type Loop } from './ending';
 import { aborted, NorikvError, unsent } from './errors';
 import type { NativeClient } from './native';
 import type { WatchOptions } from './options';
@@ -21,7 +22,7 @@ const maxUnread = 10_000;
  */
 export class Events {
   readonly #warnProcess = processWarnings();
-  /** The function that wakes each iterator. */
+  /** The function that stops each iterator. */
   readonly #iterators = new Set<() => void>();
   #lastIterator = 0;
   #referenced = false;
@@ -47,40 +48,51 @@ export class Events {
   }
 
   /** The iterator of the client's method `call`. */
-  async *iterate<Event>(call: 'watch' | 'members', options: WatchOptions): AsyncGenerator<Event, void, undefined> {
-    checkOptions(call, options);
-    const name = call === 'watch' ? 'topology' : 'member';
-    yield* this.follow<Event>(options.signal, (native, id, listener) => native.subscribe(id, name, listener, call === 'members'));
+  iterate<Event>(call: 'watch' | 'members', options: WatchOptions): Loop<Event> {
+    return endingAtOnce((ended) => this.#iterate<Event>(call, options, ended));
   }
 
-  /** Yields the events of a subscription of its own, which has its own replay. */
-  async *follow<Event>(signal: AbortSignal | undefined, subscribe: Subscribe): AsyncGenerator<Event, void, undefined> {
+  async *#iterate<Event>(call: 'watch' | 'members', options: WatchOptions, ended: AbortSignal): Loop<Event> {
+    checkOptions(call, options);
+    const name = call === 'watch' ? 'topology' : 'member';
+    yield* this.follow<Event>(options.signal, ended, (native, id, listener) => native.subscribe(id, name, listener, call === 'members'));
+  }
+
+  /**
+   * Yields the events of a subscription of its own, which has its own replay. `signal` ends it with an error, `ended`
+   * without. The subscription stops as soon as its end is known, because the caller may never ask for the next event.
+   */
+  async *follow<Event>(signal: AbortSignal | undefined, ended: AbortSignal, subscribe: Subscribe): Loop<Event> {
     const events: Event[] = [];
-    let overflowed = false;
-    let resume = () => {};
-    const wake = () => resume();
-    const forget = signal && onAbort(signal, wake);
     const id = `${++this.#lastIterator}`;
+    let overflowed = false;
+    let wake = () => {};
+    const stop = () => {
+      for (const forget of signals) forget?.();
+      this.native.unsubscribe(id);
+      this.#iterators.delete(stop);
+      this.#hold();
+      wake();
+    };
+    const signals = [signal && onAbort(signal, stop), onAbort(ended, stop)];
     try {
+      this.#iterators.add(stop);
+      this.#hold();
       subscribe(this.native, id, (event) => {
         overflowed ||= events.length === maxUnread;
-        if (!overflowed) events.push(event as Event);
+        if (overflowed) stop();
+        else events.push(event as Event);
         wake();
       });
-      this.#iterators.add(wake);
-      this.#hold();
-      while (!signal?.aborted) {
+      while (!ended.aborted) {
+        if (signal?.aborted) throw aborted(signal);
         if (events.length > 0) yield events.shift() as Event;
         else if (overflowed) throw new NorikvError(unsent('OVERLOADED', `the loop fell ${maxUnread} events behind`));
         else if (this.#closed) return;
-        else await new Promise<void>((resolve) => { resume = resolve; });
+        else await new Promise<void>((resolve) => { wake = resolve; });
       }
-      throw aborted(signal);
     } finally {
-      forget?.();
-      this.native.unsubscribe(id);
-      this.#iterators.delete(wake);
-      this.#hold();
+      stop();
     }
   }
 
@@ -93,7 +105,7 @@ export class Events {
   /** Ends the iterators and emits `close`. */
   close(): void {
     this.#closed = true;
-    for (const wake of this.#iterators) wake();
+    for (const stop of this.#iterators) stop();
     // Later, because a listener that throws must not make `Client.close` reject.
     detached(() => setImmediate(() => this.emitter.emit('close')));
   }

@@ -1,5 +1,6 @@
 import { checkKey, checkOptions } from './checks';
 import { decode } from './codec';
+import type { Loop } from './ending';
 import { type NativeError, type NorikvError, toError } from './errors';
 import type { Events } from './events';
 import type { AnyEncoding, Bytes, Entry, WatchKeyOptions } from './options';
@@ -31,8 +32,8 @@ interface NativeKeyEvent {
 type State = Entry | null | undefined;
 
 /** `Client.watchKey`. */
-export async function* watchKey(events: Events, key: Bytes,
-                                options: AnyEncoding<WatchKeyOptions>): AsyncGenerator<KeyEvent<unknown>, void, undefined> {
+export async function* watchKey(events: Events, key: Bytes, options: AnyEncoding<WatchKeyOptions>,
+                                ended: AbortSignal): Loop<KeyEvent<unknown>> {
   checkOptions('watchKey', options);
   checkKey(key);
   const { interval, encoding, signal } = options;
@@ -40,7 +41,7 @@ export async function* watchKey(events: Events, key: Bytes,
   const event = (change: KeyEvent['change'], before: State, after: State, error?: unknown) =>
     ({ change, key, before: decoded(before), after: decoded(after), ...(error ? { error } : {}) }) as KeyEvent<unknown>;
   let last: State;
-  const source = events.follow<NativeKeyEvent>(signal, (native, id, listener) => native.watchKey(id, key, listener, interval));
+  const source = events.follow<NativeKeyEvent>(signal, ended, (native, id, listener) => native.watchKey(id, key, listener, interval));
   for await (const { change, after, error } of source) {
     if (change === 'rejected') throw toError(error, undefined, key);
     if (change === 'interrupted' || change === 'resumed') {

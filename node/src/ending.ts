@@ -1,0 +1,21 @@
+import { asyncDispose } from './dispose';
+
+export type Loop<Event> = AsyncGenerator<Event, void, undefined>;
+
+/**
+ * Makes a generator that `return`, `throw` and disposal end at once. An ordinary one runs them only after its pending
+ * `next`, which may wait for ever. The generator must return when the signal `ended` is aborted.
+ */
+export function endingAtOnce<Event>(generate: (ended: AbortSignal) => Loop<Event>): Loop<Event> {
+  const ending = new AbortController();
+  const loop = generate(ending.signal);
+  const afterEnding = <Argument, Result>(method: (argument: Argument) => Result) => (argument: Argument) => {
+    ending.abort();
+    return method.call(loop, argument);
+  };
+  return Object.assign(loop, {
+    return: afterEnding(loop.return),
+    throw: afterEnding(loop.throw),
+    [asyncDispose]: async () => void (await loop.return()),
+  });
+}
