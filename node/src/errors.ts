@@ -28,7 +28,8 @@ export interface Attempt {
 export interface NativeError {
   code: string;
   message: string;
-  reason: ErrorReason | null;
+  /** Optional for programs that make errors themselves. */
+  reason?: ErrorReason | null | undefined;
   node: string | null;
   shard: number | null;
   maybeApplied: boolean;
@@ -56,7 +57,7 @@ export class NorikvError extends Error {
   constructor(error: NativeError, options?: { cause?: unknown }) {
     super(error.message, options);
     this.code = codeOf(error.code);
-    this.reason = error.reason;
+    this.reason = error.reason ?? null;
     this.maybeApplied = error.maybeApplied;
     this.advice = error.advice;
     this.node = error.node;
