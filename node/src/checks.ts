@@ -119,8 +119,15 @@ const rulesOf = {
     profile: oneOf('replicated', 'realistic', 'norikv'),
     command: ['a string', isString],
     arguments: ['an array of strings', (value) => Array.isArray(value) && value.every(isString)],
+    timeout: time,
   } satisfies Rules<ServeOptions>,
-  startServer: { command: ['a string', isString], totalShards, timeout: time } satisfies Rules<ServerOptions>,
+  startServer: {
+    command: ['a string', isString],
+    totalShards,
+    timeout: time,
+    nodes: ['1 for the real server', (value) => value === 1],
+    profile: ['realistic for the real server', (value) => value === 'realistic'],
+  } satisfies Rules<ServerOptions>,
 } satisfies Record<string, Record<string, Rule>>;
 
 export type CallName = keyof typeof rulesOf;

@@ -18,7 +18,7 @@ import type {
   UpdateOptions, UrlClientOptions, Version, WatchKeyOptions, WatchOptions,
 } from './options';
 import { nativeOptions } from './settings';
-import { clearTimeout, setTimeout } from './timers';
+import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { type TracedCall, traced } from './tracing';
 import { update } from './update';
 import { Vectors } from './vectors';
@@ -240,7 +240,7 @@ export class Client extends EventEmitter {
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     this.#closed ??= this.#calls.close().then(() => this.#events.close());
-    const grace = Math.min(options.grace ?? 5000, 2 ** 31 - 1);  // the maximum of setTimeout
+    const grace = Math.min(options.grace ?? 5000, longestTimer);
     const timer = setTimeout(() => this.#calls.abandon(), grace);
     try {
       await this.#closed;

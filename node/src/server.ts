@@ -14,6 +14,9 @@ import { now, setTimeout } from './timers';
 const host = '127.0.0.1';
 
 /** @internal */
+export const startTimeout = 60_000;
+
+/** @internal */
 export function urlOf(nodes: string[], totalShards: number): string {
   return `norikv://${nodes.join(',')}?shards=${totalShards}`;
 }
@@ -48,6 +51,10 @@ export class Server {
     this.#cleaner = spawn('/bin/sh', ['-c', cleanerScript, 'sh', this.folder],
       { stdio: ['pipe', 'ignore', 'ignore'], detached: true, env: {} });
     this.#cleaner.unref();
+    // As the `close` of `serve`, these can be passed as callbacks.
+    this.kill = this.kill.bind(this);
+    this.restart = this.restart.bind(this);
+    this.close = this.close.bind(this);
     writeFileSync(join(this.folder, 'norikv.yaml'), [
       'node_id: node0', `data_dir: ${JSON.stringify(join(this.folder, 'data'))}`, `rpc_addr: ${this.options.nodes[0]}`,
       `http_addr: ${this.httpAddress}`, 'cluster:', `  total_shards: ${totalShards}`, '',
@@ -116,7 +123,7 @@ export class Server {
 /** Starts the real server on free ports of 127.0.0.1, and resolves once it accepts connections. */
 export async function startServer(options: ServerOptions = {}): Promise<Server> {
   checkOptions('startServer', options);
-  const { command = process.env.NORIKV_SERVER, totalShards = 4, timeout = 60_000 } = options;
+  const { command = process.env.NORIKV_SERVER, totalShards = 4, timeout = startTimeout } = options;
   if (!command) throw new Error('no server program: set `command` or NORIKV_SERVER to the path of norikv-server');
   const server = new Server(command, timeout, await twoFreePorts(), totalShards);
   try {

@@ -8,8 +8,9 @@ import { createInterface } from 'node:readline';
 import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
-import { urlOf } from './server';
+import { startTimeout, urlOf } from './server';
 import type { ServeOptions } from './testing_options';
+import { clearTimeout, longestTimer, setTimeout } from './timers';
 
 export { type Server, startServer } from './server';
 export type * from './testing_options';
@@ -46,7 +47,7 @@ function missingCommand(command: string, cause?: unknown): Error {
 /** Starts `norikv serve` and resolves once its nodes answer. */
 export async function serve(options: ServeOptions = {}): Promise<ServedCluster> {
   checkOptions('serve', options);
-  const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand() } = options;
+  const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand(), timeout = startTimeout } = options;
   const behaviour = profile === 'realistic' ? ['--profile', 'norikv', '--commit-delay'] : ['--profile', profile];
   const flags = ['serve', '--port', '0', '--nodes', `${count}`, '--shards', `${totalShards}`, ...behaviour,
     '--until-stdin-closes'];
@@ -57,7 +58,11 @@ export async function serve(options: ServeOptions = {}): Promise<ServedCluster> 
   process.once('exit', kill);
 
   const nodes: string[] = [];
+  let timer: NodeJS.Timeout | undefined;
   try {
+    const late = new Promise((_, reject) => {
+      timer = setTimeout(() => reject(new Error(`\`${command} serve\` was not ready within ${timeout} ms`)), Math.min(timeout, longestTimer));
+    });
     const failed = once(child, 'error').then(([error]) => Promise.reject(error));
     failed.catch(() => {});
     const started = (async () => {
@@ -68,12 +73,14 @@ export async function serve(options: ServeOptions = {}): Promise<ServedCluster> 
       if ((await ended)[0] === 127 && command === 'norikv') throw missingCommand(command);
       throw new Error(`\`${command} serve\` ended before its nodes answered`);
     })();
-    await Promise.race([started, failed]);
+    await Promise.race([started, failed, late]);
   } catch (error) {
     process.off('exit', kill);
     kill();
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     throw missing ? missingCommand(command, error) : error;
+  } finally {
+    clearTimeout(timer);
   }
   // An unclosed cluster must not keep this process alive.
   child.unref();

@@ -13,6 +13,8 @@ export interface ServeOptions {
   command?: string | undefined;
   /** More arguments of `norikv serve`. */
   arguments?: string[] | undefined;
+  /** Milliseconds that the start may take; default 60,000. */
+  timeout?: number | undefined;
 }
 
 export interface ServerOptions {
@@ -22,4 +24,7 @@ export interface ServerOptions {
   totalShards?: number | undefined;
   /** Milliseconds that a start may take; default 60,000. */
   timeout?: number | undefined;
+  /** Accepted so that a test can pass the same options to `serve`; they describe what the real server is. */
+  nodes?: 1 | undefined;
+  profile?: 'realistic' | undefined;
 }

@@ -6,6 +6,9 @@ import * as timers from 'node:timers';
 
 export const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = timers;
 
+/** The most milliseconds that `setTimeout` takes. */
+export const longestTimer = 2 ** 31 - 1;
+
 /** A monotonic clock, in milliseconds. */
 export const now: () => number = performance.now.bind(performance);
 

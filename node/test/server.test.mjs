@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { startServer } from 'norikv/testing';
+import { serve, startServer } from 'norikv/testing';
 
 import * as support from './support.mjs';
 
@@ -49,4 +49,18 @@ test('a server that does not start says why', async () => {
   await assert.rejects(startServer({ command: './missing' }), /can't run the server .*ENOENT/);
   await assert.rejects(startServer({ command: script('ends.sh', 'echo disk full') }), /ended before it was ready; its last output: disk full/);
   await assert.rejects(startServer({ command: script('hangs.sh', 'sleep 60'), timeout: 1 }), /not ready within 1 ms/);
+});
+
+test('startServer can take the place of serve, with its options and with functions as callbacks', async (t) => {
+  for (const start of [serve, (options) => startServer({ ...options, command })]) {
+    const cluster = await start({ profile: 'realistic', nodes: 1, totalShards: 4, timeout: 60_000 });
+    await cluster.kill?.call(undefined).then(cluster.restart);
+    const client = support.client(t, cluster.url);
+    assert.equal(await client.get('key'), null);
+    await client.close().then(cluster.close);
+    await assert.rejects(support.client(t, cluster.url).ready({ timeout: 100 }));
+  }
+  for (const wrong of [{ nodes: 3 }, { profile: 'replicated' }])
+    await assert.rejects(startServer({ ...wrong, command }), { code: 'INVALID_ARGUMENT', message: /for the real server/ });
+  await assert.rejects(serve({ command: script('silent.sh', 'exec sleep 60'), timeout: 1 }), /not ready within 1 ms/);
 });
