@@ -17,8 +17,9 @@ const host = '127.0.0.1';
 export const startTimeout = 60_000;
 
 /** @internal */
-export function urlOf(nodes: string[], totalShards: number): string {
-  return `norikv://${nodes.join(',')}?shards=${totalShards}`;
+export function urlsOf(nodes: string[], totalShards: number): { url: string; plainUrl: string } {
+  const plainUrl = `norikv://${nodes.join(',')}`;
+  return { url: `${plainUrl}?shards=${totalShards}`, plainUrl };
 }
 
 // Waits for the end of its input, which also comes when this process is killed. Each line names the running server, or
@@ -30,7 +31,9 @@ command -p rm -rf "$1" || { command -p sleep 1; command -p rm -rf "$1"; }`;
 
 /** One node of the real server in a child process. It ends and its data is removed with this process, at the latest. */
 export class Server {
-  /** `norikv://127.0.0.1:PORT?shards=N`, for `new Client(url)`. Append further parameters with `&`. */
+  /** `norikv://127.0.0.1:PORT`. A client from it finds the number of shards, as one in production does. */
+  readonly plainUrl: string;
+  /** `norikv://127.0.0.1:PORT?shards=N`, which pins that number. Append further parameters with `&`. */
   readonly url: string;
   /** Its address and shards as options. Unlike a client from `url`, one from these does not combine writes. */
   readonly options: ClientOptions & { nodes: string[] };
@@ -45,7 +48,7 @@ export class Server {
   constructor(private readonly command: string, private readonly timeout: number, private readonly ports: number[],
               totalShards: number) {
     const nodes = [`${host}:${ports[0]}`];
-    this.url = urlOf(nodes, totalShards);
+    ({ url: this.url, plainUrl: this.plainUrl } = urlsOf(nodes, totalShards));
     this.options = { nodes, totalShards };
     this.httpAddress = `${host}:${ports[1]}`;
     this.#cleaner = spawn('/bin/sh', ['-c', cleanerScript, 'sh', this.folder],

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
-import { startTimeout, urlOf } from './server';
+import { startTimeout, urlsOf } from './server';
 import type { ServeOptions } from './testing_options';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 
@@ -23,10 +23,17 @@ export interface Cluster {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** What `serve` returns. It is a type of its own, so that a `Cluster` which a program makes itself needs no URL. */
+// Each addition has a type of its own, so that a cluster which a program makes itself stays valid.
+
 export interface ServedCluster extends Cluster {
-  /** `norikv://127.0.0.1:PORT,...?shards=N`, for `new Client(url)`. Append further parameters with `&`. */
+  /** `norikv://127.0.0.1:PORT,...?shards=N`, which pins the number of shards. Append further parameters with `&`. */
   url: string;
+}
+
+/** What `serve` returns. The result of `startServer` is one too. */
+export interface RunningCluster extends ServedCluster {
+  /** `norikv://127.0.0.1:PORT,...`. A client from it finds the number of shards, as one in production does. */
+  plainUrl: string;
 }
 
 function defaultCommand(): string {
@@ -45,7 +52,7 @@ function missingCommand(command: string, cause?: unknown): Error {
 }
 
 /** Starts `norikv serve` and resolves once its nodes answer. */
-export async function serve(options: ServeOptions = {}): Promise<ServedCluster> {
+export async function serve(options: ServeOptions = {}): Promise<RunningCluster> {
   checkOptions('serve', options);
   const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand(), timeout = startTimeout } = options;
   const behaviour = profile === 'realistic' ? ['--profile', 'norikv', '--commit-delay'] : ['--profile', profile];
@@ -92,6 +99,5 @@ export async function serve(options: ServeOptions = {}): Promise<ServedCluster> 
     kill();
     await ended;
   };
-  const url = urlOf(nodes, totalShards);
-  return { url, options: { nodes, totalShards }, close, [asyncDispose]: close } as ServedCluster;
+  return { ...urlsOf(nodes, totalShards), options: { nodes, totalShards }, close, [asyncDispose]: close } as RunningCluster;
 }

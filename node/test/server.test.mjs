@@ -64,3 +64,12 @@ test('startServer can take the place of serve, with its options and with functio
     await assert.rejects(startServer({ ...wrong, command }), { code: 'INVALID_ARGUMENT', message: /for the real server/ });
   await assert.rejects(serve({ command: script('silent.sh', 'exec sleep 60'), timeout: 1 }), /not ready within 1 ms/);
 });
+
+test('plainUrl names only the nodes, and url adds the number of shards', async (t) => {
+  for (const cluster of [await serve({ nodes: 2, totalShards: 4 }), await startServer({ command })]) {
+    t.after(cluster.close);
+    assert.equal(cluster.plainUrl, `norikv://${cluster.options.nodes.join(',')}`);
+    assert.equal(cluster.url, `${cluster.plainUrl}?shards=4`);
+    assert.equal(await support.client(t, cluster.plainUrl).get('key'), null);
+  }
+});
