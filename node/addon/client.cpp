@@ -37,12 +37,12 @@ napi_value settings_of(napi_env env, const ClientOptions& options) {
       .value();
 }
 
-napi_value key_event(napi_env env, const KeyEvent& event) {
+napi_value key_event(napi_env env, const KeyEvent& event, const Wording& wording) {
   return Object{env}
       .set("change", to_string(event.change))
       .set("before", entry(env, event.before, with_version))
       .set("after", entry(env, event.after, with_version))
-      .set("error", event.error ? to_js(env, *event.error) : null(env))
+      .set("error", event.error ? to_js(env, *event.error, wording) : null(env))
       .value();
 }
 
@@ -91,13 +91,14 @@ napi_value NativeClient::construct(napi_env env, napi_callback_info info) {
   std::unique_ptr<NativeClient, void (*)(NativeClient*)> self{new NativeClient{env},
                                                               [](NativeClient* it) { delete it; }};
   if (!self->environment_.held()) return nullptr;
+  self->wording_ = wording_of(env, arguments[0]);
   Result<ClientOptions> options = client_options(env, arguments[0]);
-  if (!options) return throw_error(env, options.error());
+  if (!options) return throw_error(env, options.error(), self->wording_);
   options->around_callbacks = [it = self.get()](const std::function<void()>& run) { it->around_callbacks(run); };
   self->key_prefix_ = options->key_prefix;
   check(env, napi_set_named_property(env, arguments.self(), "settings", settings_of(env, *options)));
   Result<Client> client = Client::create(self->environment_.loop(), std::move(*options));
-  if (!client) return throw_error(env, client.error());
+  if (!client) return throw_error(env, client.error(), self->wording_);
   self->client_.emplace(std::move(*client));
   NativeClient* const created = self.release();
   if (check(env, napi_wrap(env, arguments.self(), created, on_collected, nullptr, nullptr))) return arguments.self();
@@ -204,7 +205,7 @@ napi_value NativeClient::ready(const Arguments& arguments) {
                         if (result) {
                           pending.resolve(null(env_));
                         } else {
-                          pending.reject(to_js(env_, result.error()));
+                          pending.reject(to_js(env_, result.error(), wording_));
                         }
                       });
   return promise;
@@ -232,7 +233,7 @@ Subscription NativeClient::forward(const Observable<Event>& events, const Argume
   return events.subscribe(
       [this, function = Function{env_, arguments[2]}, replay = truth(env_, arguments[3])](const Event& event) {
         if (!replay && is_replay(event)) return;
-        if (!environment_.ends()) function({to_js(env_, event)});
+        if (!environment_.ends()) function({to_js(env_, event, wording_)});
       });
 }
 
@@ -252,7 +253,7 @@ napi_value NativeClient::watch_key(const Arguments& arguments) {
   WatchOptions options;
   options.interval = milliseconds(env_, arguments[3]).value_or(options.interval);
   auto listener = [this, function = Function{env_, arguments[2]}](const KeyEvent& event) {
-    if (!environment_.ends()) function({key_event(env_, event)});
+    if (!environment_.ends()) function({key_event(env_, event, wording_)});
   };
   Subscription subscription = client_->watch(Bytes{env_, arguments[1]}.view(), options).subscribe(std::move(listener));
   subscriptions_.insert_or_assign(text(env_, arguments[0]), std::move(subscription));

@@ -74,6 +74,7 @@ class NativeClient {
   bool collected_ = false;
   std::optional<Client> client_;
   std::string key_prefix_;
+  Wording wording_;
   std::unordered_map<std::uint32_t, Operation> cancellable_;
   std::map<std::string, Subscription, std::less<>> subscriptions_;
 };
@@ -90,7 +91,7 @@ napi_value NativeClient::start(napi_value call_id, Convert convert, const Submit
     if (result) {
       pending.resolve(convert(env_, *result));
     } else {
-      pending.reject(to_js(env_, result.error()));
+      pending.reject(to_js(env_, result.error(), wording_));
     }
   });
   if (id != 0) cancellable_.emplace(id, operation);

@@ -51,29 +51,35 @@ BulkOptions bulk_options(napi_env env, napi_value given) {
   return options;
 }
 
-napi_value bulk_result(napi_env env, const BulkResult& result) {
-  const auto named = [env](const auto& it) {
-    return Object{env}.set("index", it.index).set("key", buffer(env, it.key));
-  };
-  return Object{env}
-      .set("succeeded", result.succeeded)
-      .set("failed", list(env, result.failed, [&](const auto& it) { return named(it).set("error", it.error).value(); }))
-      .set("notTried", list(env, result.not_tried, [&](const auto& it) { return named(it).value(); }))
-      .set("taken", result.taken)
-      .set("stopped", result.stopped ? to_js(env, *result.stopped) : null(env))
-      .value();
-}
+/// Converts the result of a bulk call.
+struct BulkConversion {
+  const Wording& wording;
+
+  napi_value operator()(napi_env env, const BulkResult& result) const {
+    const auto named = [env](const auto& it) {
+      return Object{env}.set("index", it.index).set("key", buffer(env, it.key));
+    };
+    const auto failure = [&](const auto& it) { return named(it).set("error", to_js(env, it.error, wording)).value(); };
+    return Object{env}
+        .set("succeeded", result.succeeded)
+        .set("failed", list(env, result.failed, failure))
+        .set("notTried", list(env, result.not_tried, [&](const auto& it) { return named(it).value(); }))
+        .set("taken", result.taken)
+        .set("stopped", result.stopped ? to_js(env, *result.stopped, wording) : null(env))
+        .value();
+  }
+};
 
 }  // namespace
 
 napi_value NativeClient::put_many(const Arguments& arguments) {
-  return start<BulkResult>(arguments[2], bulk_result, [&](auto done) {
+  return start<BulkResult>(arguments[2], BulkConversion{wording_}, [&](auto done) {
     return client_->put_many(bulk_source<KeyValue>(env_, arguments[0]), bulk_options(env_, arguments[1]), done);
   });
 }
 
 napi_value NativeClient::remove_many(const Arguments& arguments) {
-  return start<BulkResult>(arguments[2], bulk_result, [&](auto done) {
+  return start<BulkResult>(arguments[2], BulkConversion{wording_}, [&](auto done) {
     return client_->remove_many(bulk_source<std::string>(env_, arguments[0]), bulk_options(env_, arguments[1]), done);
   });
 }

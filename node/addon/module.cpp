@@ -28,7 +28,7 @@ napi_value find_total_shards(napi_env env, const Arguments& arguments) {
   const auto search = std::make_shared<ShardSearch>(env);
   if (!search->environment.held()) return nullptr;
   Result<ClientOptions> options = client_options(env, arguments[0]);
-  if (!options) return throw_error(env, options.error());
+  if (!options) return throw_error(env, options.error(), Wording{});
   options->around_callbacks = [search](const std::function<void()>& run) { search->environment.enter(run); };
   ConnectOptions how{.scope = search->scope};
   how.timeout = milliseconds(env, arguments[1]).value_or(how.timeout);
@@ -37,7 +37,7 @@ napi_value find_total_shards(napi_env env, const Arguments& arguments) {
     if (count) {
       resolve({to_js(env, *count)});
     } else {
-      reject({to_js(env, count.error())});
+      reject({to_js(env, count.error(), Wording{})});
     }
   };
   Client::find_total_shards(search->environment.loop(), std::move(*options), how, std::move(finish));

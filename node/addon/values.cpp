@@ -4,39 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include <norikv/detail/option_names.hpp>
+
 namespace norikv::node {
 namespace {
-
-/// Replaces the C++ option names in a message with their JavaScript names.
-std::string message(std::string text) {
-  static constexpr std::pair<std::string_view, std::string_view> names[] = {
-      {"ClientOptions::total_shards", "totalShards"},
-      {"ClientOptions::key_prefix", "keyPrefix"},
-      {"ClientOptions::", ""},
-      {"WatchOptions::", ""},
-      {"Client::connect", "Client.connect"},
-      {"ConnectOptions::", ""},
-      {"PutOptions::repeatable", "repeatable"},
-      {"RemoveOptions::repeatable", "repeatable"},
-      {"put_many", "putMany"},
-      {"WriteOptions::combine", "combineWrites"},
-      {"RetryOptions::not_leader", "retry.notLeader"},
-      {"RetryOptions::attempt_timeout", "retry.attemptTimeout"},
-      {"RetryOptions::hedge_after", "retry.hedgeAfter"},
-      {"RetryOptions::", "retry."},
-      {"BreakerOptions::", "retry.breaker."},
-      {"LimitOptions::entry_bytes", "maxEntrySize"},
-      {"TlsOptions::certificate", "tls.cert"},
-      {"TlsOptions::server_name", "tls.serverName"},
-      {"TlsOptions::", "tls."},
-      {"TokenOptions::source", "token"},
-      {"TokenOptions::allow_plaintext", "allowPlaintextToken"},
-  };
-  for (const auto& [from, to] : names)
-    for (std::size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size())
-      text.replace(at, from.size(), to);
-  return text;
-}
 
 /// Converts an empty string to null, JavaScript's convention for "none".
 napi_value text_or_null(napi_env env, const std::string& text) { return text.empty() ? null(env) : to_js(env, text); }
@@ -68,6 +39,10 @@ Object member_object(napi_env env, const MemberView& member) {
 }
 
 }  // namespace
+
+std::string Wording::operator()(std::string_view message) const {
+  return detail::with_option_names(message, detail::FrontEnd::node, url);
+}
 
 bool is(napi_env env, napi_value value, napi_valuetype type) {
   napi_valuetype found = napi_undefined;
@@ -199,18 +174,18 @@ std::optional<Version> parse_version(std::string_view text) {
   return version;
 }
 
-napi_value to_js(napi_env env, const Error& error) {
-  const auto attempt = [env](const Attempt& it) {
+napi_value to_js(napi_env env, const Error& error, const Wording& wording) {
+  const auto attempt = [&](const Attempt& it) {
     return Object{env}
         .set("node", it.node)
         .set("code", to_string(it.outcome))
-        .set("detail", message(it.detail))
+        .set("detail", wording(it.detail))
         .set("duration", it.duration)
         .value();
   };
   return Object{env}
       .set("code", to_string(error.code))
-      .set("message", message(error.message))
+      .set("message", wording(error.message))
       .set("reason", error.cause == ErrorCause::none ? null(env) : to_js(env, to_string(error.cause)))
       .set("node", text_or_null(env, error.node))
       .set("shard", error.shard ? to_js(env, *error.shard) : null(env))
@@ -220,8 +195,8 @@ napi_value to_js(napi_env env, const Error& error) {
       .value();
 }
 
-napi_value throw_error(napi_env env, const Error& error) {
-  check(env, napi_throw(env, to_js(env, error)));
+napi_value throw_error(napi_env env, const Error& error, const Wording& wording) {
+  check(env, napi_throw(env, to_js(env, error, wording)));
   return nullptr;
 }
 
@@ -264,7 +239,7 @@ napi_value to_js(napi_env env, const Stats& stats) {
       .value();
 }
 
-napi_value to_js(napi_env env, const TopologyEvent& event) {
+napi_value to_js(napi_env env, const TopologyEvent& event, const Wording& wording) {
   const auto change = [env](const LeaderChange& it) {
     return Object{env}
         .set("shard", it.shard)
@@ -273,7 +248,7 @@ napi_value to_js(napi_env env, const TopologyEvent& event) {
         .value();
   };
   return Object{env}
-      .set("cause", event.cause)
+      .set("cause", wording(event.cause))
       .set("nodesAdded", event.nodes_added)
       .set("nodesRemoved", event.nodes_removed)
       .set("nodesChanged", event.nodes_changed)
@@ -281,25 +256,25 @@ napi_value to_js(napi_env env, const TopologyEvent& event) {
       .value();
 }
 
-napi_value to_js(napi_env env, const MemberEvent& event) {
+napi_value to_js(napi_env env, const MemberEvent& event, const Wording&) {
   return member_object(env, event.member)
       .set("change", to_string(event.change))
       .set("replay", event.kind == EventKind::replay)
       .value();
 }
 
-napi_value to_js(napi_env env, const ConnectionEvent& event) {
+napi_value to_js(napi_env env, const ConnectionEvent& event, const Wording& wording) {
   return Object{env}
       .set("node", event.node)
       .set("state", to_string(event.state))
-      .set("detail", message(event.detail))
+      .set("detail", wording(event.detail))
       .value();
 }
 
-napi_value to_js(napi_env env, const WarningEvent& event) {
+napi_value to_js(napi_env env, const WarningEvent& event, const Wording& wording) {
   return Object{env}
       .set("kind", to_string(event.kind))
-      .set("message", message(event.message))
+      .set("message", wording(event.message))
       .set("node", text_or_null(env, event.node))
       .set("shard", event.shard)
       .value();

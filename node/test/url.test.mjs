@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 
@@ -91,4 +92,10 @@ test('norikvs:// trusts the authority of a parameter, of an option, or of Node',
     console.log(await new Client(JSON.parse(process.argv[2]), { token: 'secret' }).get('a', { encoding: 'utf8' }));`,
   secure, [], 60_000, { NODE_EXTRA_CA_CERTS: file });
   assert.equal(output, 'y\n');
+});
+
+test('a message names a setting as the user has given it', async (t) => {
+  const warning = async (...given) => (await once(support.client(t, ...given).ref(), 'warning'))[0].message;
+  assert.match(await warning(`${url}?shards=2`), /^the URL parameter shards is 2(?!.*totalShards)/);
+  assert.match(await warning(`${url}?shards=4`, { totalShards: 2 }), /^totalShards is 2/);
 });
