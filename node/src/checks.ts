@@ -15,7 +15,7 @@ const loneSurrogate = /\p{Surrogate}/u;
 
 const isString = (value: unknown) => typeof value === 'string';
 const isPem = (value: unknown) => isString(value) || Buffer.isBuffer(value);
-const isBytes = (value: unknown): value is Bytes => typeof value === 'string' || isUint8Array(value);
+export const isBytes = (value: unknown): value is Bytes => typeof value === 'string' || isUint8Array(value);
 const isSignal = (value: Partial<AbortSignal> | null) =>
   typeof value?.aborted === 'boolean' && typeof value.addEventListener === 'function';
 
@@ -137,6 +137,7 @@ export type CallName = keyof typeof rulesOf;
  * harmful: with a misspelled `TTL`, or a `ttl` string from the environment, a key would never expire.
  */
 export function checkOptions(call: CallName, options: object): void {
+  if (typeof options === 'function') throw invalid(`${call} takes an object of options, and no callback`);
   if (typeof options !== 'object' || options === null || Symbol.iterator in options) throw mustBe('the options', 'an object', options);
   check(call, rulesOf[call], options);
 }
@@ -152,7 +153,13 @@ function check(call: string, rules: Record<string, Rule>, options: object): void
 }
 
 function mustBe(name: string, expected: string, value: unknown): NorikvError {
-  return invalid(`${name} must be ${expected}, not ${typeof value === 'object' ? kindOf(value) : inspect(value)}`);
+  return invalid(`${name} must be ${expected}, not ${shown(value)}`);
+}
+
+/** Quotes a string only if it is a short word, because any other may be a URL or a secret. */
+function shown(value: unknown): string {
+  if (typeof value === 'string' && !/^[\w -]{0,20}$/.test(value)) return 'this string';
+  return typeof value === 'object' ? kindOf(value) : inspect(value);
 }
 
 /** Returns a positive number of 32 bits. Throws for anything else. */
@@ -175,14 +182,29 @@ export function checkKey(key: unknown): Bytes {
   return checkBytes('key', key, 'key.toWellFormed() reaches an existing entry that was stored under such a key');
 }
 
-/** A single key is iterable too, but its characters are not meant as keys. */
-export function checkIterable(name: string, value: unknown): void {
-  if (isBytes(value) || !(Symbol.iterator in Object(value))) throw wrongType(name, 'an array or another iterable', value);
+/** As `checkKey`, for a call that has the counterpart `many` for several keys. */
+export function checkSingleKey(key: unknown, many: 'getMany' | 'putMany' | 'removeMany'): void {
+  if (!isBytes(key) && ['Array', 'Set', 'Map', 'Object'].includes(kindOf(key)))
+    throw wrongType('key', 'a string or a Uint8Array', key, `for several keys use ${many}`);
+  checkKey(key);
 }
 
-export function wrongType(name: string, expected: string, value: unknown): TypeError {
+/** Throws at once for a callback, because nobody would read the iterator that reports other mistakes. */
+export function checkNoCallback(call: string, form: string, given: unknown[]): void {
+  if (given.some((argument) => typeof argument === 'function'))
+    throw invalid(`${call} takes no callback; write \`for await (const event of client.${form})\``);
+}
+
+/** A single key is iterable too, but its characters are not meant as keys. */
+export function checkIterable(name: 'keys' | 'entries', value: unknown): void {
+  if (!isBytes(value) && Symbol.iterator in Object(value)) return;
+  const advice = kindOf(value) === 'Object' ? `Object.${name}(object) makes one` : undefined;
+  throw wrongType(name, 'an array or another iterable', value, advice);
+}
+
+export function wrongType(name: string, expected: string, value: unknown, advice?: string): TypeError {
   const isOddNumber = typeof value === 'number' && !Number.isFinite(value);
-  return typeError(`${name} must be ${expected}, not ${isOddNumber ? value : kindOf(value)}`);
+  return typeError(`${name} must be ${expected}, not ${isOddNumber ? value : kindOf(value)}${advice ? `; ${advice}` : ''}`);
 }
 
 export function typeError(message: string): TypeError {

@@ -2,12 +2,12 @@ import { EventEmitter } from 'node:events';
 
 import { Bulk } from './bulk';
 import { Calls } from './calls';
-import { checkIterable, checkKey, checkOptions, kindOf, wrongType } from './checks';
+import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, isBytes } from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { encode, parse } from './codec';
 import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
-import { endingAtOnce } from './ending';
+import { endingAtOnce, type Loop } from './ending';
 import { type BulkResult, invalid, toError } from './errors';
 import { Events } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
@@ -17,7 +17,7 @@ import type {
   KeyList, PutManyOptions, PutOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source, TextOptions,
   UpdateOptions, UrlClientOptions, Version, WatchKeyOptions, WatchOptions,
 } from './options';
-import { nativeOptions } from './settings';
+import { connectOptions, constructorOptions } from './settings';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { type TracedCall, traced } from './tracing';
 import { update } from './update';
@@ -56,9 +56,7 @@ export class Client extends EventEmitter {
   constructor(options: ClientOptions);
   constructor(target: string | URL | ClientOptions, options?: UrlClientOptions) {
     super();
-    const isUrl = typeof target === 'string' || kindOf(target) === 'URL';
-    if (!isUrl && options !== undefined) throw wrongType('the URL', 'a string', target);
-    this.#calls = new Calls(isUrl ? nativeOptions(options ?? {}, String(target)) : nativeOptions(target as ClientOptions));
+    this.#calls = new Calls(constructorOptions(target, options));
     this.#events = new Events(this.#calls.native, this);
     this.vectors = new Vectors(this, this.#calls);
   }
@@ -73,8 +71,9 @@ export class Client extends EventEmitter {
    * and makes NoriKV 0.1.0 create a few shards, each with 256 MiB of disk space.
    */
   static async connect(options: ClientOptions, how: ConnectOptions = {}): Promise<Client> {
+    const native = connectOptions(options);
     checkOptions('connect', how);
-    return new Client({ ...options, totalShards: await findTotalShards(nativeOptions(options), how) });
+    return new Client({ ...options, totalShards: await findTotalShards(native, how) });
   }
 
   /** The key's value; null if it is missing. */
@@ -83,8 +82,8 @@ export class Client extends EventEmitter {
   get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>;
   get(key: Bytes, options?: GetOptions): Promise<Buffer | string | null>;
   async get(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
+    checkSingleKey(key, 'getMany');
     checkOptions('get', options);
-    checkKey(key);
     return await traced(this, 'get', key, () => this.#get(key, options, 0));
   }
 
@@ -105,8 +104,8 @@ export class Client extends EventEmitter {
   getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>;
   getMany(keys: KeyList, options?: GetOptions): Promise<(Buffer | string | null)[]>;
   async getMany(keys: KeyList, options: AnyEncoding<GetOptions> = {}): Promise<unknown[]> {
-    checkOptions('getMany', options);
     checkIterable('keys', keys);
+    checkOptions('getMany', options);
     const list = Array.from(keys, checkKey);
     return await traced(this, 'getMany', undefined, () => Promise.all(list.map((key) => this.#get(key, options, 0))));
   }
@@ -115,10 +114,10 @@ export class Client extends EventEmitter {
   put(key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version>;
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>;
   async put(key: Bytes, value: unknown, options: PutOptions = {}): Promise<Version> {
+    checkSingleKey(key, 'putMany');
     checkOptions('put', options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
-    checkKey(key);
     const bytes = encode('value', value, options.encoding);
     const calls = this.#calls;
     return await traced(this, 'put', key, () => calls.run(calls.writes, key, bytes.length, options, (timeout, id) =>
@@ -127,9 +126,9 @@ export class Client extends EventEmitter {
 
   /** Removes a key, if it exists. */
   async remove(key: Bytes, options: RemoveOptions = {}): Promise<void> {
+    checkSingleKey(key, 'removeMany');
     checkOptions('remove', options);
     const { idempotencyKey, repeatable } = options;
-    checkKey(key);
     const calls = this.#calls;
     await traced(this, 'remove', key, () => calls.run(calls.writes, key, 0, options, (timeout, id) =>
       calls.native.remove(key, timeout, id, idempotencyKey, repeatable), key));
@@ -204,7 +203,9 @@ export class Client extends EventEmitter {
   }
 
   /** Yields the `topology` events until the client closes. Keeps the process alive. */
-  watch(options: WatchOptions = {}): AsyncGenerator<TopologyEvent, void, undefined> {
+  watch(options?: WatchOptions): AsyncGenerator<TopologyEvent, void, undefined>;
+  watch(options: WatchOptions = {}, ...more: unknown[]): Loop<TopologyEvent> {
+    checkNoCallback('watch', isBytes(options) ? 'watchKey(key)' : 'watch()', [options, ...more]);
     return this.#events.iterate('watch', options);
   }
 
@@ -217,12 +218,15 @@ export class Client extends EventEmitter {
   watchKey(key: Bytes, options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<string>, void, undefined>;
   watchKey<T = unknown>(key: Bytes, options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<T>, void, undefined>;
   watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<Buffer | string>, void, undefined>;
-  watchKey(key: Bytes, options: AnyEncoding<WatchKeyOptions> = {}): AsyncGenerator<KeyEvent<unknown>, void, undefined> {
+  watchKey(key: Bytes, options: AnyEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
+    checkNoCallback('watchKey', 'watchKey(key)', [options, ...more]);
     return endingAtOnce((ended) => watchKey(this.#events, key, options, ended));
   }
 
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
-  members(options: WatchOptions = {}): AsyncGenerator<MemberEvent, void, undefined> {
+  members(options?: WatchOptions): AsyncGenerator<MemberEvent, void, undefined>;
+  members(options: WatchOptions = {}, ...more: unknown[]): Loop<MemberEvent> {
+    checkNoCallback('members', 'members()', [options, ...more]);
     return this.#events.iterate('members', options);
   }
 

@@ -1,12 +1,12 @@
 import { inspect } from 'node:util';
 import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNativeError, isNumberObject, isSet } from 'node:util/types';
 
-import { checkBytes, kindOf, typeError, wrongType } from './checks';
+import { checkBytes, isBytes, kindOf, typeError, wrongType } from './checks';
 import type { Bytes, Encoding } from './options';
 
 /** The bytes to store for a value. Throws a TypeError that mentions `name` if there are none. */
 export function encode(name: string, value: unknown, encoding: Encoding | undefined): Bytes {
-  if (encoding !== 'json') return checkBytes(name, value);
+  if (encoding !== 'json') return plainBytes(name, value);
   const expected = 'a value that JSON can represent';
   const text = JSON.stringify(value, function (this: Record<string, unknown>, property, part: unknown) {
     // The `toJSON` of an invalid Date has already returned null.
@@ -17,6 +17,12 @@ export function encode(name: string, value: unknown, encoding: Encoding | undefi
   });
   if (text === undefined) throw wrongType(name, expected, value);
   return text;
+}
+
+function plainBytes(name: string, value: unknown): Bytes {
+  if (!isBytes(value) && ['Object', 'Array', 'Date', 'number', 'boolean', 'null'].includes(kindOf(value)))
+    throw wrongType(name, 'a string or a Uint8Array', value, "the option { encoding: 'json' } stores it as JSON");
+  return checkBytes(name, value);
 }
 
 /** Whether `JSON.stringify` would replace a value without `toJSON` by `null`, or drop its content. */

@@ -1,9 +1,9 @@
 import type { EventEmitter } from 'node:events';
 
-import { checkOptions } from './checks';
+import { checkOptions, isBytes } from './checks';
 import { detached } from './context';
 import { endingAtOnce, type Loop } from './ending';
-import { aborted, NorikvError, unsent } from './errors';
+import { aborted, invalid, NorikvError, unsent } from './errors';
 import type { NativeClient } from './native';
 import type { WatchOptions } from './options';
 import { onAbort } from './signals';
@@ -53,6 +53,8 @@ export class Events {
   }
 
   async *#iterate<Event>(call: 'watch' | 'members', options: WatchOptions, ended: AbortSignal): Loop<Event> {
+    if (call === 'watch' && (isBytes(options) || Array.isArray(options) || 'key' in Object(options)))
+      throw invalid('watch follows the topology of the cluster, and takes no key; for a key use watchKey(key)');
     checkOptions(call, options);
     const name = call === 'watch' ? 'topology' : 'member';
     yield* this.follow<Event>(options.signal, ended, (native, id, listener) => native.subscribe(id, name, listener, call === 'members'));

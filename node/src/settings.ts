@@ -2,13 +2,53 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import * as tls from 'node:tls';
 
-import { checkOptions } from './checks';
+import { checkOptions, kindOf, wrongType } from './checks';
 import { invalid, messageOf } from './errors';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
-/** Converts the options for the add-on. Throws if they are invalid. */
-export function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOptions {
+const urlForm = 'new Client(url, options)';
+
+/** Converts the arguments of the client's constructor for the add-on. Throws if they are invalid. */
+export function constructorOptions(target: unknown, options: unknown): NativeOptions {
+  if (isUrl(target)) {
+    if (typeof options === 'string') throw invalid(`the options of ${urlForm} must be an object, not a string`);
+    return nativeOptions(options ?? {}, String(target));
+  }
+  if (options !== undefined) throw wrongType('the URL', 'a string', target, `write ${urlForm}, or new Client({ nodes })`);
+  if (target === undefined || target === null)
+    throw invalid(`the URL is ${target}; if it comes from an environment variable, check that the variable is set`);
+  if (!namesNodes(target))
+    throw invalid(`a client needs a URL as its first argument, as in ${urlForm}, or the option nodes: 'host:port'`);
+  return nativeOptions(target);
+}
+
+/** The same for `Client.connect`. */
+export function connectOptions(options: unknown): NativeOptions {
+  if (!namesNodes(options)) {
+    throw invalid("Client.connect needs options with nodes: 'host:port', and takes no URL; " +
+                  `${urlForm} finds the number of shards too`);
+  }
+  return nativeOptions(options);
+}
+
+function isUrl(value: unknown): boolean {
+  return typeof value === 'string' || kindOf(value) === 'URL';
+}
+
+function namesNodes(options: unknown): options is ClientOptions {
+  const { nodes, url } = Object(options);
+  return nodes !== undefined && url === undefined;
+}
+
+/** Whether the text has a scheme, a password or parameters. The library's message would quote it as a wrong address. */
+function looksLikeUrl(node: unknown): boolean {
+  return typeof node === 'string' ? !node.trim().startsWith('unix:') && /:\/\/|[@?]/.test(node) : isUrl(node);
+}
+
+function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOptions {
+  if ([options.nodes].flat().some(looksLikeUrl))
+    throw invalid(`nodes must be host:port, not a URL; a URL is the first argument of ${urlForm}`);
   checkOptions('Client', options);
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;

@@ -16,7 +16,7 @@ export interface OpenSource {
 }
 
 /** Throws a TypeError that mentions `name` for what is no source of whole items. */
-export function open(name: string, source: Source<unknown>): OpenSource {
+export function open(name: 'keys' | 'entries', source: Source<unknown>): OpenSource {
   if (!(Symbol.asyncIterator in Object(source))) {
     checkIterable(name, source);
     // The caller may refill its array for the next call.
