@@ -21,8 +21,8 @@ if node_enabled
     node_link_args = ['-Wl,--version-script=' + node_map, '-Wl,--exclude-libs,ALL', '-Wl,-Bsymbolic']
   endif
   node_addon = shared_module('norikv_node',
-    files('addon/client.cpp', 'addon/client_bulk.cpp', 'addon/client_vectors.cpp', 'addon/environment.cpp',
-          'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),
+    files('addon/client.cpp', 'addon/client_bulk.cpp', 'addon/client_stats.cpp', 'addon/client_vectors.cpp',
+          'addon/environment.cpp', 'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),
     name_prefix: '', name_suffix: 'node', build_by_default: false,
     cpp_args: ['-DNAPI_VERSION=8', '-isystem', node_include], gnu_symbol_visibility: 'hidden',
     link_with: norikv_library, build_rpath: node_rpath, include_directories: public_include,

@@ -74,6 +74,8 @@ napi_value NativeClient::define(napi_env env) {
       method("totalShards", call<&NativeClient::total_shards>),
       method("shardOf", call<&NativeClient::shard_of_key>),
       method("stats", call<&NativeClient::stats>),
+      method("takeOverLatency", call<&NativeClient::take_over_latency>),
+      method("record", call<&NativeClient::record_latency>),
       method("subscribe", call<&NativeClient::subscribe>),
       method("watchKey", call<&NativeClient::watch_key>),
       method("unsubscribe", call<&NativeClient::unsubscribe>),
@@ -225,8 +227,6 @@ napi_value NativeClient::shard_of_key(const Arguments& arguments) {
   const std::string stored = std::string{key_prefix_}.append(Bytes{env_, arguments[0]}.view());
   return to_js(env_, shard_of(stored, client_->cluster()->total_shards));
 }
-
-napi_value NativeClient::stats(const Arguments&) { return to_js(env_, client_->stats()); }
 
 template <class Event>
 Subscription NativeClient::forward(const Observable<Event>& events, const Arguments& arguments) {

@@ -13,6 +13,7 @@
 
 #include "calls.hpp"
 #include "environment.hpp"
+#include "latency.hpp"
 #include "values.hpp"
 
 namespace norikv::node {
@@ -52,6 +53,8 @@ class NativeClient {
   napi_value total_shards(const Arguments& arguments);
   napi_value shard_of_key(const Arguments& arguments);
   napi_value stats(const Arguments& arguments);
+  napi_value take_over_latency(const Arguments& arguments);
+  napi_value record_latency(const Arguments& arguments);
   napi_value subscribe(const Arguments& arguments);
   napi_value watch_key(const Arguments& arguments);
   napi_value unsubscribe(const Arguments& arguments);
@@ -75,6 +78,9 @@ class NativeClient {
   std::optional<Client> client_;
   std::string key_prefix_;
   Wording wording_;
+  CallerLatency reads_;
+  CallerLatency writes_;
+  LatencyHistogram queue_time_;
   std::unordered_map<std::uint32_t, Operation> cancellable_;
   std::map<std::string, Subscription, std::less<>> subscriptions_;
 };

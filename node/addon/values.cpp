@@ -224,7 +224,7 @@ napi_value to_js(napi_env env, const ClusterView& cluster) {
       .value();
 }
 
-napi_value to_js(napi_env env, const Stats& stats) {
+napi_value to_js(napi_env env, const Stats& stats, const LatencyHistogram& queue_time) {
   return Object{env}
       .set("succeeded", stats.succeeded)
       .set("failed", stats.failed)
@@ -235,6 +235,7 @@ napi_value to_js(napi_env env, const Stats& stats) {
       .set("pending", std::uint64_t{stats.operations})
       .set("reads", latency(env, stats.reads))
       .set("writes", latency(env, stats.writes))
+      .set("queueTime", latency(env, queue_time))
       .set("nodes", list(env, stats.nodes, [env](const NodeStats& node) { return node_stats(env, node); }))
       .value();
 }

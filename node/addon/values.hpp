@@ -85,7 +85,7 @@ template <class Enum>
 [[nodiscard]] napi_value to_js(napi_env env, const std::vector<std::string>& texts);
 [[nodiscard]] napi_value to_js(napi_env env, const Error& error, const Wording& wording);
 [[nodiscard]] napi_value to_js(napi_env env, const ClusterView& cluster);
-[[nodiscard]] napi_value to_js(napi_env env, const Stats& stats);
+[[nodiscard]] napi_value to_js(napi_env env, const Stats& stats, const LatencyHistogram& queue_time);
 [[nodiscard]] napi_value to_js(napi_env env, const TopologyEvent& event, const Wording& wording);
 [[nodiscard]] napi_value to_js(napi_env env, const MemberEvent& event, const Wording& wording);
 [[nodiscard]] napi_value to_js(napi_env env, const ConnectionEvent& event, const Wording& wording);

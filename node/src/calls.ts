@@ -8,6 +8,7 @@ import type { NativeClient, NativeOptions } from './native';
 import type { Bytes, CallOptions } from './options';
 import { withWeakToken } from './settings';
 import { onAbort } from './signals';
+import { QueueRoom, Waiting } from './waiting';
 
 // addon/options.cpp sets the limits of the C++ client above these.
 const bytes = 64 * 1024 * 1024;
@@ -23,7 +24,7 @@ const maxOrderedWrites = 16;
 /** Owns the add-on's client, and takes each call through its gate, its signal and the closing of the client. */
 export class Calls implements Host {
   readonly native: NativeClient;
-  readonly reads = new Gate({ calls: maxReads, bytes }, this);
+  readonly reads: Gate;
   readonly writes: Gate;
   /** For calls that pace themselves. */
   readonly unlimited = new Gate({ calls: Number.POSITIVE_INFINITY, bytes }, this);
@@ -43,7 +44,10 @@ export class Calls implements Host {
     const { combinesWrites, ordersWrites } = this.native.settings;
     const followers = combinesWrites ? maxCombinedWrites : maxWrites;
     // Without followers a gate starts all calls in their order.
-    this.writes = new Gate(ordersWrites ? { calls: maxOrderedWrites, bytes } : { calls: maxWrites, followers, bytes }, this);
+    const writeLimits = ordersWrites ? { calls: maxOrderedWrites, bytes } : { calls: maxWrites, followers, bytes };
+    const room = new QueueRoom(options.maxQueuedCalls, options.maxQueuedBytes);
+    this.reads = new Gate({ calls: maxReads, bytes }, this, new Waiting(room, this.native, 'reads'));
+    this.writes = new Gate(writeLimits, this, new Waiting(room, this.native, 'writes'));
   }
 
   stats(): Stats {
@@ -66,7 +70,7 @@ export class Calls implements Host {
       if (signal?.aborted) throw cancelled;
       return await new Promise<T>((resolve, reject) => {
         const id = signal === undefined ? 0 : this.#nextId();
-        const call = new Call(key, key.length + size, timeout, id, start, resolve, reject);
+        const call = new Call(key, Buffer.byteLength(key) + size, timeout, id, start, resolve, reject);
         if (signal !== undefined)
           forget = onAbort(signal, () => (call.queue ? gate.withdraw(call, cancelled) : this.native.cancel(id)));
         gate.add(call);

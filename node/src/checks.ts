@@ -39,6 +39,7 @@ function group(name: string, rules: Record<string, Rule>): Rule {
 
 const time: Rule = ['a positive number of milliseconds', (value) => typeof value === 'number' && value > 0];
 const count: Rule = ['a positive whole number', (value) => Number.isSafeInteger(value) && (value as number) > 0];
+const limit: Rule = ['a whole number from 0, or Infinity', (value) => typeof value === 'number' && value >= 0 && Math.floor(value) === value];
 const flag: Rule = ['true or false', (value) => typeof value === 'boolean'];
 const pem: Rule = ['a string or a Buffer', isPem];
 const timeOrZero: Rule = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
@@ -81,6 +82,8 @@ const rulesOf = {
     } satisfies Rules<RetryOptions>),
     repeatable: flag,
     combineWrites: flag,
+    maxQueuedCalls: limit,
+    maxQueuedBytes: limit,
   } satisfies Rules<ClientOptions>,
   tls: {
     ca: ['a string, a Buffer or an array of them', (value) => [value].flat().every(isPem)],

@@ -42,7 +42,8 @@ export interface Client {
 
 /**
  * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending. It
- * accepts any number of calls: a limited number are in flight, and the rest are queued.
+ * accepts any number of calls: a limited number are in flight, and the rest are queued, up to
+ * `maxQueuedCalls` and `maxQueuedBytes` if these are set.
  */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only narrows methods of EventEmitter
 export class Client extends EventEmitter {
@@ -120,7 +121,7 @@ export class Client extends EventEmitter {
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
     const bytes = encode('value', value, options.encoding);
     const calls = this.#calls;
-    return await traced(this, 'put', key, () => calls.run(calls.writes, key, bytes.length, options, (timeout, id) =>
+    return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
       calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
   }
 

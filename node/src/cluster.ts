@@ -76,7 +76,7 @@ export interface ClientEvents {
   close: [];
 }
 
-/** Durations of calls that succeeded, in milliseconds. */
+/** Durations in milliseconds. The percentiles are up to 25 % too high. */
 export interface Latency {
   count: number;
   mean: number;
@@ -101,7 +101,14 @@ export interface Stats {
   pending: number;
   /** Those of `pending` that wait in the client's queue. */
   queued: number;
+  /** Of the reads that succeeded, with their time in the client's queue. */
   reads: Latency;
+  /** The same for writes. */
   writes: Latency;
+  /**
+   * The time in the queue of the calls that had to wait there, whatever their outcome. `Client.stats` always sets it;
+   * it is optional for programs that make a `Stats` themselves.
+   */
+  queueTime?: Latency;
   nodes: { address: string; health: NodeHealth; inFlight: number }[];
 }

@@ -3,7 +3,7 @@ import { type NativeError, unsent } from './errors';
 import type { Bytes } from './options';
 import { Progress } from './progress';
 import { type Linked, Queue } from './queue';
-import { microtask } from './timers';
+import { microtask, now as realTime } from './timers';
 
 /** Passes a call to the add-on, with the time that it has left and its id for `cancel`. */
 export type Start<T> = (timeout: number, id: number) => Promise<T>;
@@ -22,6 +22,16 @@ export interface Host {
   shardOf(key: Bytes): number;
 }
 
+/** Decides whether a call may wait, and is told what becomes of the calls. */
+export interface Account {
+  /** A call has to wait. Returns the error with which it ends instead, if any. */
+  tryEnter(call: Call): NativeError | undefined;
+  /** A call has stopped waiting. */
+  onLeave(call: Call): void;
+  /** Any call has ended. */
+  onEnd(call: Call, succeeded: boolean): void;
+}
+
 /** The calls of one key that have passed the common queue. At least one is in flight. */
 interface KeyCalls {
   name: string;
@@ -33,7 +43,9 @@ export class Call implements Linked<Call> {
   queue: Queue<Call> | undefined;
   previous: Call | undefined;
   next: Call | undefined;
-  /** When it began to wait; undefined if it has not had to. */
+  /** When the program made it, in real time. */
+  readonly made = realTime();
+  /** When it began to wait, on the gate's clock; undefined if it has not had to. */
   since: number | undefined;
   /** Whether it has started behind another call of its key. */
   follows = false;
@@ -76,7 +88,7 @@ export class Gate {
   #scheduled = false;
   readonly #whenIdle: (() => void)[] = [];
 
-  constructor(private readonly limits: Limits, private readonly host: Host) {
+  constructor(private readonly limits: Limits, private readonly host: Host, private readonly account?: Account) {
     this.#window = limits.calls;
   }
 
@@ -94,6 +106,7 @@ export class Gate {
   withdraw(call: Call, error: NativeError): void {
     this.#dequeue(call);
     this.failedUnsent += 1;
+    this.account?.onEnd(call, false);
     call.reject(error);
     this.#schedule();
   }
@@ -117,6 +130,7 @@ export class Gate {
   #dequeue(call: Call): void {
     call.queue?.remove(call);
     this.queued -= 1;
+    if (call.since !== undefined) this.account?.onLeave(call);
   }
 
   #schedule(): void {
@@ -167,6 +181,11 @@ export class Gate {
   }
 
   #wait(call: Call, queue: Queue<Call>, now: number): void {
+    const refusal = call.since === undefined ? this.account?.tryEnter(call) : undefined;
+    if (refusal !== undefined) {
+      this.withdraw(call, refusal);
+      return;
+    }
     queue.push(call);
     call.since ??= now;
     this.#backlog ??= { progress: new Progress(), shortest: call.timeout, stop: this.host.clock.repeat(this.#expire) };
@@ -204,6 +223,7 @@ export class Gate {
         call.reject(error);
       });
     } catch (error) {
+      this.account?.onEnd(call, false);
       call.reject(error);
       return;
     }
@@ -214,6 +234,7 @@ export class Gate {
   }
 
   #finish(call: Call, ofKey: KeyCalls | undefined, started: number, code: string | undefined): void {
+    this.account?.onEnd(call, code === undefined);
     this.#bytes -= call.size;
     if (ofKey !== undefined && --ofKey.inFlight > 0) this.#followers -= 1;
     else this.#calls -= 1;

@@ -66,6 +66,9 @@ export interface NativeClient {
   totalShards(): number;
   shardOf(key: Bytes): number;
   stats(): Omit<Stats, 'queued'>;
+  /** While `on`, the latency of this kind gets its samples from `record`, and not from the library. */
+  takeOverLatency(kind: 'reads' | 'writes', on: boolean): void;
+  record(latency: 'reads' | 'writes' | 'queueTime', milliseconds: number): void;
   /** Replaces the subscription with this id, if there is one. Does nothing on a closed client. */
   subscribe(id: string, event: string, listener: (event: unknown) => void, replay: boolean): void;
   /** A subscription too. */

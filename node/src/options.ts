@@ -85,6 +85,13 @@ export interface ClientOptions {
    * its group has replaced gets a version that matches no key.
    */
   combineWrites?: boolean | undefined;
+  /**
+   * How many calls may wait in the client's queue, beside those in flight; default: no limit. A further call that would
+   * have to wait ends with `OVERLOADED`, and is not sent. Each key of a `getMany` is a call; bulk writes are not queued.
+   */
+  maxQueuedCalls?: number | undefined;
+  /** The same limit in bytes of the waiting calls' keys, values and vectors; default: no limit. */
+  maxQueuedBytes?: number | undefined;
 }
 
 /** Options that are given beside a URL, and override its parameters. */

@@ -52,7 +52,7 @@ function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOpt
   checkOptions('Client', options);
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
-  const { retry, repeatable, combineWrites } = options;
+  const { retry, repeatable, combineWrites, maxQueuedCalls, maxQueuedBytes } = options;
   return {
     url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
@@ -68,6 +68,8 @@ function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOpt
     retry,
     repeatable,
     combineWrites,
+    maxQueuedCalls,
+    maxQueuedBytes,
   };
 }
 

@@ -1,0 +1,69 @@
+import { type NativeError, unsent } from './errors';
+import type { Account, Call } from './gate';
+import type { NativeClient } from './native';
+import type { ClientOptions } from './options';
+import { microtask, now } from './timers';
+
+function full(option: keyof ClientOptions, limit: number): NativeError {
+  return { ...unsent('OVERLOADED', `the client's queue is full (${option} is ${limit}), so the call was not sent`), advice: 'retry_later' };
+}
+
+/** The room for the waiting calls of one client, reads and writes together. */
+export class QueueRoom {
+  #calls = 0;
+  #bytes = 0;
+
+  constructor(private readonly maxCalls = Number.POSITIVE_INFINITY, private readonly maxBytes = Number.POSITIVE_INFINITY) {}
+
+  /** Takes the room for a call, or returns why there is none. */
+  tryTake(size: number): NativeError | undefined {
+    if (this.#calls >= this.maxCalls) return full('maxQueuedCalls', this.maxCalls);
+    if (this.#bytes + size > this.maxBytes) return full('maxQueuedBytes', this.maxBytes);
+    this.#calls += 1;
+    this.#bytes += size;
+    return undefined;
+  }
+
+  release(size: number): void {
+    this.#calls -= 1;
+    this.#bytes -= size;
+  }
+}
+
+/**
+ * Accounts for the room and the time of the calls that wait in one gate. The library's latencies lack that time. So
+ * while any call that has waited is pending, this class measures the gate's calls in place of the library.
+ */
+export class Waiting implements Account {
+  /** Pending calls that wait, or have waited. */
+  #delayed = 0;
+  #measures = false;
+
+  constructor(private readonly room: QueueRoom, private readonly native: NativeClient, private readonly kind: 'reads' | 'writes') {}
+
+  tryEnter(call: Call): NativeError | undefined {
+    const refusal = this.room.tryTake(call.size);
+    if (refusal !== undefined) return refusal;
+    this.#delayed += 1;
+    this.#measure();
+    return undefined;
+  }
+
+  onLeave(call: Call): void {
+    this.room.release(call.size);
+    this.native.record('queueTime', now() - call.made);
+  }
+
+  onEnd(call: Call, succeeded: boolean): void {
+    if (!this.#measures) return;
+    if (succeeded) this.native.record(this.kind, now() - call.made);
+    // Later, because the library has left out the other calls that have ended in this turn of the loop.
+    if (call.since !== undefined && --this.#delayed === 0) microtask(() => this.#measure());
+  }
+
+  #measure(): void {
+    if (this.#measures === (this.#delayed > 0)) return;
+    this.#measures = !this.#measures;
+    this.native.takeOverLatency(this.kind, this.#measures);
+  }
+}

@@ -1,0 +1,86 @@
+// The limits of the client's queue, and its share in `stats()`.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as settled } from 'node:timers/promises';
+
+import { Client } from 'norikv';
+
+import * as support from './support.mjs';
+
+const { options } = await support.cluster();
+const [readsInFlight, writesInFlight] = [4096, 256];
+const times = (count, call) => Array.from({ length: count }, (_, index) => call(`${index}`));
+
+/** A client whose writes in flight never end, so that each further write has to wait. */
+async function stalled(t, limits) {
+  const client = support.client(t, { nodes: await support.silentNode(t), ...limits });
+  Promise.allSettled(times(writesInFlight, (key) => client.put(key, '')));
+  await settled();
+  return client;
+}
+
+test('a call beyond maxQueuedCalls ends unsent, and a call that leaves the queue makes room', async (t) => {
+  const client = await stalled(t, { maxQueuedCalls: 2 });
+  const controller = new AbortController();
+  const first = client.put('first', '', { signal: controller.signal });
+  client.put('second', '').catch(() => {});
+  const full = { code: 'OVERLOADED', maybeApplied: false, advice: 'retry_later', message: /maxQueuedCalls is 2/ };
+  for (const call of [() => client.put('a', ''), () => client.remove('a'), () => client.update('a', () => ''), () => client.vectors.remove('a', 'b')])
+    await assert.rejects(call, full);
+  assert.deepEqual([client.stats().queued, client.stats().failed], [2, 4]);
+  controller.abort();
+  await assert.rejects(first, { name: 'AbortError' });
+  await assert.rejects(client.put('a', '', { timeout: 1 }), { name: 'TimeoutError' });
+  await assert.rejects(client.get('reads/do/not/wait', { timeout: 1 }), { name: 'TimeoutError' });
+  assert.deepEqual([client.stats().queued, client.stats().queueTime.count], [1, 2]);
+});
+
+test('maxQueuedBytes counts the bytes of keys and values', async (t) => {
+  const client = await stalled(t, { maxQueuedBytes: 10 });
+  await assert.rejects(client.put('\u00e4', '\u20ac'.repeat(3)), { code: 'OVERLOADED', key: '\u00e4', message: /maxQueuedBytes is 10/ });
+  await assert.rejects(client.put('a', '\u20ac'.repeat(3), { timeout: 1 }), { name: 'TimeoutError' });
+  client.put('a', Buffer.alloc(9)).catch(() => {});
+  await assert.rejects(client.remove('a'), { code: 'OVERLOADED' });
+});
+
+test('the writes that wait for a busy key count as queued', async (t) => {
+  const client = support.client(t, { nodes: await support.silentNode(t), maxQueuedCalls: 10 });
+  const refused = [];
+  times(300, () => client.put('busy', '').catch(({ code }) => refused.push(code)));
+  await settled();
+  assert.deepEqual([client.stats().queued, refused], [10, Array(300 - 1 - writesInFlight - 10).fill('OVERLOADED')]);
+});
+
+test('calls that need not wait, and bulk writes, pass any limit', async (t) => {
+  const client = support.client(t, { ...options, maxQueuedCalls: 0, maxQueuedBytes: 0 });
+  const gets = await Promise.allSettled(times(readsInFlight + 2, (key) => client.get(key)));
+  assert.deepEqual(gets.flatMap(({ reason }, index) => (reason ? [[index, reason.code]] : [])),
+    [[readsInFlight, 'OVERLOADED'], [readsInFlight + 1, 'OVERLOADED']]);
+  assert.equal((await client.putMany(times(300, (key) => [key, '']))).succeeded, 300);
+});
+
+test('a limit must be a whole number or Infinity', (t) => {
+  for (const name of ['maxQueuedCalls', 'maxQueuedBytes']) {
+    for (const wrong of [-1, 1.5, '5', Number.NaN]) assert.throws(() => new Client({ ...options, [name]: wrong }), { code: 'INVALID_ARGUMENT' });
+    support.client(t, { ...options, [name]: Number.POSITIVE_INFINITY });
+  }
+});
+
+test('the latencies include the time in the queue, and count each call once', async (t) => {
+  const client = support.client(t, options);
+  const [reads, writes] = [readsInFlight + 100, 6 * writesInFlight];
+  const seen = [];
+  const timed = (key, began = performance.now()) => client.put(key, '').then(() => seen.push(performance.now() - began));
+  await Promise.all([...times(reads, (key) => client.get(key)), ...times(writes, timed)]);
+  const stats = client.stats();
+  assert.deepEqual([stats.reads.count, stats.writes.count, stats.queueTime.count], [reads, writes, 100 + writes - writesInFlight]);
+  seen.sort((a, b) => a - b);
+  const expected = { mean: seen.reduce((a, b) => a + b) / writes, p50: seen[writes / 2], max: seen.at(-1) };
+  for (const [name, value] of Object.entries(expected))
+    assert.ok(stats.writes[name] > 0.7 * value && stats.writes[name] <= 1.25 * value, `${name}: ${stats.writes[name]}, not ${value}`);
+  assert.ok(stats.queueTime.max > 0 && stats.queueTime.max <= Math.max(stats.reads.max, stats.writes.max));
+
+  await client.put('later', '');
+  await client.putMany([['a', ''], ['b', '']]);
+  assert.deepEqual([client.stats().writes.count, client.stats().writes.max], [writes + 3, stats.writes.max]);
+});
