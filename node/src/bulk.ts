@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 
 import type { Calls } from './calls';
 import { checkKey, typeError, wrongType } from './checks';
-import { encode } from './codec';
+import type { Codec } from './codec';
 import { bound } from './context';
 import { BulkError, type BulkResult, messageOf, NorikvError, toError, unsent } from './errors';
 import type { NativeBulkResult, Supply } from './native';
@@ -32,7 +32,7 @@ export class Bulk {
   #thrown: { cause: unknown } | undefined;
 
   constructor(private readonly method: 'putMany' | 'removeMany', source: Source<unknown>,
-              private readonly options: PutManyOptions) {
+              private readonly codec: Codec, private readonly options: Omit<PutManyOptions, 'encoding'>) {
     this.#source = open(method === 'putMany' ? 'entries' : 'keys', source);
     // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
     if (this.#source.waits) this.#first = this.#read();
@@ -100,7 +100,7 @@ export class Bulk {
       if (puts && (entry as unknown[]).length > 2)
         throw typeError('an entry must have only a key and a value; options apply to the whole call');
       const key = checkKey(given);
-      const value = puts ? encode('value', (entry as unknown[])[1], this.options.encoding) : '';
+      const value = puts ? this.codec.encode('value', (entry as unknown[])[1]) : '';
       batch.push(copy(key), copy(value));
       return key.length + value.length;
     } catch (cause) {

@@ -45,7 +45,7 @@ const pem: Rule = ['a string or a Buffer', isPem];
 const timeOrZero: Rule = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
 const totalShards = whole(1, 2 ** 20);
 const signal: Rule = ['an AbortSignal', (value) => isSignal(value as AbortSignal)];
-const encoding = oneOf('utf8', 'json');
+const encoding = oneOf('utf8', 'json', 'buffer');
 const consistency = oneOf('lease', 'linearizable', 'stale', 'bounded');
 const ifVersion: Rule = ['the version of an entry', isString];
 const idempotencyKey: Rule = ['true or a string', (value) => isString(value) || typeof value === 'boolean'];
@@ -84,7 +84,8 @@ const rulesOf = {
     combineWrites: flag,
     maxQueuedCalls: limit,
     maxQueuedBytes: limit,
-  } satisfies Rules<ClientOptions>,
+    encoding,
+  } satisfies Rules<ClientOptions & { encoding: unknown }>,
   tls: {
     ca: ['a string, a Buffer or an array of them', (value) => [value].flat().every(isPem)],
     cert: pem,

@@ -4,7 +4,7 @@ import { Bulk } from './bulk';
 import { Calls } from './calls';
 import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, isBytes } from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
-import { encode, parse } from './codec';
+import { Codec, parse, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
 import { endingAtOnce, type Loop } from './ending';
@@ -13,24 +13,19 @@ import { Events } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
 import { asText, withVersion } from './native';
 import type {
-  AnyEncoding, BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, Entry, GetOptions, JsonOptions,
-  KeyList, PutManyOptions, PutOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source, TextOptions,
-  UpdateOptions, UrlClientOptions, Version, WatchKeyOptions, WatchOptions,
+  BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
+  JsonOptions, KeyList, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source,
+  TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
 } from './options';
 import { connectOptions, constructorOptions } from './settings';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
-import { type TracedCall, traced } from './tracing';
+import { traced } from './tracing';
 import { update } from './update';
 import { Vectors } from './vectors';
 
-/** The message of the tracing channel `norikv:call`; the same object in all events of a call. */
-export interface CallTrace extends TracedCall {
-  client: Client;
-}
-
 type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
 
-export interface Client {
+export interface Client<Default extends DefaultEncoding> {
   on<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
   once<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
   off<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
@@ -40,24 +35,20 @@ export interface Client {
   prependOnceListener<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
 }
 
-/**
- * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending. It
- * accepts any number of calls: a limited number are in flight, and the rest are queued, up to
- * `maxQueuedCalls` and `maxQueuedBytes` if these are set.
- */
+/** The class behind the `Client` of public_client.ts, which has the types of its constructor and of `connect`. */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only narrows methods of EventEmitter
-export class Client extends EventEmitter {
+export class Client<in out Default extends DefaultEncoding> extends EventEmitter {
   readonly vectors: Vectors;
   readonly #calls: Calls;
+  readonly #codec: Codec;
   readonly #events: Events;
   #closed: Promise<void> | undefined;
 
-  /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */
-  constructor(url: string | URL, options?: UrlClientOptions);
-  constructor(options: ClientOptions);
-  constructor(target: string | URL | ClientOptions, options?: UrlClientOptions) {
+  constructor(target: string | URL | WithEncoding<ClientOptions>, options?: WithEncoding<UrlClientOptions>) {
     super();
-    this.#calls = new Calls(constructorOptions(target, options));
+    const settings = constructorOptions(target, options);
+    this.#calls = new Calls(settings);
+    this.#codec = new Codec(settings.encoding ?? 'buffer');
     this.#events = new Events(this.#calls.native, this);
     this.vectors = new Vectors(this, this.#calls);
   }
@@ -67,44 +58,46 @@ export class Client extends EventEmitter {
     return this.#calls.native.totalShards();
   }
 
-  /**
-   * Finds the server's number of shards, and creates a client with it in place of `totalShards`. This takes seconds,
-   * and makes NoriKV 0.1.0 create a few shards, each with 256 MiB of disk space.
-   */
-  static async connect(options: ClientOptions, how: ConnectOptions = {}): Promise<Client> {
+  static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
     const native = connectOptions(options);
     checkOptions('connect', how);
     return new Client({ ...options, totalShards: await findTotalShards(native, how) });
   }
 
   /** The key's value; null if it is missing. */
-  get(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Buffer | null>;
+  get<T extends JsonOf<Default> = JsonOf<Default>>(
+    key: Bytes, options?: BufferOptions<GetOptions>): Promise<ValueOf<Default, T> | null>;
+  get(key: Bytes, options: RawOptions<GetOptions, Default>): Promise<Buffer | null>;
   get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>;
   get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>;
-  get(key: Bytes, options?: GetOptions): Promise<Buffer | string | null>;
-  async get(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
+  get(key: Bytes, options?: GetOptions): Promise<ValueOf<Default> | string | null>;
+  async get(key: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     checkSingleKey(key, 'getMany');
     checkOptions('get', options);
     return await traced(this, 'get', key, () => this.#get(key, options, 0));
   }
 
   /** The key's value with its version; null if it is missing. */
-  getEntry(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry | null>;
+  getEntry<T extends JsonOf<Default> = JsonOf<Default>>(
+    key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry<ValueOf<Default, T>> | null>;
+  getEntry(key: Bytes, options: RawOptions<GetOptions, Default>): Promise<Entry | null>;
   getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>;
   getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>;
-  getEntry(key: Bytes, options?: GetOptions): Promise<Entry<Buffer | string> | null>;
-  async getEntry(key: Bytes, options: AnyEncoding<GetOptions> = {}): Promise<unknown> {
+  getEntry(key: Bytes, options?: GetOptions): Promise<Entry<ValueOf<Default> | string> | null>;
+  async getEntry(key: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('getEntry', options);
     checkKey(key);
     return await traced(this, 'getEntry', key, () => this.#get(key, options, withVersion));
   }
 
   /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
-  getMany(keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(Buffer | null)[]>;
+  getMany<T extends JsonOf<Default> = JsonOf<Default>>(
+    keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(ValueOf<Default, T> | null)[]>;
+  getMany(keys: KeyList, options: RawOptions<GetOptions, Default>): Promise<(Buffer | null)[]>;
   getMany(keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]>;
   getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>;
-  getMany(keys: KeyList, options?: GetOptions): Promise<(Buffer | string | null)[]>;
-  async getMany(keys: KeyList, options: AnyEncoding<GetOptions> = {}): Promise<unknown[]> {
+  getMany(keys: KeyList, options?: GetOptions): Promise<(ValueOf<Default> | string | null)[]>;
+  async getMany(keys: KeyList, options: WithEncoding<GetOptions> = {}): Promise<unknown[]> {
     checkIterable('keys', keys);
     checkOptions('getMany', options);
     const list = Array.from(keys, checkKey);
@@ -113,13 +106,15 @@ export class Client extends EventEmitter {
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
   put(key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version>;
+  put(key: Bytes, value: InputOf<Default>, options?: BufferOptions<PutOptions>): Promise<Version>;
+  put(key: Bytes, value: Bytes, options: RawOptions<PutOptions, Default>): Promise<Version>;
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>;
-  async put(key: Bytes, value: unknown, options: PutOptions = {}): Promise<Version> {
+  async put(key: Bytes, value: unknown, options: WithEncoding<PutOptions> = {}): Promise<Version> {
     checkSingleKey(key, 'putMany');
     checkOptions('put', options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
-    const bytes = encode('value', value, options.encoding);
+    const bytes = this.#codec.forCall(options).encode('value', value);
     const calls = this.#calls;
     return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
       calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
@@ -140,17 +135,19 @@ export class Client extends EventEmitter {
    * all succeed, it rejects with a `BulkError`, whose `result` lists those that failed or were not tried.
    */
   putMany(entries: Source<readonly [Bytes, unknown]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>;
+  putMany(entries: Source<readonly [Bytes, InputOf<Default>]>, options?: BufferOptions<PutManyOptions>): Promise<BulkResult>;
+  putMany(entries: Source<readonly [Bytes, Bytes]>, options: RawOptions<PutManyOptions, Default>): Promise<BulkResult>;
   putMany(entries: Source<readonly [Bytes, Bytes]>, options?: PutManyOptions): Promise<BulkResult>;
-  async putMany(entries: Source<unknown>, options: PutManyOptions = {}): Promise<BulkResult> {
+  async putMany(entries: Source<unknown>, options: WithEncoding<PutManyOptions> = {}): Promise<BulkResult> {
     checkOptions('putMany', options);
-    const bulk = new Bulk('putMany', entries, { ...options });
+    const bulk = new Bulk('putMany', entries, this.#codec.forCall(options), { ...options });
     return await traced(this, 'putMany', undefined, () => bulk.run(this.#calls));
   }
 
   /** Removes any number of keys, in the way of `putMany`. */
   async removeMany(keys: Source<Bytes>, options: RemoveManyOptions = {}): Promise<BulkResult> {
     checkOptions('removeMany', options);
-    const bulk = new Bulk('removeMany', keys, { ...options });
+    const bulk = new Bulk('removeMany', keys, this.#codec, { ...options });
     return await traced(this, 'removeMany', undefined, () => bulk.run(this.#calls));
   }
 
@@ -167,15 +164,18 @@ export class Client extends EventEmitter {
          options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>;
   update<T = unknown>(key: Bytes, change: (value: T | null) => T | undefined,
                       options: JsonOptions<UpdateOptions>): Promise<Entry<T> | null>;
+  update<T extends JsonOf<Default> = JsonOf<Default>>(
+    key: Bytes, change: (value: ValueOf<Default, T> | null) => InputOf<Default, T> | undefined,
+    options?: BufferOptions<UpdateOptions>): Promise<Entry<ValueOf<Default, T>> | null>;
   update(key: Bytes, change: (value: Buffer | null) => Bytes | undefined,
-         options?: BufferOptions<UpdateOptions>): Promise<Entry | null>;
-  update(key: Bytes, change: (value: Buffer | string | null) => Bytes | undefined,
-         options?: UpdateOptions): Promise<Entry<Buffer | string> | null>;
+         options: RawOptions<UpdateOptions, Default>): Promise<Entry | null>;
+  update(key: Bytes, change: (value: ValueOf<Default> | string | null) => Bytes | undefined,
+         options?: UpdateOptions): Promise<Entry<ValueOf<Default> | string> | null>;
   async update(key: Bytes, change: (value: never) => unknown,
-               options: AnyEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
+               options: WithEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
     checkKey(key);
-    return await traced(this, 'update', key, () => update(this.#calls, key, change, options));
+    return await traced(this, 'update', key, () => update(this.#calls, this.#codec.forCall(options), key, change, options));
   }
 
   /** Resolves once a node has answered or, with `allNodes`, every node. */
@@ -215,13 +215,15 @@ export class Client extends EventEmitter {
    * until the client closes. It polls, so it can miss a value that is replaced within one interval. Keeps the process alive.
    * With the encoding `json`, a value that is not JSON gives the event `invalid`, and the loop goes on.
    */
-  watchKey(key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent, void, undefined>;
+  watchKey<T extends JsonOf<Default> = JsonOf<Default>>(
+    key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<ValueOf<Default, T>>, void, undefined>;
+  watchKey(key: Bytes, options: RawOptions<WatchKeyOptions, Default>): AsyncGenerator<KeyEvent, void, undefined>;
   watchKey(key: Bytes, options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<string>, void, undefined>;
   watchKey<T = unknown>(key: Bytes, options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<T>, void, undefined>;
-  watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<Buffer | string>, void, undefined>;
-  watchKey(key: Bytes, options: AnyEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
+  watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<ValueOf<Default> | string>, void, undefined>;
+  watchKey(key: Bytes, options: WithEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
     checkNoCallback('watchKey', 'watchKey(key)', [options, ...more]);
-    return endingAtOnce((ended) => watchKey(this.#events, key, options, ended));
+    return endingAtOnce((ended) => watchKey(this.#events, this.#codec, key, options, ended));
   }
 
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
@@ -268,11 +270,11 @@ export class Client extends EventEmitter {
     return this;
   }
 
-  #get(key: Bytes, options: AnyEncoding<GetOptions>, form: number): Promise<unknown> {
-    const { consistency, encoding } = options;
+  #get(key: Bytes, options: WithEncoding<GetOptions>, form: number): Promise<unknown> {
+    const { consistency, encoding = this.#codec.encoding } = options;
     const calls = this.#calls;
     const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
-      calls.native.get(key, timeout, id, encoding === undefined ? form : form + asText, consistency), key);
+      calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency), key);
     return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>) : found;
   }
 }

@@ -2,20 +2,49 @@ import { inspect } from 'node:util';
 import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNativeError, isNumberObject, isSet } from 'node:util/types';
 
 import { checkBytes, isBytes, kindOf, typeError, wrongType } from './checks';
-import type { Bytes, Encoding } from './options';
+import type { Bytes, DefaultEncoding } from './options';
 
-/** The bytes to store for a value. Throws a TypeError that mentions `name` if there are none. */
-export function encode(name: string, value: unknown, encoding: Encoding | undefined): Bytes {
-  if (encoding !== 'json') return plainBytes(name, value);
-  const expected = 'a value that JSON can represent';
+const representable = 'a value that JSON can represent';
+
+/** Options of a call or of a client with any of the encodings. */
+export type WithEncoding<Options> = Omit<Options, 'encoding'> & { encoding?: DefaultEncoding | undefined };
+
+/** Converts between the values of a program and stored bytes. */
+export class Codec {
+  /** `isDefault`: whether the encoding is that of the client, and the call has not asked for it. */
+  constructor(readonly encoding: DefaultEncoding, private readonly isDefault = true) {}
+
+  /** The codec of a call, if this is that of its client. */
+  forCall({ encoding }: WithEncoding<object>): Codec {
+    return encoding === undefined ? this : new Codec(encoding, false);
+  }
+
+  /** The bytes to store for a value. Throws a TypeError that mentions `name` if there are none. */
+  encode(name: string, value: unknown): Bytes {
+    if (this.encoding !== 'json') return plainBytes(name, value);
+    // The `toJSON` of a Buffer would store a list of numbers, which does not come back as a Buffer.
+    if (this.isDefault && isArrayBufferView(value))
+      throw wrongType(name, representable, value, "the option { encoding: 'buffer' } stores bytes");
+    return jsonText(name, value);
+  }
+
+  /** The value of a key's stored bytes; shares no memory with them. */
+  decode(key: Bytes, stored: Bytes): unknown {
+    const bytes = Buffer.from(stored as string);
+    if (this.encoding === 'buffer') return bytes;
+    return this.encoding === 'json' ? parse(key, bytes.toString()) : bytes.toString();
+  }
+}
+
+function jsonText(name: string, value: unknown): string {
   const text = JSON.stringify(value, function (this: Record<string, unknown>, property, part: unknown) {
     // The `toJSON` of an invalid Date has already returned null.
     const isInvalidDate = part === null && isDate(this[property]);
     if (!isInvalidDate && !isLostInJson(part, Array.isArray(this))) return part;
     const place = property === '' ? name : `the property ${inspect(property)} in ${name}`;
-    throw isInvalidDate ? typeError(`${place} must be ${expected}, not an invalid Date`) : wrongType(place, expected, part);
+    throw isInvalidDate ? typeError(`${place} must be ${representable}, not an invalid Date`) : wrongType(place, representable, part);
   });
-  if (text === undefined) throw wrongType(name, expected, value);
+  if (text === undefined) throw wrongType(name, representable, value);
   return text;
 }
 
@@ -33,13 +62,6 @@ function isLostInJson(value: unknown, isElement: boolean): boolean {
   if (typeof (value as PromiseLike<unknown>).then === 'function') return true;  // a forgotten `await`
   if (kindOf(value) === 'Object' || isBoxedPrimitive(value)) return false;
   return isMap(value) || isSet(value) || isNativeError(value) || isArrayBufferView(value) || Object.keys(value).length === 0;
-}
-
-/** The value of a key's stored bytes; shares no memory with them. */
-export function decode(key: Bytes, stored: Bytes, encoding: Encoding | undefined): unknown {
-  const bytes = Buffer.from(stored as string);
-  if (encoding === undefined) return bytes;
-  return encoding === 'json' ? parse(key, bytes.toString()) : bytes.toString();
 }
 
 /** Throws a SyntaxError that names the key. */

@@ -1,4 +1,4 @@
-export { type CallTrace, Client } from './client';
+export { type CallTrace, Client, type ClientConstructor, type EncodedOptions } from './public_client';
 export { AbortError, BulkError, NorikvError, PreconditionError, TimeoutError } from './errors';
 export type { Attempt, BulkResult, ErrorCode, ErrorReason } from './errors';
 export type * from './options';

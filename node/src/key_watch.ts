@@ -1,9 +1,9 @@
 import { checkKey, checkOptions } from './checks';
-import { decode } from './codec';
+import type { Codec, WithEncoding } from './codec';
 import type { Loop } from './ending';
 import { type NativeError, type NorikvError, toError } from './errors';
 import type { Events } from './events';
-import type { AnyEncoding, Bytes, Entry, WatchKeyOptions } from './options';
+import type { Bytes, Entry, WatchKeyOptions } from './options';
 
 /** The state of a watched key, a change of it, a value that is not JSON, or the start or end of an outage. null is a missing key. */
 export type KeyEvent<Value = Buffer> = { key: Bytes } & (
@@ -32,12 +32,13 @@ interface NativeKeyEvent {
 type State = Entry | null | undefined;
 
 /** `Client.watchKey`. */
-export async function* watchKey(events: Events, key: Bytes, options: AnyEncoding<WatchKeyOptions>,
+export async function* watchKey(events: Events, clientCodec: Codec, key: Bytes, options: WithEncoding<WatchKeyOptions>,
                                 ended: AbortSignal): Loop<KeyEvent<unknown>> {
   checkOptions('watchKey', options);
   checkKey(key);
-  const { interval, encoding, signal } = options;
-  const decoded = (entry: State) => entry && { ...entry, value: decode(key, entry.value, encoding) };
+  const { interval, signal } = options;
+  const codec = clientCodec.forCall(options);
+  const decoded = (entry: State) => entry && { ...entry, value: codec.decode(key, entry.value) };
   const event = (change: KeyEvent['change'], before: State, after: State, error?: unknown) =>
     ({ change, key, before: decoded(before), after: decoded(after), ...(error ? { error } : {}) }) as KeyEvent<unknown>;
   let last: State;

@@ -1,7 +1,8 @@
 import type { ClusterState, Stats } from './cluster';
 import type { NativeError } from './errors';
 import type {
-  Bytes, ClientOptions, Entry, GetOptions, IndexOptions, PutManyOptions, SearchOptions, TlsOptions, TokenReason, Version,
+  Bytes, ClientOptions, DefaultEncoding, Entry, GetOptions, IndexOptions, PutManyOptions, SearchOptions, TlsOptions,
+  TokenReason, Version,
 } from './options';
 
 /** Bit flags for the result of a get. */
@@ -11,6 +12,7 @@ export const withVersion = 2;
 export interface NativeOptions extends Omit<ClientOptions, 'nodes' | 'tls' | 'token'> {
   /** Replaces `nodes`. The other options override its parameters. */
   url: string | undefined;
+  encoding: DefaultEncoding | undefined;
   nodes: readonly string[];
   tls: Record<keyof TlsOptions, string | undefined> | false | undefined;
   /** Called if TLS is used, and no option or parameter names an authority. */

@@ -137,7 +137,7 @@ export interface ReadOptions extends CallOptions {
   consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded' | undefined;
 }
 
-/** `utf8`: values are strings. `json`: they pass through `JSON.stringify` and `JSON.parse`. Without: Buffers. */
+/** `utf8`: values are strings. `json`: they pass through `JSON.stringify` and `JSON.parse`. Without: the client's, or else Buffers. */
 export type Encoding = 'utf8' | 'json';
 
 export interface GetOptions extends ReadOptions {
@@ -145,12 +145,26 @@ export interface GetOptions extends ReadOptions {
   encoding?: 'utf8' | undefined;
 }
 
-/** Options of a call that returns Buffers. */
+/** What a client's calls use when they name no encoding. `buffer`: values are Buffers. */
+export type DefaultEncoding = Encoding | 'buffer';
+
+/** A value as a client with this default encoding returns it. */
+export type ValueOf<Default extends DefaultEncoding, Json = unknown> =
+  Default extends 'json' ? Json : Default extends 'utf8' ? string : Buffer;
+/** A value as such a client takes it. */
+export type InputOf<Default extends DefaultEncoding, Json = unknown> = [Default] extends ['json'] ? Json : Bytes;
+/** The bound of `T` in `get<T>(key)`: only a client for JSON lets a call name the type of its value. */
+export type JsonOf<Default extends DefaultEncoding> = 'json' extends Default ? unknown : never;
+
+/** Options that name no encoding. The call uses the client's, so by default it returns Buffers. */
 export type BufferOptions<Options> = Options & { encoding?: undefined };
 /** Options of a call that returns strings. */
 export type TextOptions<Options> = Options & { encoding: 'utf8' };
 /** Options of a call whose values are JSON. */
 export type JsonOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'json' };
+/** Options of a call that returns Buffers, whatever the client's default encoding is. */
+export type RawOptions<Options, Default extends DefaultEncoding> =
+  Omit<Options, 'encoding'> & ([Default] extends ['buffer'] ? { encoding?: 'buffer' | undefined } : { encoding: 'buffer' });
 export type AnyEncoding<Options> = Options | JsonOptions<Options>;
 
 export interface WriteOptions extends CallOptions {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import * as tls from 'node:tls';
 
 import { checkOptions, kindOf, wrongType } from './checks';
+import type { WithEncoding } from './codec';
 import { invalid, messageOf } from './errors';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
@@ -46,13 +47,13 @@ function looksLikeUrl(node: unknown): boolean {
   return typeof node === 'string' ? !node.trim().startsWith('unix:') && /:\/\/|[@?]/.test(node) : isUrl(node);
 }
 
-function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOptions {
+function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: string): NativeOptions {
   if ([options.nodes].flat().some(looksLikeUrl))
     throw invalid(`nodes must be host:port, not a URL; a URL is the first argument of ${urlForm}`);
   checkOptions('Client', options);
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
-  const { retry, repeatable, combineWrites, maxQueuedCalls, maxQueuedBytes } = options;
+  const { retry, repeatable, combineWrites, maxQueuedCalls, maxQueuedBytes, encoding } = options;
   return {
     url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
@@ -70,6 +71,7 @@ function nativeOptions(options: Partial<ClientOptions>, url?: string): NativeOpt
     combineWrites,
     maxQueuedCalls,
     maxQueuedBytes,
+    encoding,
   };
 }
 

@@ -1,14 +1,14 @@
 import type { Calls } from './calls';
 import { wrongType } from './checks';
-import { decode, encode } from './codec';
+import type { Codec, WithEncoding } from './codec';
 import { bound } from './context';
-import type { AnyEncoding, Bytes, Entry, UpdateOptions } from './options';
+import type { Bytes, Entry, UpdateOptions } from './options';
 
 /** `Client.update`. */
-export async function update(calls: Calls, key: Bytes, change: (value: never) => unknown,
-                             options: AnyEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
+export async function update(calls: Calls, codec: Codec, key: Bytes, change: (value: never) => unknown,
+                             options: WithEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
   if (typeof change !== 'function') throw wrongType('change', 'a function', change);
-  const { ttl, idempotencyKey, encoding } = options;
+  const { ttl, idempotencyKey } = options;
   let latest: Bytes | null = null;
   let failure: { error: unknown } | undefined;
   const step = bound((entry: Entry | null): Bytes | undefined => {
@@ -16,9 +16,9 @@ export async function update(calls: Calls, key: Bytes, change: (value: never) =>
     // A combined update runs again if its group meets a conflict; only the last round counts.
     failure = undefined;
     try {
-      const value = change((latest === null ? null : decode(key, latest, encoding)) as never);
+      const value = change((latest === null ? null : codec.decode(key, latest)) as never);
       if (value === undefined) return undefined;
-      latest = encode('what `change` returned', value, encoding);
+      latest = codec.encode('what `change` returned', value);
       return latest;
     } catch (error) {
       failure = { error };
@@ -28,5 +28,5 @@ export async function update(calls: Calls, key: Bytes, change: (value: never) =>
   const version = await calls.run(calls.writes, key, 0, options, (timeout, id) =>
     calls.native.update(key, step, timeout, id, ttl, idempotencyKey), key);
   if (failure !== undefined) throw failure.error;
-  return version === null || latest === null ? null : { value: decode(key, latest, encoding), version };
+  return version === null || latest === null ? null : { value: codec.decode(key, latest), version };
 }

@@ -1,0 +1,47 @@
+import type { EventEmitter } from 'node:events';
+
+import { Client as Implementation } from './client';
+import type { BufferOptions, ClientOptions, ConnectOptions, DefaultEncoding, UrlClientOptions } from './options';
+import type { TracedCall } from './tracing';
+
+// The class is exported as an interface and a constant. As a generic class it would lose its default in `instanceof`
+// and `InstanceType`, and `new Client<'json'>(url)` would compile without the option.
+
+/**
+ * A client of one cluster. It connects automatically, and keeps the process alive only while calls are pending. A
+ * limited number of calls are in flight. The rest are queued, without a limit unless `maxQueuedCalls` or
+ * `maxQueuedBytes` is set. `Default` is the client's option `encoding`.
+ */
+export interface Client<in out Default extends DefaultEncoding = 'buffer'> extends Implementation<Default> {}
+
+/** Options of a client with a default encoding. */
+export type EncodedOptions<Options, Default extends DefaultEncoding> = Options & {
+  /** For the calls that name no encoding; default `buffer`. */
+  encoding: Default;
+};
+
+export interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'> {
+  prototype: Client;
+
+  /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */
+  new <Default extends DefaultEncoding>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>): Client<Default>;
+  new <Default extends DefaultEncoding>(options: EncodedOptions<ClientOptions, Default>): Client<Default>;
+  /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */
+  new (url: string | URL, options?: BufferOptions<UrlClientOptions>): Client;
+  new (options: BufferOptions<ClientOptions>): Client;
+
+  /**
+   * Finds the server's number of shards, and creates a client with it in place of `totalShards`. This takes seconds,
+   * and makes NoriKV 0.1.0 create a few shards, each with 256 MiB of disk space.
+   */
+  connect<Default extends DefaultEncoding>(options: EncodedOptions<ClientOptions, Default>, how?: ConnectOptions): Promise<Client<Default>>;
+  connect(options: BufferOptions<ClientOptions>, how?: ConnectOptions): Promise<Client>;
+}
+
+export const Client = Implementation as ClientConstructor;
+
+/** The message of the tracing channel `norikv:call`; the same object in all events of a call. */
+export interface CallTrace extends TracedCall {
+  /** The client that was called. It can have another default encoding than this type says. */
+  client: Client;
+}

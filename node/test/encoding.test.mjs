@@ -1,0 +1,43 @@
+// The default encoding of a client.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { Client } from 'norikv';
+
+import * as support from './support.mjs';
+
+const { plainUrl, options } = await support.cluster();
+const values = { buffer: Buffer.from('[1]'), utf8: '[1]', json: [1] };
+
+test('every call uses the encoding of its client, unless it names its own', async (t) => {
+  const plain = support.client(t, options);
+  for (const preset of Object.keys(values)) {
+    const client = support.client(t, plainUrl, { encoding: preset });
+    for (const encoding of [undefined, ...Object.keys(values)]) {
+      const [key, value, own] = [`${preset}/${encoding}`, values[encoding ?? preset], { encoding }];
+      await client.put(key, value, own);
+      await client.putMany([[`${key}/many`, value]], own);
+      const seen = [await client.get(key, own), (await client.getEntry(key, own)).value, ...await client.getMany([key], own)];
+      const updated = await client.update(`${key}/new`, () => value, own);
+      await client.update(key, (old) => void seen.push(old), own);
+      for await (const { after } of client.watchKey(key, own)) if (after && seen.push(after.value)) break;
+      assert.deepEqual([...seen, updated.value], Array(6).fill(value), key);
+      assert.deepEqual(await plain.getMany([key, `${key}/many`, `${key}/new`]), Array(3).fill(values.buffer), key);
+    }
+  }
+});
+
+test('a client from options or from connect has the encoding too, and a wrong one is refused', async (t) => {
+  const connected = await Client.connect({ ...options, encoding: 'json' });
+  t.after(() => connected.close());
+  await connected.put('text', 'a');
+  assert.equal(await support.client(t, { ...options, encoding: 'utf8' }).get('text'), '"a"');
+  assert.throws(() => new Client(plainUrl, { encoding: 'latin1' }), { message: /^encoding must be one of/ });
+});
+
+test('a client for JSON refuses bytes, and names the option for them', async (t) => {
+  const client = support.client(t, plainUrl, { encoding: 'json' });
+  for (const call of [() => client.put('a', values.buffer), () => client.update('a', () => values.buffer), () => client.putMany([['a', new Uint8Array(1)]])])
+    await assert.rejects(call, { message: /\{ encoding: 'buffer' \}/ });
+  assert.equal(await client.get('a'), null);
+});
