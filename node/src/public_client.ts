@@ -21,6 +21,10 @@ export type EncodedOptions<Options, Default extends DefaultEncoding> = Options &
 };
 
 export interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'> {
+  /**
+   * A subclass must fit this type. For one with another default encoding, extend a constant such as
+   * `const JsonClient: new (url: string, options: { encoding: 'json' }) => Client<'json'> = Client`.
+   */
   prototype: Client;
 
   /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */

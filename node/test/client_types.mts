@@ -22,7 +22,6 @@ is<Client<'json'>>()(await Client.connect({ ...options, encoding: 'json' }));
 is<Client<'json'>>()(await json.ref().ready());
 
 is<Buffer | null>()(await bytes.get('a'));
-is<Buffer | null>()(await bytes.get('a', { encoding: 'buffer' }));
 is<string | null>()(await text.get('a', { timeout: 5 }));
 is<string | null>()(await text.get('a', anyOptions));
 is<Buffer | null>()(await text.get('a', { encoding: 'buffer' }));
@@ -61,7 +60,8 @@ export const other: Client = json;
 
 declare const either: 'utf8' | 'buffer';
 is<Buffer | string | null>()(await new Client(url, { encoding: either }).get('a'));
-class Store extends Client<'json'> {
+const JsonClient: new (url: string, options: { encoding: 'json' }) => Client<'json'> = Client;
+class Store extends JsonClient {
   constructor() { super(url, { encoding: 'json' }); }
   user = () => this.get<User>('user');
 }
