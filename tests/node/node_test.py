@@ -26,6 +26,9 @@ import report  # noqa: E402
 norikv, folder, *addon = (Path(argument).resolve() for argument in sys.argv[1:])
 del sys.argv[1:]
 
+# For each release a program that uses its types; see record_types.cjs.
+RELEASES = ROOT / "tests" / "node" / "releases"
+
 # A line of the TAP protocol that tells a test's end.
 END = re.compile(r"^(not )?ok \d+ - (.*?)( # SKIP.*)?$", re.MULTILINE)
 
@@ -35,6 +38,7 @@ def install():
     app = folder / "app"
     shutil.rmtree(app, ignore_errors=True)
     shutil.copytree(ROOT / "node" / "test", app)
+    shutil.copytree(RELEASES, app / "releases")
     (app / "package.json").write_text("{}")
     file = package.make(folder / "package", *addon)
     subprocess.run(["npm", "install", "--offline", "--no-audit", "--no-fund", "--silent", file], cwd=app, check=True)
@@ -58,12 +62,13 @@ def outcomes(file):
 
 
 def types(app):
-    """Compiles a program that uses the types."""
+    """Compiles the programs that use the types."""
     modules = folder / "package" / "node_modules"
     options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022,esnext.disposable", "--typeRoots", modules / "@types"]
-    command = [modules / ".bin" / "tsc", "--noEmit", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck", *options, "types.mts"]
+    programs = sorted([*app.glob("*.mts"), *app.glob("releases/*.mts")])
+    command = [modules / ".bin" / "tsc", "--noEmit", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck", *options, *programs]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
-    return "TypeScript accepts what the types allow, and nothing else", done.returncode == 0, done.stdout
+    return "TypeScript accepts what the types of today and of each release allow, and nothing else", done.returncode == 0, done.stdout
 
 
 def lint():
@@ -118,6 +123,11 @@ class Packaging(unittest.TestCase):
         self.assertEqual(root["bin"], {name: f"node/{path}" for name, path in own["bin"].items()})
         self.assertEqual([path for path in packed_documents.linked_files()
                           if not any(path.is_relative_to(entry) or path.match(entry) for entry in root["files"])], [])
+
+    def test_release(self):
+        """the types of the latest release are recorded"""
+        version = json.loads((ROOT / "node" / "package.json").read_text())["version"]
+        self.assertTrue((RELEASES / f"{version}.mts").exists(), "see tests/node/record_types.cjs")
 
     def test_links(self):
         """every link in the installed package leads to a file in it, and to a heading there"""

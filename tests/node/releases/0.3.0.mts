@@ -1,0 +1,327 @@
+// What the types of 0.3.0 allow; written by record_types.cjs. Compiled, but never run.
+import type { EventEmitter } from 'node:events';
+import * as norikv from 'norikv';
+import * as testing from 'norikv/testing';
+
+type Client = norikv.Client;
+(options: ClientOptions): Client => new norikv.Client(options);
+(options: ClientOptions, how?: ConnectOptions): Promise<Client> => norikv.Client.connect(options, how);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.on<Name>(name, listener);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.once<Name>(name, listener);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.off<Name>(name, listener);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.addListener<Name>(name, listener);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.removeListener<Name>(name, listener);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.prependListener<Name>(name, listener);
+<Name extends keyof ClientEvents,>(self: Client, name: Name, listener: Listener<Name>): Client => self.prependOnceListener<Name>(name, listener);
+(self: Client): number => self.totalShards;
+(self: Client): Vectors => self.vectors;
+(self: Client, key: Bytes, options?: BufferOptions<GetOptions>): Promise<Buffer | null> => self.get(key, options);
+(self: Client, key: Bytes, options: TextOptions<GetOptions>): Promise<string | null> => self.get(key, options);
+<T,>(self: Client, key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null> => self.get<T>(key, options);
+(self: Client, key: Bytes, options?: GetOptions): Promise<Buffer | string | null> => self.get(key, options);
+(self: Client, key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry | null> => self.getEntry(key, options);
+(self: Client, key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null> => self.getEntry(key, options);
+<T,>(self: Client, key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null> => self.getEntry<T>(key, options);
+(self: Client, key: Bytes, options?: GetOptions): Promise<Entry<Buffer | string> | null> => self.getEntry(key, options);
+(self: Client, keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(Buffer | null)[]> => self.getMany(keys, options);
+(self: Client, keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]> => self.getMany(keys, options);
+<T,>(self: Client, keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]> => self.getMany<T>(keys, options);
+(self: Client, keys: KeyList, options?: GetOptions): Promise<(Buffer | string | null)[]> => self.getMany(keys, options);
+(self: Client, key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version> => self.put(key, value, options);
+(self: Client, key: Bytes, value: Bytes, options?: PutOptions): Promise<Version> => self.put(key, value, options);
+(self: Client, key: Bytes, options?: RemoveOptions): Promise<void> => self.remove(key, options);
+(self: Client, entries: Source<readonly [ Bytes, unknown ]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult> => self.putMany(entries, options);
+(self: Client, entries: Source<readonly [ Bytes, Bytes ]>, options?: PutManyOptions): Promise<BulkResult> => self.putMany(entries, options);
+(self: Client, keys: Source<Bytes>, options?: RemoveManyOptions): Promise<BulkResult> => self.removeMany(keys, options);
+(self: Client, key: Bytes, change: (value: string | null) => Bytes | undefined, options: TextOptions<UpdateOptions>): Promise<Entry<string> | null> => self.update(key, change, options);
+<T,>(self: Client, key: Bytes, change: (value: T | null) => T | undefined, options: JsonOptions<UpdateOptions>): Promise<Entry<T> | null> => self.update<T>(key, change, options);
+(self: Client, key: Bytes, change: (value: Buffer | null) => Bytes | undefined, options?: BufferOptions<UpdateOptions>): Promise<Entry | null> => self.update(key, change, options);
+(self: Client, key: Bytes, change: (value: Buffer | string | null) => Bytes | undefined, options?: UpdateOptions): Promise<Entry<Buffer | string> | null> => self.update(key, change, options);
+(self: Client, options?: ReadyOptions): Promise<Client> => self.ready(options);
+(self: Client, key: Bytes): number => self.shardOf(key);
+(self: Client): ClusterState => self.cluster();
+(self: Client): Stats => self.stats();
+(self: Client, options?: WatchOptions): AsyncGenerator<TopologyEvent, void, undefined> => self.watch(options);
+(self: Client, options?: WatchOptions): AsyncGenerator<MemberEvent, void, undefined> => self.members(options);
+(self: Client): Client => self.ref();
+(self: Client): Client => self.unref();
+(self: Client, options?: CloseOptions): Promise<void> => self.close(options);
+(self: Client, ...name: [ name?: string | symbol ]): Client => self.removeAllListeners(...name);
+(self: Client): Promise<void> => self[Symbol.asyncDispose]();
+// @ts-expect-error: `cluster` and `stats` return the types with added fields, see below
+declare namespace overriding { class Subclass extends norikv.Client { get(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Buffer | null>; get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>; get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>; get(key: Bytes, options?: GetOptions): Promise<Buffer | string | null>; getEntry(key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry | null>; getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>; getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>; getEntry(key: Bytes, options?: GetOptions): Promise<Entry<Buffer | string> | null>; getMany(keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(Buffer | null)[]>; getMany(keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]>; getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>; getMany(keys: KeyList, options?: GetOptions): Promise<(Buffer | string | null)[]>; put(key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version>; put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>; remove(key: Bytes, options?: RemoveOptions): Promise<void>; putMany(entries: Source<readonly [ Bytes, unknown ]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>; putMany(entries: Source<readonly [ Bytes, Bytes ]>, options?: PutManyOptions): Promise<BulkResult>; removeMany(keys: Source<Bytes>, options?: RemoveManyOptions): Promise<BulkResult>; update(key: Bytes, change: (value: string | null) => Bytes | undefined, options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>; update<T = unknown>(key: Bytes, change: (value: T | null) => T | undefined, options: JsonOptions<UpdateOptions>): Promise<Entry<T> | null>; update(key: Bytes, change: (value: Buffer | null) => Bytes | undefined, options?: BufferOptions<UpdateOptions>): Promise<Entry | null>; update(key: Bytes, change: (value: Buffer | string | null) => Bytes | undefined, options?: UpdateOptions): Promise<Entry<Buffer | string> | null>; ready(options?: ReadyOptions): Promise<this>; shardOf(key: Bytes): number; cluster(): ClusterState; stats(): Stats; watch(options?: WatchOptions): AsyncGenerator<TopologyEvent, void, undefined>; members(options?: WatchOptions): AsyncGenerator<MemberEvent, void, undefined>; ref(): this; unref(): this; close(options?: CloseOptions): Promise<void>; removeAllListeners(...name: [ name?: string | symbol ]): this; [Symbol.asyncDispose](): Promise<void>; } }
+
+type AbortError = norikv.AbortError;
+(error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.AbortError(error, options);
+(self: AbortError): string => self.name;
+(self: AbortError): unknown => self.cause;
+(self: AbortError): ErrorCode => self.code;
+(self: AbortError): boolean => self.maybeApplied;
+(self: AbortError): NativeError['advice'] => self.advice;
+(self: AbortError): string | null => self.node;
+(self: AbortError): number | null => self.shard;
+(self: AbortError): Attempt[] => self.attempts;
+
+type BulkError = norikv.BulkError;
+(method: string, result: BulkResult, stopped: NorikvError | null): BulkError => new norikv.BulkError(method, result, stopped);
+(self: BulkError): BulkResult => self.result;
+(self: BulkError): string => self.name;
+(self: BulkError): unknown => self.cause;
+(self: BulkError): boolean => self.stopped;
+(self: BulkError): ErrorCode => self.code;
+(self: BulkError): boolean => self.maybeApplied;
+(self: BulkError): NativeError['advice'] => self.advice;
+(self: BulkError): string | null => self.node;
+(self: BulkError): number | null => self.shard;
+(self: BulkError): Attempt[] => self.attempts;
+
+type NorikvError = norikv.NorikvError;
+(error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.NorikvError(error, options);
+(self: NorikvError): string => self.name;
+(self: NorikvError): ErrorCode => self.code;
+(self: NorikvError): boolean => self.maybeApplied;
+(self: NorikvError): NativeError['advice'] => self.advice;
+(self: NorikvError): string | null => self.node;
+(self: NorikvError): number | null => self.shard;
+(self: NorikvError): Attempt[] => self.attempts;
+
+type PreconditionError = norikv.PreconditionError;
+(error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.PreconditionError(error, options);
+(self: PreconditionError): string => self.name;
+(self: PreconditionError): ErrorCode => self.code;
+(self: PreconditionError): boolean => self.maybeApplied;
+(self: PreconditionError): NativeError['advice'] => self.advice;
+(self: PreconditionError): string | null => self.node;
+(self: PreconditionError): number | null => self.shard;
+(self: PreconditionError): Attempt[] => self.attempts;
+
+type TimeoutError = norikv.TimeoutError;
+(error: NativeError, options?: { cause?: unknown; }): NorikvError => new norikv.TimeoutError(error, options);
+(self: TimeoutError): string => self.name;
+(self: TimeoutError): ErrorCode => self.code;
+(self: TimeoutError): boolean => self.maybeApplied;
+(self: TimeoutError): NativeError['advice'] => self.advice;
+(self: TimeoutError): string | null => self.node;
+(self: TimeoutError): number | null => self.shard;
+(self: TimeoutError): Attempt[] => self.attempts;
+
+interface Attempt { node: string; code: ErrorCode; detail: string; duration: number; }
+(value: Attempt): norikv.Attempt => value;
+(key: keyof Attempt): keyof norikv.Attempt => key;
+
+interface BulkResult { succeeded: number; failed: { index: number; key: Bytes; error: NorikvError; }[]; notTried: { index: number; key: Bytes; }[]; taken: number; }
+(value: BulkResult): norikv.BulkResult => value;
+(key: keyof BulkResult): keyof norikv.BulkResult => key;
+
+type ErrorCode = norikv.ErrorCode;
+(value: 'INVALID_ARGUMENT' | 'CLOSED' | 'CANCELLED' | 'DEADLINE_EXCEEDED' | 'OVERLOADED' | 'UNAVAILABLE' | 'NOT_LEADER' | 'PRECONDITION_FAILED' | 'PROTOCOL' | 'NOT_SUPPORTED' | 'SERVER_ERROR' | 'THROTTLED' | 'PERMISSION_DENIED' | 'UNAUTHENTICATED' | 'NOT_FOUND' | 'ALREADY_EXISTS' | 'OUT_OF_RANGE' | 'ABORTED' | 'DATA_LOSS' | 'UNKNOWN'): norikv.ErrorCode => value;
+
+interface CallTrace { client: Client; operation: string; key: Bytes | undefined; result?: unknown; error?: unknown; }
+(value: CallTrace): norikv.CallTrace => value;
+(key: keyof CallTrace): keyof norikv.CallTrace => key;
+
+type Vector = readonly number[] | Float32Array | Float64Array;
+(value: Vector): norikv.Vector => value;
+
+interface VectorMatch { id: string; distance: number; vector?: Float32Array; }
+(value: VectorMatch): norikv.VectorMatch => value;
+(key: keyof VectorMatch): keyof norikv.VectorMatch => key;
+
+type Vectors = norikv.Vectors;
+(self: Vectors, name: string, options: IndexOptions): Promise<boolean> => self.createIndex(name, options);
+(self: Vectors, name: string, options?: WriteOptions): Promise<boolean> => self.dropIndex(name, options);
+(self: Vectors, name: string, id: string, vector: Vector, options?: WriteOptions): Promise<Version> => self.insert(name, id, vector, options);
+(self: Vectors, name: string, id: string, options?: WriteOptions): Promise<boolean> => self.remove(name, id, options);
+(self: Vectors, name: string, query: Vector, k: number, options?: SearchOptions): Promise<VectorMatch[]> => self.search(name, query, k, options);
+(self: Vectors, name: string, id: string, options?: ReadOptions): Promise<Float32Array | null> => self.get(name, id, options);
+
+type Bytes = string | Uint8Array;
+(value: Bytes): norikv.Bytes => value;
+
+type Version = norikv.Version;
+
+interface Entry<Value = Buffer> { value: Value; version: Version; }
+<Value,>(value: Entry<Value>): norikv.Entry<Value> => value;
+<Value,>(key: keyof Entry<Value>): keyof norikv.Entry<Value> => key;
+
+interface TlsOptions { ca?: string | Buffer | readonly (string | Buffer)[] | undefined; cert?: string | Buffer | undefined; key?: string | Buffer | undefined; serverName?: string | undefined; }
+(value: TlsOptions): norikv.TlsOptions => value;
+(key: keyof TlsOptions): keyof norikv.TlsOptions => key;
+
+type TokenReason = norikv.TokenReason;
+(value: 'first' | 'expiring' | 'refused'): norikv.TokenReason => value;
+
+type Token = string | { token: string; expiresIn?: number | undefined; };
+(value: Token): norikv.Token => value;
+
+interface Backoff { base?: number | undefined; cap?: number | undefined; }
+(value: Backoff): norikv.Backoff => value;
+(key: keyof Backoff): keyof norikv.Backoff => key;
+
+interface RetryOptions { notLeader?: Backoff | undefined; unavailable?: Backoff | undefined; ambiguous?: Backoff | undefined; throttled?: Backoff | undefined; attemptTimeout?: number | undefined; hedgeAfter?: number | undefined; budget?: { burst?: number | undefined; perSecond?: number | undefined; } | undefined; breaker?: { failures?: number | undefined; open?: Backoff | undefined; } | undefined; }
+(value: RetryOptions): norikv.RetryOptions => value;
+(key: keyof RetryOptions): keyof norikv.RetryOptions => key;
+
+interface ClientOptions { nodes: string | readonly string[]; totalShards?: number | undefined; timeout?: number | undefined; tls?: boolean | TlsOptions | undefined; token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined; allowPlaintextToken?: boolean | undefined; maxEntrySize?: number | undefined; keyPrefix?: Bytes | undefined; retry?: RetryOptions | undefined; repeatable?: boolean | undefined; combineWrites?: boolean | undefined; }
+(value: ClientOptions): norikv.ClientOptions => value;
+(key: keyof ClientOptions): keyof norikv.ClientOptions => key;
+
+interface ConnectOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
+(value: ConnectOptions): norikv.ConnectOptions => value;
+(key: keyof ConnectOptions): keyof norikv.ConnectOptions => key;
+
+interface ReadyOptions { timeout?: number | undefined; allNodes?: boolean | undefined; }
+(value: ReadyOptions): norikv.ReadyOptions => value;
+(key: keyof ReadyOptions): keyof norikv.ReadyOptions => key;
+
+interface WatchOptions { signal?: AbortSignal | undefined; }
+(value: WatchOptions): norikv.WatchOptions => value;
+(key: keyof WatchOptions): keyof norikv.WatchOptions => key;
+
+interface CloseOptions { grace?: number | undefined; }
+(value: CloseOptions): norikv.CloseOptions => value;
+(key: keyof CloseOptions): keyof norikv.CloseOptions => key;
+
+interface CallOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; }
+(value: CallOptions): norikv.CallOptions => value;
+(key: keyof CallOptions): keyof norikv.CallOptions => key;
+
+interface ReadOptions extends CallOptions { consistency?: 'lease' | 'linearizable' | 'stale' | 'bounded' | undefined; }
+(value: ReadOptions): norikv.ReadOptions => value;
+(key: keyof ReadOptions): keyof norikv.ReadOptions => key;
+
+type Encoding = norikv.Encoding;
+(value: 'utf8' | 'json'): norikv.Encoding => value;
+
+interface GetOptions extends ReadOptions { encoding?: 'utf8' | undefined; }
+(value: GetOptions): norikv.GetOptions => value;
+(key: keyof GetOptions): keyof norikv.GetOptions => key;
+
+type BufferOptions<Options> = Options & { encoding?: undefined; };
+<Options,>(value: BufferOptions<Options>): norikv.BufferOptions<Options> => value;
+
+type TextOptions<Options> = Options & { encoding: 'utf8'; };
+<Options,>(value: TextOptions<Options>): norikv.TextOptions<Options> => value;
+
+type JsonOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'json'; };
+<Options,>(value: JsonOptions<Options>): norikv.JsonOptions<Options> => value;
+
+type AnyEncoding<Options> = Options | JsonOptions<Options>;
+<Options,>(value: AnyEncoding<Options>): norikv.AnyEncoding<Options> => value;
+
+interface WriteOptions extends CallOptions { idempotencyKey?: string | boolean | undefined; }
+(value: WriteOptions): norikv.WriteOptions => value;
+(key: keyof WriteOptions): keyof norikv.WriteOptions => key;
+
+interface RemoveOptions extends WriteOptions { repeatable?: boolean | undefined; }
+(value: RemoveOptions): norikv.RemoveOptions => value;
+(key: keyof RemoveOptions): keyof norikv.RemoveOptions => key;
+
+interface PutOptions extends RemoveOptions { ttl?: number | undefined; ifAbsent?: boolean | undefined; ifVersion?: Version | undefined; encoding?: Encoding | undefined; }
+(value: PutOptions): norikv.PutOptions => value;
+(key: keyof PutOptions): keyof norikv.PutOptions => key;
+
+interface UpdateOptions extends CallOptions { ttl?: number | undefined; idempotencyKey?: boolean | undefined; encoding?: 'utf8' | undefined; }
+(value: UpdateOptions): norikv.UpdateOptions => value;
+(key: keyof UpdateOptions): keyof norikv.UpdateOptions => key;
+
+type KeyList = Iterable<Bytes> & object;
+(value: KeyList): norikv.KeyList => value;
+
+type Source<Item> = (Iterable<Item> | AsyncIterable<Item>) & object;
+<Item,>(value: Source<Item>): norikv.Source<Item> => value;
+
+interface BulkProgress { succeeded: number; failed: number; }
+(value: BulkProgress): norikv.BulkProgress => value;
+(key: keyof BulkProgress): keyof norikv.BulkProgress => key;
+
+interface RemoveManyOptions { timeout?: number | undefined; signal?: AbortSignal | undefined; repeatable?: boolean | undefined; maxFailures?: number | undefined; progress?: ((progress: BulkProgress) => void) | undefined; }
+(value: RemoveManyOptions): norikv.RemoveManyOptions => value;
+(key: keyof RemoveManyOptions): keyof norikv.RemoveManyOptions => key;
+
+interface PutManyOptions extends RemoveManyOptions, Pick<PutOptions, 'ttl' | 'encoding'> { }
+(value: PutManyOptions): norikv.PutManyOptions => value;
+(key: keyof PutManyOptions): keyof norikv.PutManyOptions => key;
+
+interface IndexOptions extends WriteOptions { dimensions: number; distance?: 'euclidean' | 'cosine' | 'inner_product' | undefined; type?: 'hnsw' | 'brute_force' | undefined; }
+(value: IndexOptions): norikv.IndexOptions => value;
+(key: keyof IndexOptions): keyof norikv.IndexOptions => key;
+
+interface SearchOptions extends ReadOptions { includeVectors?: boolean | undefined; }
+(value: SearchOptions): norikv.SearchOptions => value;
+(key: keyof SearchOptions): keyof norikv.SearchOptions => key;
+
+type NodeHealth = norikv.NodeHealth;
+(value: 'unknown' | 'up' | 'suspect' | 'down'): norikv.NodeHealth => value;
+
+interface Member { id: string; address: string; state: 'alive' | 'suspected' | 'failed' | 'left' | norikv.Member['state']; reportedBy: string[]; }
+(value: Member): norikv.Member => value;
+(key: keyof Member): keyof norikv.Member => key;
+
+interface MemberEvent extends Member { change: 'joined' | 'suspected' | 'failed' | 'recovered' | 'left' | norikv.MemberEvent['change']; replay: boolean; }
+(value: MemberEvent): norikv.MemberEvent => value;
+(key: keyof MemberEvent): keyof norikv.MemberEvent => key;
+
+interface ClusterState { nodes: { address: string; id: string | null; health: NodeHealth; }[]; leaders: (string | null)[]; members: Member[]; }
+// @ts-expect-error: later releases added fields that their programs read as required
+(value: ClusterState): norikv.ClusterState => value;
+(key: keyof ClusterState): keyof norikv.ClusterState => key;
+
+interface LeaderChange { shard: number; before: string | null; after: string | null; }
+(value: LeaderChange): norikv.LeaderChange => value;
+(key: keyof LeaderChange): keyof norikv.LeaderChange => key;
+
+interface TopologyEvent { cause: string; nodesAdded: string[]; nodesRemoved: string[]; nodesChanged: string[]; leadersChanged: LeaderChange[]; }
+(value: TopologyEvent): norikv.TopologyEvent => value;
+(key: keyof TopologyEvent): keyof norikv.TopologyEvent => key;
+
+interface ConnectionEvent { node: string; state: 'connecting' | 'connected' | 'lost' | 'backing_off' | 'silent' | norikv.ConnectionEvent['state']; detail: string; }
+(value: ConnectionEvent): norikv.ConnectionEvent => value;
+(key: keyof ConnectionEvent): keyof norikv.ConnectionEvent => key;
+
+interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders' | norikv.WarningEvent['kind']; message: string; node: string | null; shard: number; }
+(value: WarningEvent): norikv.WarningEvent => value;
+(key: keyof WarningEvent): keyof norikv.WarningEvent => key;
+
+interface ClientEvents { topology: [ event: TopologyEvent ]; member: [ event: MemberEvent ]; connection: [ event: ConnectionEvent ]; warning: [ event: WarningEvent ]; close: [ ]; }
+(value: ClientEvents): norikv.ClientEvents => value;
+(key: keyof ClientEvents): keyof norikv.ClientEvents => key;
+
+interface Latency { count: number; mean: number; p50: number; p99: number; max: number; }
+(value: Latency): norikv.Latency => value;
+(key: keyof Latency): keyof norikv.Latency => key;
+
+interface Stats { succeeded: number; failed: number; attempts: number; retries: number; pending: number; queued: number; reads: Latency; writes: Latency; nodes: { address: string; health: NodeHealth; inFlight: number; }[]; }
+// @ts-expect-error: later releases added fields that their programs read as required
+(value: Stats): norikv.Stats => value;
+(key: keyof Stats): keyof norikv.Stats => key;
+
+(options?: ServeOptions): Promise<Cluster> => testing.serve(options);
+
+type Server = testing.Server;
+(self: Server): ClientOptions & { nodes: string[]; } => self.options;
+(self: Server): string => self.httpAddress;
+(self: Server): string => self.folder;
+(self: Server): number | undefined => self.pid;
+(self: Server): Promise<void> => self.kill();
+(self: Server): Promise<void> => self.restart();
+(self: Server): Promise<void> => self.close();
+(self: Server): Promise<void> => self[Symbol.asyncDispose]();
+
+interface ServerOptions { command?: string | undefined; totalShards?: number | undefined; timeout?: number | undefined; }
+(value: ServerOptions): testing.ServerOptions => value;
+(key: keyof ServerOptions): keyof testing.ServerOptions => key;
+
+(options?: ServerOptions): Promise<Server> => testing.startServer(options);
+
+interface ServeOptions { nodes?: number | undefined; totalShards?: number | undefined; profile?: 'norikv' | 'replicated' | undefined; command?: string | undefined; arguments?: string[] | undefined; }
+(value: ServeOptions): testing.ServeOptions => value;
+(key: keyof ServeOptions): keyof testing.ServeOptions => key;
+
+interface Cluster { options: ClientOptions & { nodes: string[]; }; close(): Promise<void>; [Symbol.asyncDispose](): Promise<void>; }
+(value: Cluster): testing.Cluster => value;
+(key: keyof Cluster): keyof testing.Cluster => key;
+
+type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
+
+interface NativeError { code: string; message: string; node: string | null; shard: number | null; maybeApplied: boolean; advice: 'do_not_retry' | 'retry_now' | 'retry_later'; attempts: { node: string; code: string; detail: string; duration: number; }[]; }
