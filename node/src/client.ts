@@ -25,6 +25,7 @@ import { Vectors } from './vectors';
 
 type Listener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
 
+// biome-ignore lint/correctness/noUnusedVariables: it must have the type parameter of the class
 export interface Client<Default extends DefaultEncoding> {
   on<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
   once<Name extends keyof ClientEvents>(name: Name, listener: Listener<Name>): this;
