@@ -1,7 +1,5 @@
 #pragma once
 
-#include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -10,6 +8,7 @@
 #include <norikv/observer.hpp>
 
 #include "support/catch.hpp"
+#include "support/story.hpp"
 
 namespace norikv::test {
 
@@ -49,52 +48,5 @@ inline Lines told(const std::vector<AnyObservation>& observations) {
   for (const AnyObservation& observation : observations) lines.push_back(std::visit(Told{}, observation));
   return lines;
 }
-
-/// Checks the invariants of observer calls: each operation has one start and one end, with its attempts between them;
-/// each attempt has one start and one end, and they are numbered from 1. Also tracks operations that have not ended.
-class Story {
- public:
-  void operator()(const OperationStart& start) {
-    REQUIRE(start.queued >= Duration{0});
-    REQUIRE(open_.emplace(start.operation, Open{}).second);
-    REQUIRE(ended_.count(start.operation) == 0);
-  }
-  void operator()(const AttemptStart& start) {
-    Open& operation = of(start.operation);
-    REQUIRE(start.number == ++operation.attempts);
-    REQUIRE_FALSE(start.node.empty());
-    REQUIRE(operation.on_wire.insert(start.number).second);
-    REQUIRE(operation.on_wire.size() <= 2);
-  }
-  void operator()(const AttemptEnd& end) { REQUIRE(of(end.operation).on_wire.erase(end.number) == 1); }
-  void operator()(const RetryPlan& retry) {
-    REQUIRE(of(retry.operation).on_wire.count(retry.after) == 0);
-    REQUIRE(retry.pause >= Duration{0});
-  }
-  void operator()(const OperationEnd& end) {
-    if (end.operation == 0) return;  // refused
-    const Open& operation = of(end.operation);
-    REQUIRE(operation.on_wire.empty());
-    REQUIRE(end.attempts == operation.attempts);
-    open_.erase(end.operation);
-    ended_.insert(end.operation);
-  }
-
-  [[nodiscard]] std::size_t open() const { return open_.size(); }
-  [[nodiscard]] std::size_t ended() const { return ended_.size(); }
-
- private:
-  struct Open {
-    std::uint32_t attempts = 0;
-    std::set<std::uint32_t> on_wire;
-  };
-  Open& of(std::uint64_t operation) {
-    REQUIRE(open_.count(operation) == 1);
-    return open_[operation];
-  }
-
-  std::map<std::uint64_t, Open> open_;
-  std::set<std::uint64_t> ended_;
-};
 
 }  // namespace norikv::test

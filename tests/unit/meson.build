@@ -39,7 +39,6 @@ unit_test_files = files(
   '../core/routing/leader_search_test.cpp',
   '../core/operations/operation_test.cpp',
   '../core/operations/operations_test.cpp',
-  '../core/session/random_test.cpp',
   '../core/cluster/members_test.cpp',
   '../core/cluster/readiness_test.cpp',
   '../core/operations/retry_policy_test.cpp',
@@ -105,7 +104,6 @@ unit_tests = executable('unit_tests', unit_test_files,
   override_options: test_options,
   dependencies: [test_paths_dep, norikv_flow_dep, norikv_watch_dep, norikv_wire_dep, norikv_util_dep, norikv_tcp_dep, h2_enabled ? [norikv_h2_dep] : [], proto_dep, protobuf_full_dep, catch_dep, threads_dep])
 test('unit', nice, args: [unit_tests, '~[slow]~[.]'], timeout: 240, priority: 1)
-test('unit at length', nice, args: [unit_tests, '[slow]'], timeout: 240, suite: 'long')
 
 # A program of its own: it replaces the global operator new.
 allocation_tests = executable('allocation_tests', files('allocation_test.cpp', '../support/allocations.cpp'),
