@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "loop/event_loop.hpp"
 #include "util/make_error.hpp"
 

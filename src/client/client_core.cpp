@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "client/tls.hpp"
-#include "client/transports.hpp"
-#include "client/validation.hpp"
+#include "client/connections/tls.hpp"
+#include "client/connections/transports.hpp"
+#include "client/requests/validation.hpp"
 #include "util/earlier.hpp"
 #include "util/make_error.hpp"
 #include "util/random.hpp"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/refusals.hpp"
+#include "client/requests/refusals.hpp"
 #include "util/make_error.hpp"
 
 // Turns the arguments of `put_many`, `remove_many` and `get_many` into a `flow::BulkOrder`, on the user's thread.

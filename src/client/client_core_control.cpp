@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/refusals.hpp"
-#include "client/tls.hpp"
+#include "client/connections/tls.hpp"
+#include "client/requests/refusals.hpp"
 
 // API calls other than operations: forwards them from any thread to the loop.
 namespace norikv::detail {

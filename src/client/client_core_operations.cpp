@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/refusals.hpp"
+#include "client/requests/refusals.hpp"
 #include "flow/errors.hpp"
 #include "util/trace_context.hpp"
 

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/refusals.hpp"
+#include "client/requests/refusals.hpp"
 
 // Back-pressure: load events, and the way of `when_room` and its reservations from any thread to `flow::RoomWaiters`.
 namespace norikv::detail {

@@ -1,4 +1,4 @@
-# The transports compiled in (see transports.cpp).
+# The transports compiled in (see connections/transports.cpp).
 transport_args = []
 transport_deps = []
 if grpc_enabled
@@ -11,10 +11,11 @@ if h2_enabled
 endif
 
 norikv_client = static_library('norikv_client',
-  files('client_core_bulk.cpp',
-        'client.cpp', 'client_core.cpp', 'client_core_control.cpp', 'client_core_operations.cpp', 'client_core_room.cpp', 'draft.cpp',
-        'events.cpp', 'key_watches.cpp', 'observer_link.cpp', 'scope.cpp', 'service_validation.cpp', 'services.cpp', 'shared_view.cpp',
-        'stream_mover.cpp', 'subscriptions.cpp', 'tls.cpp', 'tls_files.cpp', 'token_reply.cpp', 'transports.cpp', 'validation.cpp'),
+  files('client_core_bulk.cpp', 'client.cpp', 'client_core.cpp', 'client_core_control.cpp', 'client_core_operations.cpp',
+        'client_core_room.cpp', 'scope.cpp', 'services.cpp', 'connections/stream_mover.cpp', 'connections/tls.cpp',
+        'connections/tls_files.cpp', 'connections/token_reply.cpp', 'connections/transports.cpp', 'events/events.cpp',
+        'events/key_watches.cpp', 'events/observer_link.cpp', 'events/shared_view.cpp', 'events/subscriptions.cpp',
+        'requests/draft.cpp', 'requests/service_validation.cpp', 'requests/validation.cpp'),
   include_directories: [public_include, source_include], cpp_args: [layer_args, transport_args], pic: true,
   dependencies: [norikv_flow_dep, norikv_watch_dep, norikv_loop_dep, norikv_tls_dep, transport_deps], override_options: layer_options)
 norikv_client_dep = declare_dependency(link_with: norikv_client, include_directories: [public_include, source_include],

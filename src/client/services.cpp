@@ -4,7 +4,7 @@
 #include <norikv/vectors.hpp>
 
 #include "client/client_core.hpp"
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "util/make_error.hpp"
 
 // The public API of the Vector and Admin services: forwards to ClientCore while it exists.

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <system_error>
 
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "util/address.hpp"
 #include "util/duration_text.hpp"
 

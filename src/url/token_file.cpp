@@ -16,7 +16,7 @@
 #include <system_error>
 #include <utility>
 
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "loop/thread.hpp"
 #include "url/token_lines.hpp"
 #include "util/make_error.hpp"

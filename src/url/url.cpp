@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/transports.hpp"
-#include "client/validation.hpp"
+#include "client/connections/transports.hpp"
+#include "client/requests/validation.hpp"
 #include "url/parse.hpp"
 
 // The public functions that take a URL: they add what depends on files and on this build.

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "client/connections/tls.hpp"
+#include "client/connections/tls_files.hpp"
 #include "client/guest.hpp"
-#include "client/tls.hpp"
-#include "client/tls_files.hpp"
 #include "support/certificates.hpp"
 #include "support/folder.hpp"
 #include "transport/tls/pem.hpp"

@@ -2,7 +2,7 @@
 #include <limits>
 
 #include "client/guest.hpp"
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 
 namespace norikv::validation_test {
 

@@ -1,4 +1,4 @@
-#include "client/stream_mover.hpp"
+#include "client/connections/stream_mover.hpp"
 
 #include <chrono>
 #include <set>

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "client/tls.hpp"
+#include "client/connections/tls.hpp"
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
 #include "support/folder.hpp"

@@ -1,9 +1,9 @@
-#include "client/key_watches.hpp"
+#include "client/events/key_watches.hpp"
 
 #include <utility>
 
 #include "client/client_core.hpp"
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "util/make_error.hpp"
 
 namespace norikv::detail {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "util/make_error.hpp"
 
 namespace norikv::detail {

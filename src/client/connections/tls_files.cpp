@@ -1,4 +1,4 @@
-#include "client/tls_files.hpp"
+#include "client/connections/tls_files.hpp"
 
 #include <chrono>
 #include <condition_variable>
@@ -7,8 +7,8 @@
 #include <system_error>
 #include <utility>
 
-#include "client/tls.hpp"
-#include "client/validation.hpp"
+#include "client/connections/tls.hpp"
+#include "client/requests/validation.hpp"
 #include "loop/thread.hpp"
 #include "transport/tls/lifetime.hpp"
 #include "util/make_error.hpp"

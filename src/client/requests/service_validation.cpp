@@ -1,10 +1,10 @@
-#include "client/service_validation.hpp"
+#include "client/requests/service_validation.hpp"
 
 #include <algorithm>
 #include <cmath>
 #include <string>
 
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 
 namespace norikv::client {
 namespace {

@@ -1,11 +1,11 @@
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <limits>
 #include <string>
 
-#include "client/transports.hpp"
+#include "client/connections/transports.hpp"
 #include "core/transport.hpp"
 #include "util/address.hpp"
 #include "util/encoding.hpp"

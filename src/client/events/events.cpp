@@ -1,4 +1,4 @@
-#include "client/events.hpp"
+#include "client/events/events.hpp"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "client/shared_view.hpp"
+#include "client/events/shared_view.hpp"
 
 #include <vector>
 

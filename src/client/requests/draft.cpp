@@ -1,12 +1,12 @@
-#include "client/draft.hpp"
+#include "client/requests/draft.hpp"
 
 #include <memory>
 #include <utility>
 
 #include <norikv/routing.hpp>
 
-#include "client/service_validation.hpp"
-#include "client/validation.hpp"
+#include "client/requests/service_validation.hpp"
+#include "client/requests/validation.hpp"
 #include "util/random.hpp"
 
 namespace norikv::client {

@@ -10,8 +10,8 @@
 
 #include <norikv/watch.hpp>
 
-#include "client/draft.hpp"
-#include "client/publisher.hpp"
+#include "client/events/publisher.hpp"
+#include "client/requests/draft.hpp"
 #include "core/session.hpp"
 #include "flow/admission.hpp"
 #include "watch/poller.hpp"

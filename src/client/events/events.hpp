@@ -9,7 +9,7 @@
 #include <norikv/cluster.hpp>
 #include <norikv/options.hpp>
 
-#include "client/publisher.hpp"
+#include "client/events/publisher.hpp"
 
 namespace norikv::detail {
 

@@ -1,4 +1,4 @@
-#include "client/transports.hpp"
+#include "client/connections/transports.hpp"
 
 #include "util/make_error.hpp"
 #ifdef NORIKV_WITH_GRPC

@@ -1,4 +1,4 @@
-#include "client/observer_link.hpp"
+#include "client/events/observer_link.hpp"
 
 #include <atomic>
 #include <utility>

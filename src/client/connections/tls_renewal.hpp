@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "client/tls_files.hpp"
+#include "client/connections/tls_files.hpp"
 #include "core/transport.hpp"
 #include "loop/event_loop.hpp"
 

@@ -1,10 +1,10 @@
-#include "client/tls.hpp"
+#include "client/connections/tls.hpp"
 
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include "client/validation.hpp"
+#include "client/requests/validation.hpp"
 #include "transport/tls/certificates.hpp"
 #include "transport/tls/lifetime.hpp"
 #include "transport/tls/roots.hpp"
