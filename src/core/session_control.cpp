@@ -13,7 +13,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       observer_(env_, topology_.cluster()),
       operations_(options.total_shards, env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
-      openings_(env_),
+      openings_(env_, shard_number()),
       router_(env_, topology_.cluster(), calls_, openings_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),

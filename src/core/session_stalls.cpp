@@ -38,8 +38,8 @@ bool Session::waits_behind_others(const Operation& op, const std::set<std::size_
   // A search goes on with the other nodes, although the one that it leaves out may be the leader.
   const bool needs_node = op.waits() == Waits::opening || op.route.searching();
   return std::ranges::any_of(working, [&](std::size_t node) {
-    return op.queued_at() == node ||
-           (needs_node && router_.is_opening(op, node) && !router_.has_moved(op.shard(), node));
+    return op.queued_at() == node || (needs_node && openings_.precede(node, op.shard(), op.request().key) &&
+                                      !router_.has_moved(op.shard(), node));
   });
 }
 

@@ -321,6 +321,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     error.message = why;
     error.cause = ErrorCause::none;
     error.shard = session_.leader_table().shard_of(member.request);
+    error.shard_may_not_exist = session_.shard_number().may_not_exist(*error.shard);
     error.phase = Phase::queued;
     error.maybe_applied = member.has_stored;
   } else if (member.request.is_update()) {

@@ -12,6 +12,7 @@
 #include "core/environment.hpp"
 #include "core/ids.hpp"
 #include "core/server_assumptions.hpp"
+#include "core/shards/shard_number.hpp"
 #include "util/sorted_keys.hpp"
 
 namespace norikv::core {
@@ -25,7 +26,7 @@ class Openings {
  public:
   using Shards = std::vector<std::uint32_t>;
 
-  explicit Openings(Environment& environment) : env_(environment) {}
+  Openings(Environment& environment, const ShardNumber& number) : env_(environment), number_(number) {}
 
   /// Registers the opening request, or replaces its shards.
   void set_shards(CallId call, std::size_t node, Shards shards) {
@@ -75,9 +76,12 @@ class Openings {
   void on_no_stream(std::size_t node) { nodes_[node].has_failed_stream = true; }
   void forget_waiters() { waiters_.clear(); }
 
-  [[nodiscard]] bool empty() const { return openings_.empty(); }
-  [[nodiscard]] bool has_any(std::size_t node, const Shards& shards) const {
-    return first_being_opened(node, shards) != shards.end();
+  /// Whether a request for the key may open its shard on the node, and other openings come first: one of the same
+  /// shard, or as many as the node may have.
+  [[nodiscard]] bool precede(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
+    if (openings_.empty()) return false;
+    const Shards shards = number_.may_open(node, shard, key);
+    return first_being_opened(node, shards) != shards.end() || (!shards.empty() && is_full(node));
   }
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
   [[nodiscard]] bool is_full(std::size_t index) const {
@@ -107,6 +111,7 @@ class Openings {
   }
 
   Environment& env_;
+  const ShardNumber& number_;
   std::map<CallId, Opening> openings_;
   std::map<std::size_t, Node> nodes_;                            // by index
   std::multiset<std::pair<std::uint32_t, std::size_t>> places_;  // the shards of all openings, with their nodes

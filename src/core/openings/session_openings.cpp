@@ -78,7 +78,8 @@ std::optional<std::size_t> Session::opening_node(const Operation& op) const {
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {
     const bool seems_alive = cluster.health(node) == NodeHealth::up || !env_.options.connection.watch_topology;
-    if (router_.is_opening(op, node) && seems_alive && !router_.has_moved(op.shard(), node)) return node;
+    if (openings_.precede(node, op.shard(), op.request().key) && seems_alive && !router_.has_moved(op.shard(), node))
+      return node;
   }
   return std::nullopt;
 }

@@ -168,7 +168,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
     case Ending::would_time_out:
       return add_refusal(error, facts.write, "the write would time out in this shard's queue");
     case Ending::waited_too_long:
-      return add_refusal(error, facts.write, "the write waited in this shard's queue until too little time was left");
+      return add_refusal(error, facts.write, "the write waited until too little time was left");
     case Ending::condition_failed:
       return say(failed_condition(verdict.mismatch.value_or(VersionMismatch{})));
     case Ending::not_stored:

@@ -32,16 +32,9 @@ class Router {
 
   /// Whether a request of the operation is in flight to the node.
   [[nodiscard]] bool has_request_at(const Operation& op, std::size_t node) const;
-  /// Whether the operation's request may open its shard on the node, and another opening precedes it: one of the same
-  /// shard, or as many others as the node may have.
-  [[nodiscard]] bool is_opening(const Operation& op, std::size_t node) const {
-    if (openings_.empty()) return false;
-    const Openings::Shards shards = cluster_.shard_number().may_open(node, op.shard(), op.request().key);
-    return openings_.has_any(node, shards) || (!shards.empty() && openings_.is_full(node));
-  }
-  /// The same for the operations that can open a shard at all.
+  /// Whether the operation's next request could open a shard on the node, and has to wait for another opening.
   [[nodiscard]] bool must_wait(const Operation& op, std::size_t node) const {
-    return is_of_key(op.method()) && is_opening(op, node);
+    return is_of_key(op.method()) && openings_.precede(node, op.shard(), op.request().key);
   }
   /// False if the node already has a request of the operation, is opening its shard, is full, or its pushback time has
   /// not elapsed.
