@@ -204,6 +204,7 @@ struct NORIKV_EXPORT LoadEvent {
 
 enum class WarningKind : std::uint8_t {
   /// Two acknowledged writes to one shard got the same version: one of them is lost and was not rewritten.
+  /// With `Confirm::automatic` the client confirms all writes from then on.
   write_collision,
   /// The server does not have the number of shards that the client assumed. One warning if the client corrects it.
   shard_count_mismatch,

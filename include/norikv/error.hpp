@@ -20,7 +20,7 @@ enum class ErrorCode : int {
   closed = 2,             ///< The client is closed, moved from, or the process forked.
   cancelled = 3,          ///< The operation was cancelled before it completed.
   deadline_exceeded = 4,  ///< The operation timed out.
-  overloaded = 5,         ///< A limit of this client was reached; nothing was sent.
+  overloaded = 5,         ///< A limit of this client was reached, or a write had too little time left; no effect.
   unavailable = 6,        ///< No node could be reached, or the connection was lost.
   /// No node claimed leadership of the shard. An operation that waits for another operation's leader search, as writes
   /// do, fails with `deadline_exceeded` instead, in the phase `awaiting_leader`.

@@ -25,12 +25,13 @@ namespace norikv {
 /// back.
 struct WriteOptions {
   /// Maximum writes in flight per shard; 0 = unlimited. With 1 (the default), writes to a shard are applied in
-  /// submission order. With more, only writes to the same key are; `pipelined` is a good preset.
+  /// submission order. With more, only writes to the same key are; `pipelined` is a good preset. A write whose
+  /// shard is uncertain, because the number of shards is in doubt, is ordered by its key only.
   std::uint32_t in_flight_per_shard = 1;
   /// Minimum interval between the starts of two writes to one shard. With more than one write in flight, the client
   /// raises it automatically as needed.
   Duration spacing{0};
-  /// Maximum queued writes per shard; further ones fail with `overloaded`.
+  /// Maximum queued writes per shard; further ones fail with `overloaded`, unless the number of shards is in doubt.
   std::uint32_t queued_per_shard = 64;
   /// How long a shard's write queue (its "lane") pauses after a write with an unknown outcome, and before every
   /// snapshot. The default covers three commit ticks of the server.
@@ -92,9 +93,10 @@ struct RetryOptions {
   Backoff ambiguous{std::chrono::milliseconds{25}, std::chrono::seconds{1}};
   /// The server is out of some resource.
   Backoff throttled{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-  /// Timeout of a retryable attempt, not counting a slow transfer or a blocked loop. Other attempts may run until the
+  /// Timeout of a retryable attempt, not counting a slow transfer or a blocked loop. A write request is then cancelled.
+  /// A read is left running beside the next attempt, and the first answer counts. Other attempts may run until the
   /// operation's deadline, and a repeatable write has at least half of its remaining time. A read that may be opening a
-  /// shard on its node is left running for a minute, or for this time if that is longer.
+  /// shard outlives its operation: it is left running for a minute, or for this time if that is longer.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};

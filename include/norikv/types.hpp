@@ -122,9 +122,11 @@ template <class = void>
 /// verify that the write was stored. In a series of repeatable writes, as in `put_many`, most do without the first
 /// read. A nonzero term does not prove that a server keeps its writes: use `always` unless you know that it does.
 enum class Confirm : std::uint8_t {
-  automatic,  ///< Confirm while acknowledgements carry term 0, as with NoriKV 0.1.0, which loses writes.
-  always,     ///< Confirm regardless of the term.
-  never,      ///< Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost.
+  /// Confirm while acknowledgements carry term 0, as with NoriKV 0.1.0, which loses writes. With other terms, confirm
+  /// once two writes of this client have collided (`WarningKind::write_collision`).
+  automatic,
+  always,  ///< Confirm, pace and repeat writes regardless of the term.
+  never,   ///< Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost.
 };
 
 /// The enumerator's name.

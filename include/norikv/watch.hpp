@@ -75,12 +75,14 @@ struct KeyEvent {
 ///
 /// Polls count as gets in `Client::stats` and for observers. They use nothing of `LimitOptions::operations`, and
 /// `drain` and `close` do not wait for them. At most 128 are in flight, and at most an eighth of
-/// `LimitOptions::in_flight_per_node`; only one while the program's operations need the room. A poll that is late is
-/// not made up for.
+/// `LimitOptions::in_flight_per_node`; only one while the program's operations need the room. Together their last
+/// values have at most 128 KiB, unless there is only one. A poll that is late is not made up for.
 ///
-/// NoriKV 0.1.0 loses data if two programs open a shard at the same moment. So after an outage a poll waits until its
-/// shard is known to be open. If nobody opens it, the poll does so after a random time of 5 to 45 s, which starts
-/// again, for up to two minutes, whenever the server opens another shard.
+/// NoriKV 0.1.0 loses data if two programs open a shard at the same moment. So after an outage, a key that has been
+/// read before waits until a topology view lists its shard. If nobody opens the shard, the poll does so after a random
+/// time of 5 to 45 s, which starts again, for up to two minutes, whenever the server opens another shard. Any other
+/// poll can open its shard, as a get can: the first one of a key, and all of a client that gets no views or has never
+/// known the number of shards.
 template <>
 class NORIKV_EXPORT Observable<KeyEvent> {
  public:
