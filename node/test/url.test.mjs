@@ -99,3 +99,14 @@ test('a message names a setting as the user has given it', async (t) => {
   assert.match(await warning(`${url}?shards=2`), /^the URL parameter shards is 2(?!.*totalShards)/);
   assert.match(await warning(`${url}?shards=4`, { totalShards: 2 }), /^totalShards is 2/);
 });
+
+test('the parameter confirm applies, whatever the options say about writes', async (t) => {
+  const attemptsOfPut = async (confirm) => {
+    const client = support.client(t, `${url}?shards=${options.totalShards}&confirm=${confirm}`, { combineWrites: false, repeatable: true });
+    await client.put('confirmed', '1');
+    const before = client.stats().attempts;
+    await client.put('confirmed', '2');
+    return client.stats().attempts - before;
+  };
+  assert.ok(await attemptsOfPut('always') > await attemptsOfPut('never'));
+});
