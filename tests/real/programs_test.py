@@ -9,6 +9,7 @@ from pathlib import Path
 
 from ledger import Ledger
 from programs import BUILD, KEY_OF_SHARD_1, NORIKV, ROOT, Caller, Case, Program, killed_server, main, real_server, wait_until
+from proxies import Nginx
 
 
 class Command(Case):
@@ -31,6 +32,16 @@ class Command(Case):
                 self.assertRegex(command.process.stdout.read(), "^Opened 4 of 4 shards")
                 self.assertEqual(server.openings(), {1: 1, 2: 1, 3: 1})
             server.do("restart")
+
+    def test_warm_without_views(self):
+        """behind a proxy that blocks the views, warm opens the given number one at a time, and so no shard twice"""
+        server = self.use(real_server())
+        proxy = self.use(Nginx(server, {"location / {": "location /norikv.v1.Meta { return 404; }\n    location / {"}))
+        files = proxy.credentials
+        command = self.use(Program(NORIKV, "warm", "--nodes", proxy.address, "--shards", 16, "--tls-ca", files["ca"],
+                                   "--tls-cert", files["certificate"], "--tls-key", files["key"], NORIKV_TOKEN=files["token"]))
+        self.assertRegex(command.process.stdout.read(), "^Opened 16 of 16 shards")
+        self.assertEqual(server.openings(), {1: 1, 2: 1, 3: 1})
 
 
 class Node(Case):
