@@ -42,8 +42,9 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
   if (source.total) json.number("entries", *source.total);
   if (failed && saved) json.number("left", failed->entries());
   const std::string of = !report.outcome && source.total ? fmt::format("{} of ", grouped(stored)) : "";
-  const std::string text = fmt::format("Stored {}{} {}.", of, counted(of.empty() ? stored : *source.total, "entry"),
-                                       pace_text(stored, passed));
+  const std::string text =
+      fmt::format("{} {}{} {}.", report.has_lost_writes ? "Sent" : "Stored", of,
+                  counted(of.empty() ? stored : *source.total, "entry"), pace_text(stored, passed));
   const Outcome<void> printed = attempt([&] { work.print((work.prints_json() ? json.str() : text) + '\n'); });
   if (report.outcome && (!saved || !printed)) throw Failure{saved ? printed.error() : saved.error()};
   if (report.outcome) return;
