@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -90,9 +89,6 @@ void Session::on_write_answer(Operation& op, const CallRecord& call, Success&& a
   const WriteContext context = write_context(now);
   if (op.stage() == Stage::request)
     return execute(op, op.write.on_answer(context, call, std::move(answer), streams_.stream_to(call.node)), now);
-  // The answer to a second request does not hide that the server has left the first one waiting.
-  CallRecord read = call;
-  if (op.in_flight.any()) read.started = std::min(read.started, calls_.at(op.in_flight.first()).started);
   // A second request for this read may be in flight or scheduled. Its reply must not reach the next stage.
   env_.timers.cancel(op.timers.wake);
   env_.timers.cancel(op.timers.second);
@@ -101,7 +97,7 @@ void Session::on_write_answer(Operation& op, const CallRecord& call, Success&& a
   confirmer_.on_read(call, now);
   auto& found = std::get<std::optional<Entry>>(answer);
   if (op.stage() == Stage::first_read) return execute(op, op.write.on_first_read(context, std::move(found)), now);
-  execute(op, op.write.on_read_back(context, read, found, streams_.stream_to(call.node)), now);
+  execute(op, op.write.on_read_back(context, call, found, streams_.stream_to(call.node)), now);
 }
 
 void Session::on_decided(Decide decided, Result<Change> change, std::string_view idempotency_key, TimePoint now) {
