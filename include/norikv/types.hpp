@@ -99,7 +99,9 @@ enum class ShardCount : std::uint8_t {
   automatic,
   pinned,   ///< The client never changes the number.
   unknown,  ///< The client finds any number as it works; `total_shards` is only its first assumption.
-  trusted,  ///< As `automatic`, but the client trusts 1,024 too. `Client::connect` sets this with the number it found.
+  /// The client trusts any number until the server disproves it, and proves it again after a restart. `Client::connect`
+  /// sets this with the number that it has found.
+  trusted,
 };
 
 /// The enumerator's name. It is a template so that a program's own function for this type takes precedence.

@@ -1,6 +1,4 @@
 #include <algorithm>
-#include <chrono>
-#include <functional>
 #include <memory>
 #include <utility>
 

@@ -98,7 +98,7 @@ void Session::on_slow_read(CallId id, TimePoint now) {
   apply_decision(op, call, decision, now);
 }
 
-/// For an operation that has no time for another attempt. Only a node's own answer makes its late read pointless.
+/// An operation that would end waits for its late read instead, unless a node's own answer is what ends it.
 bool Session::try_await_late_read(Operation& op) {
   if (!op.in_flight.has_late() || op.retries.last_verdict().node_answered) return false;
   op.in_flight.await_late();
@@ -128,7 +128,8 @@ bool Session::takes_late_reply(Operation& op, const CallRecord& call, const Repl
   return true;
 }
 
-/// A write learns only now that its late read has failed, because an answer to that read would have been valid.
+/// A write is more careful after a failed read-back, because the server may have restarted or been frozen. It is told
+/// only now, because a read that is merely slow gives no reason for that.
 void Session::end_without_answer(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
   end_attempt(op, call, verdict, now);
   if (op.writes()) static_cast<void>(op.write.on_failure(write_context(now), verdict, op.failures.count(), {}));

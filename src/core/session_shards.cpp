@@ -12,7 +12,8 @@ namespace norikv::core {
 
 // --- in doubt ---
 
-/// It can be true of a trusted number too, because views take two seconds to disprove a wrong one.
+/// Whether the server may have the operation's key in another shard than the client assumes. That is possible with a
+/// trusted number too, because views take two seconds to disprove a wrong one.
 bool Session::has_uncertain_shard(const Operation& op) const {
   const ShardRange possible = shard_number().possible();
   return is_of_key(op.method()) &&
@@ -22,7 +23,7 @@ bool Session::has_uncertain_shard(const Operation& op) const {
 void Session::search_shard_number(TimePoint now) {
   const std::optional<std::string> key = closing_.begun ? std::nullopt : topology_.shard_number().take_search_key(now);
   if (!key) return;
-  // In a cluster without leaders the previous read goes on, although its refusal has told enough.
+  // In a cluster without leaders the previous read is still retrying, although its refusal has shown its shard.
   if (const Operation* const previous = operations_.find(search_read_)) {
     if (previous->request().key == key_hash(*key)) return;
     fail(search_read_, ErrorCode::cancelled, "the search has gone on", now);

@@ -44,8 +44,8 @@ class Scheduler {
   /// A started job has failed. Returns whether that shows a stall.
   Stall on_failure(Job& job, const Error& error, TimePoint now);
   /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
-  /// for a job, so that one which hangs ends nevertheless. The silence of an uncertain shard can't be measured, so for
-  /// such a job any answer since its start counts.
+  /// for a job, so that one which hangs ends nevertheless. If the job's shard is uncertain, so is that shard's
+  /// silence: then it gets the new timeout if any other job has been answered since its start.
   [[nodiscard]] bool try_grant_new_timeout(Job& job);
   /// Gives a waiting or started job another shard.
   void move(Job& job, std::uint32_t shard, TimePoint now);

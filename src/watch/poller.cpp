@@ -164,8 +164,10 @@ void Poller::check_polls(std::size_t limit, TimePoint now) {
     if (now < key->polled_ + shortest_outage) break;
     std::optional<Error> error = server_.failure_of(*key);
     if (!error) continue;
-    ++failing;
     bytes_ -= std::exchange(key->counted_bytes_, 0);  // it must not hold up the keys of other shards
+    // An election is part of the first use of a shard, and no outage.
+    if (!error->attempts.empty() && error->attempts.back().outcome == ErrorCode::not_leader) continue;
+    ++failing;
     key->state_.on_outage(*error);
     failure = std::move(error);
   }

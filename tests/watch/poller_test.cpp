@@ -274,9 +274,12 @@ TEST_CASE("Polls in flight are limited by the size of their last values, unless 
   int in_flight = 0;
   while (world.next(2s) != nullptr) ++in_flight;
   CHECK(in_flight == 2);
-  world.failure.emplace();
+  world.events();
+  const bool is_election = GENERATE(true, false);
+  world.failure.emplace().attempts = {{"a:1", is_election ? ErrorCode::not_leader : ErrorCode::unavailable, "", 1ms}};
   while (world.next(2s) != nullptr) ++in_flight;
   CHECK(in_flight == 5);
+  CHECK(world.events().empty() == is_election);
 }
 
 TEST_CASE("A key is forgotten with its last subscriber, wherever it is") {

@@ -100,14 +100,13 @@ void KeyWatches::close(TimePoint now) {
 // --- what the poller knows of the server ---
 
 bool KeyWatches::awaits_listing(std::uint64_t hash) const {
-  return options_.connection.watch_topology && session_.shard_number().awaits_listing(hash);
+  return options_.connection.watch_topology &&
+         session_.shard_number().awaits_listing(hash, session_.cluster_state().node_count());
 }
 
 std::optional<Error> KeyWatches::failure_of(const watch::Poller::Key& key) const {
   std::optional<Error> error = session_.error_so_far(polls_.at(&key), ErrorCode::deadline_exceeded, {});
-  // An election is part of the first use of a shard, and no outage.
-  const bool is_failing = error && !error->attempts.empty() && error->attempts.back().outcome != ErrorCode::not_leader;
-  return is_failing ? error : std::nullopt;
+  return error && !error->attempts.empty() ? error : std::nullopt;
 }
 
 void KeyWatches::test(Duration timeout, TimePoint now) {

@@ -36,7 +36,7 @@ class NodeEvidence {
   explicit NodeEvidence(TimePoint since) : since_(since) {}
 
   // Open shards.
-  /// A key has been answered, with any status, which is in `shard` if the server has that shard and at most `number`.
+  /// A key has been answered, with any status. It is in `shard` if the server has from `shard + 1` to `number` shards.
   void on_answer(std::uint32_t shard, std::uint32_t number, TimePoint asked);
   void forget_answer(std::uint32_t shard) { open_with_up_to_.erase(shard); }
   void forget_answers() { open_with_up_to_.clear(); }

@@ -30,10 +30,10 @@ void for_shards_of(std::uint64_t key, ShardRange numbers, Visit visit) {
 
 ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
     : mode_(mode),
-      limit_(mode == ShardCount::unknown ? ShardSearch::max_shards : configured),
+      limit_(mode == ShardCount::unknown || mode == ShardCount::trusted ? ShardSearch::max_shards : configured),
       total_(configured),
       in_doubt_(begins_in_doubt(configured, mode)),
-      last_trusted_(in_doubt_ ? std::nullopt : std::optional{configured}),
+      last_known_(in_doubt_ ? 1 : configured),
       proven_{1, limit_} {}
 
 // --- evidence ---
@@ -47,7 +47,8 @@ void ShardNumber::on_view(std::size_t index, const wire::LeaderView& view, bool 
   const std::vector<std::uint64_t> keys = node.evidence.on_view(view, is_one_node || is_counting_, now);
   if (search_ && std::ranges::count(keys, search_->key) > 0) search_->is_proven = true;
   combine_evidence();
-  // A number that is too small stays, because it is also the limit.
+  last_known_ = std::clamp(proven_.least, last_known_, limit_);
+  // If views list more shards than `limit_`, no number that the client may adopt is right, so a doubt would not end.
   if (!in_doubt_ && is_disproved() && may_change() && (proven_.most < total_ || total_ < limit_)) {
     in_doubt_ = true;
     ++revision_;
@@ -63,7 +64,7 @@ void ShardNumber::adopt() {
   if (!is_proven) return;
   in_doubt_ = false;
   is_found_ = true;
-  last_trusted_ = total_;
+  last_known_ = total_;
   search_.reset();
   for (Node& node : nodes_) node.has_total = node.evidence.highest().has_value();
 }
@@ -85,8 +86,8 @@ void ShardNumber::on_served(std::size_t index, std::uint64_t key, TimePoint aske
   if (may_tell || (search_ && key == search_->key)) node.evidence.on_served(key, asked, now);
 }
 
-/// A node also refuses if it can't create the shard. So a refusal shows that the shard exists only in a cluster that
-/// elects no leaders, where there is no other answer, and where only a count is of any use.
+/// A node also refuses if it can't create the shard. So a refusal is taken as proof of the shard only in a cluster
+/// that elects no leaders, which gives no other answer. Only `find_total_shards` can succeed in such a cluster.
 void ShardNumber::on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now) {
   if (is_counting_ && has_peers_ && !has_leaders_) on_served(node, key, asked, now);
 }
@@ -98,6 +99,8 @@ void ShardNumber::on_timeout(std::size_t index, std::uint32_t shard) {
 
 void ShardNumber::on_possible_restart(std::size_t node, TimePoint now) {
   if (has_view(node)) search_.reset();
+  // `connect` has found a trusted number, and that has been proof enough until now.
+  if (has_view(node) && mode_ == ShardCount::trusted) is_found_ = true;
   node_at(node) = {NodeEvidence{now}};
   combine_evidence();
   if (has_uncertain_openings()) ++revision_;
@@ -169,10 +172,10 @@ std::vector<std::uint32_t> ShardNumber::may_open(std::size_t index, std::uint32_
   return closed;
 }
 
-bool ShardNumber::awaits_listing(std::uint64_t key) const {
-  if (!last_trusted_ || !without_stream_.empty()) return false;
-  const std::uint32_t shard = jump_hash(key, *last_trusted_);
-  const auto has_it_open = [&](const NodeEvidence& each) { return each.is_open(shard, *last_trusted_); };
+bool ShardNumber::awaits_listing(std::uint64_t key, std::size_t nodes) const {
+  if (without_stream_.size() >= nodes) return false;
+  const std::uint32_t shard = jump_hash(key, last_known_);
+  const auto has_it_open = [&](const NodeEvidence& each) { return each.is_open(shard, last_known_); };
   return !has_it_open(new_node_.evidence) && !any_evidence(has_it_open);
 }
 

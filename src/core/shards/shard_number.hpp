@@ -9,7 +9,6 @@
 #include <vector>
 
 #include <norikv/options.hpp>
-#include <norikv/routing.hpp>
 
 #include "core/shards/node_evidence.hpp"
 #include "core/shards/shard_search.hpp"
@@ -89,9 +88,9 @@ class ShardNumber {
   [[nodiscard]] bool has_uncertain_openings() const;
   /// Whether the node's current process has sent a view.
   [[nodiscard]] bool has_view(std::size_t node) const { return node_at(node).evidence.highest().has_value(); }
-  /// Whether the client counts on views, and no node has shown the key's shard to be open since it may have restarted.
-  /// The shard is that under the last number that was trusted; false if there has been none.
-  [[nodiscard]] bool awaits_listing(std::uint64_t key) const;
+  /// Whether any of the client's `nodes` may send views, and none has shown the key's shard to be open since it may
+  /// have restarted. The shard is that under the last number that was known, or that views have shown at least.
+  [[nodiscard]] bool awaits_listing(std::uint64_t key, std::size_t nodes) const;
 
  private:
   struct Node {
@@ -122,9 +121,9 @@ class ShardNumber {
   const std::uint32_t limit_;  // `total` never exceeds it
   std::uint32_t total_;
   bool in_doubt_;
-  std::optional<std::uint32_t> last_trusted_;  // the value of `total` when it was last not in doubt
-  bool is_found_ = false;                      // a doubt has ended, so `total` no longer rests on the configuration
-  std::set<std::size_t> without_stream_;       // the nodes whose latest news was `on_no_stream`
+  std::uint32_t last_known_;              // see `awaits_listing`; a restart does not lower it
+  bool is_found_ = false;                 // `total` comes from the server, not from the user
+  std::set<std::size_t> without_stream_;  // the nodes whose latest news was `on_no_stream`
   bool is_counting_ = false;
   bool has_peers_ = false;    // the last view has listed several nodes
   bool has_leaders_ = false;  // any view has named a leader

@@ -72,8 +72,7 @@ class WriteFsm {
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
   [[nodiscard]] std::optional<step::Fail> on_leader_change(const WriteContext& context);
-  /// The entry counts as read now, whichever request has brought it. `call.started`: when the first request that was
-  /// still unanswered began.
+  /// The entry counts as read now, whichever request has brought it.
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
                                        const std::optional<Entry>& found, std::optional<WatchId> stream = {});
   /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.

@@ -64,7 +64,8 @@ void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
   changed_.push_back(place.lane);
   Lane& lane = lanes_[place.lane];
   if (lane.in_flight > 0) --lane.in_flight;
-  const bool exclusive = std::exchange(lane.exclusive, false);
+  // A write that was in flight when the lanes changed can share its new lane with an exclusive operation.
+  const bool exclusive = lane.in_flight == 0 && std::exchange(lane.exclusive, false);
   if (how == Leave::settle) {
     lane.quiet = now + options_.lane_settle;
     if (exclusive) lane.closed_until = lane.quiet;

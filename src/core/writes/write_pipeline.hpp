@@ -27,6 +27,7 @@ namespace norikv::core {
 ///  2. Writes are combined, and an earlier group of its key has not ended (`flow::Combiner`).
 ///  3. It is in its lane (this class): an earlier write holds its place or is settling, the lane has all the writes in
 ///     flight that it may have, or the last one has started less than an interval ago (`spacing`, `WritePace`).
+///     It waits here once more if the number of lanes changes before it is sent (`Session::move_operations`).
 ///  4. It backs off for some commits, because other clients write there too (`WriteFsm::start`).
 ///  5. It reads its key, or the function of an update runs (`WriteFsm::on_first_read`).
 ///  6. The lane's last write request was sent less than an interval ago (`WriteFsm::on_ready_to_send`).

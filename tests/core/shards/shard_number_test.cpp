@@ -235,7 +235,8 @@ TEST_CASE("An answer of an earlier process proves nothing") {
 
 TEST_CASE("After a restart a found number stays, but openings allow for every number until it is proven again") {
   const std::uint32_t shards = GENERATE(3U, 13U, 2U);
-  World world{3, 1024, GENERATE(ShardCount::automatic, ShardCount::unknown)};
+  const ShardCount mode = GENERATE(ShardCount::automatic, ShardCount::unknown, ShardCount::trusted);
+  World world{3, mode == ShardCount::trusted ? 3U : 1024U, mode};
   world.use(50);
   world.show(3);
   REQUIRE(world.number.total() == 3);
@@ -254,7 +255,7 @@ TEST_CASE("After a restart a found number stays, but openings allow for every nu
 }
 
 TEST_CASE("After a restart a configured number still decides the openings, and a found one starts no search") {
-  World configured{3, 3, GENERATE(ShardCount::automatic, ShardCount::pinned, ShardCount::trusted)};
+  World configured{3, 3, GENERATE(ShardCount::automatic, ShardCount::pinned)};
   configured.restart(3);
   CHECK_FALSE(configured.number.has_uncertain_openings());
 
@@ -295,22 +296,24 @@ TEST_CASE("A pinned number is judged by the same evidence, and never changes") {
   CHECK_FALSE(world.number.in_doubt());
 }
 
-TEST_CASE("A key awaits the listing of its shard only under a number that has been trusted, and if views come") {
+TEST_CASE("A key awaits the listing of its shard under the last known number, if views come") {
   World world{4, 1024, ShardCount::unknown};
+  world.is_one_node = GENERATE(true, false);  // without it the doubt never ends
   std::uint64_t key = 1;
   while (jump_hash(key, 4) != 2) ++key;
-  CHECK_FALSE(world.number.awaits_listing(key));
+  CHECK_FALSE(world.number.awaits_listing(key, 1));
   world.use(50);
   world.show(3);
   world.number.on_possible_restart(0, world.now);
-  CHECK(world.number.awaits_listing(key));
+  CHECK(world.number.awaits_listing(key, 1));
   world.number.on_no_stream(0);
-  CHECK_FALSE(world.number.awaits_listing(key));
+  CHECK_FALSE(world.number.awaits_listing(key, 1));
+  CHECK(world.number.awaits_listing(key, 2));
   world.restart(4);
-  CHECK(world.number.awaits_listing(key));
+  CHECK(world.number.awaits_listing(key, 1));
   world.serve(key);
   world.show(2);
-  CHECK_FALSE(world.number.awaits_listing(key));
+  CHECK_FALSE(world.number.awaits_listing(key, 1));
 }
 
 }  // namespace norikv::shard_number_test
