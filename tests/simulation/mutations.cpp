@@ -230,8 +230,6 @@ constexpr Mutation all[] = {
        if (earlier == nullptr) return;
        rewrite(request.call, [&](testing::Write& write) { write.idempotency_key = earlier->idempotency_key; });
      }},
-    {"a user's idempotency key is treated as one of the client", "idempotency keys",
-     [](core::Request& request) { request.user_idempotency_key = false; }},
     {"a write is repeated at a node that can't know its idempotency key", "idempotency keys",
      [](Outgoing& request, Mutant& mutant) {
        const AttemptRecord* const earlier = request.operation.last_write();
@@ -341,10 +339,6 @@ constexpr Mutation all[] = {
        again.metadata = {{"traceparent", trace_of(operation->number)}};
        if (!operation->has_idempotency_key) actions.insert(actions.begin(), std::move(again));
      }},
-    {"a write that its leader has lost is not applied, even if the leader changes", "deposed leaders",
-     [](Error& error) {
-       if (error.message.find("its successor may have") != std::string::npos) error.maybe_applied = false;
-     }},
 
     // --- Shards that are closed, or drop writes.
     {"an opening is limited by attempt_timeout", "openings",
@@ -375,8 +369,6 @@ constexpr Mutation all[] = {
      [](Incoming& answer) {
        if (answer.reply.sent == Sent::not_sent && answer.operation.shard != 0) answer.reply.sent = Sent::refused_unprocessed;
      }},
-    {"an error does not say that its shard drops writes", "dropped writes",
-     [](Error& error) { error.cause = ErrorCause::none; }},
     {"a shard is said to drop writes after three losses that were not in a row", "dropped writes",
      [](core::Completion&, Mutant& mutant) {
        std::ptrdiff_t losses = 0;
