@@ -28,6 +28,7 @@ test_paths_dep = declare_dependency(link_with: test_paths)
 subdir('unit')
 subdir('loop')
 subdir('build')
+subdir('deploy')
 subdir('conformance')
 if cli_enabled
   subdir('cli')

@@ -27,6 +27,10 @@ test('real command and Node', python, args: files('programs_test.py'),
   depends: real_programs + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)
 test('real shard count', python, args: files('shards_test.py'), env: real_env, depends: real_programs,
   suite: ['real', 'long'], timeout: 400)
+if h2_enabled and host_machine.system() == 'linux'
+  test('real start script', python, args: files('start_script_test.py'), env: real_env, depends: real_programs,
+    suite: ['real', 'long'], timeout: 600)
+endif
 # Alone: the nodes suspect a peer that needs half a second for an answer.
 test('real members', python, args: files('members_test.py'), is_parallel: false,
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : '',

@@ -1,0 +1,9 @@
+# The image for compose.yaml and kubernetes.yaml. Put two programs next to this file: your norikv-server, and the
+# command norikv (dist/norikv-linux-x64 of the package for Node, which needs no further libraries).
+FROM debian:bookworm-slim
+RUN apt-get update && apt-get install -y --no-install-recommends haproxy && rm -rf /var/lib/apt/lists/* \
+  && useradd --uid 1000 norikv && install -d -o norikv -g norikv /var/lib/norikv
+COPY norikv-server norikv norikv-start /usr/local/bin/
+USER 1000:1000
+# Without a shell in between, the script is the process that receives the stop signal.
+ENTRYPOINT ["/usr/local/bin/norikv-start"]

@@ -1,0 +1,21 @@
+# The Dockerfile says which programs must be in this folder. Other services dial norikv://norikv:7447, and can wait with
+# `depends_on: {norikv: {condition: service_healthy}}`.
+services:
+  norikv:
+    build: .
+    environment:
+      NORIKV_LISTEN: 0.0.0.0:7447
+      NORIKV_SHARDS: "4"
+    ports:
+      - 127.0.0.1:7447:7447  # without TLS, everybody who reaches this address can read and write
+    volumes:
+      - data:/var/lib/norikv
+    restart: unless-stopped
+    stop_grace_period: 60s  # 20 s, and 10 s for each shard
+    healthcheck:  # the port is open only while all shards are
+      test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7447"]
+      interval: 2s
+      start_period: 600s
+
+volumes:
+  data:

@@ -1,0 +1,62 @@
+# Clients dial norikv://norikv:7447. Without TLS, every pod that reaches the Service can read and write.
+apiVersion: v1
+kind: Service
+metadata:
+  name: norikv
+spec:
+  selector:
+    app: norikv
+  ports:
+    - name: grpc
+      port: 7447
+      targetPort: grpc
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: norikv
+spec:
+  serviceName: norikv
+  replicas: 1  # more would be separate stores behind one address
+  selector:
+    matchLabels:
+      app: norikv
+  template:
+    metadata:
+      labels:
+        app: norikv
+    spec:
+      terminationGracePeriodSeconds: 60  # 20 s, and 10 s for each shard
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1000
+      containers:
+        - name: norikv
+          image: REPLACE-WITH-YOUR-IMAGE  # built from the Dockerfile in this folder
+          env:
+            - name: NORIKV_LISTEN
+              value: 0.0.0.0:7447
+            - name: NORIKV_SHARDS
+              value: "4"
+          ports:
+            - name: grpc
+              containerPort: 7447
+          # The port is open only while all shards are. The script ends if a process dies, so there is no liveness probe.
+          readinessProbe:
+            tcpSocket:
+              port: grpc
+            periodSeconds: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/norikv
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 10Gi  # 256 MiB for each shard, and the server never deletes old files

@@ -1,0 +1,48 @@
+"""Stands in for norikv-server, `norikv warm` or haproxy, and appends what happens to it to FOLDER/events.
+
+usage: stand_in.py FOLDER ROLE ARGUMENTS...
+
+While FOLDER/hold-ROLE exists, the server has no signal handler and `warm` does not end. With FOLDER/fail-ROLE it fails.
+"""
+
+import os
+import re
+import signal
+import socket
+import sys
+import time
+from pathlib import Path
+
+folder, role, arguments = Path(sys.argv[1]), sys.argv[2], sys.argv[3:]
+
+
+def note(event):
+    with (folder / "events").open("a") as events:
+        events.write(f"{role} {event}\n")
+
+
+def on_signal(number, _frame):
+    signal.signal(number, signal.SIG_IGN)
+    note(f"gets {signal.Signals(number).name}")
+    time.sleep(0.15)  # a script that does not wait goes on meanwhile
+    note("ends")
+    sys.exit(0)
+
+
+if "-c" in arguments:
+    sys.exit((folder / "fail-check").exists())
+(folder / f"{role}.arguments").write_text(" ".join([*arguments, *os.environ]))
+signal.signal(signal.SIGTERM, on_signal)
+note("starts")
+while (folder / f"hold-{role}").exists():
+    time.sleep(0.02)
+if (folder / f"fail-{role}").exists():
+    sys.exit(3)
+if role == "warm":
+    note("ends")
+    sys.exit(0)
+signal.signal(signal.SIGINT, on_signal)
+host, port = re.search(r"(?:rpc_addr:|bind) (\S+):(\d+)", Path(arguments[-1]).read_text()).groups()
+with socket.create_server((host, int(port))):
+    while folder.exists():
+        time.sleep(0.1)

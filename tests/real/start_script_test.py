@@ -1,0 +1,156 @@
+"""deploy/norikv-start with the real server and HAProxy, while four services write.
+
+NORIKV_TEST_ROUNDS (1) is the number of restarts of each kind. Each round has new data, and is too short for a flush.
+"""
+
+import contextlib
+import os
+import re
+import signal
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from ledger import unique
+from programs import NORIKV, PATIENCE, ROOT, Case, client, documented, listens, main, real_server, wait_until
+from proxies import TOKEN, certify
+
+sys.path.insert(0, str(ROOT / "tests" / "deploy"))
+from start_script import StartScript  # noqa: E402
+
+ROUNDS = int(os.environ.get("NORIKV_TEST_ROUNDS", "1"))
+ONCE_EACH = {1: 1, 2: 1, 3: 1}
+UNSYNCED = 0.05  # seconds; the server may lose its last writes in a kill
+
+
+class Services(contextlib.ExitStack):
+    """Four programs that put new keys until the block ends. `confirmed` has the time of each success."""
+
+    def __init__(self, target):
+        super().__init__()
+        self.confirmed, self._ended = {}, threading.Event()
+        callers = [self.enter_context(client(target, transport=transport)) for transport in ["grpc", "h2"] * 2]
+        pool = self.enter_context(ThreadPoolExecutor(40))
+        self.callback(self._end, [pool.submit(self._write, caller) for caller in callers * 10])
+
+    def _write(self, caller):
+        while not self._ended.wait(0.02):
+            if caller.call("put", key := unique(), key).verdict == "ok":
+                self.confirmed[key] = time.monotonic()
+
+    def _end(self, writers):
+        self._ended.set()
+        for writer in writers:
+            writer.result()
+
+    def await_successes(self, count=300):
+        goal = len(self.confirmed) + count
+        wait_until(lambda: len(self.confirmed) >= goal, f"{count} puts succeed")
+
+    def missing(self, target):
+        with client(target, seconds=PATIENCE) as reader:
+            reads = {key: reader.start("get", key) for key in self.confirmed}
+            found = {key: read.result(PATIENCE) for key, read in reads.items()}
+        assert {outcome.verdict for outcome in found.values()} == {"ok"}, "a read has failed"
+        return [key for key, outcome in found.items() if outcome.text != key]
+
+
+def openings(log):
+    shards = re.findall(r"Creating shard ([1-9]\d*)", log)
+    return {int(shard): shards.count(shard) for shard in shards}
+
+
+class Deployment(Case):
+    def setUp(self):
+        if not os.environ.get("NORIKV_SERVER"):
+            self.skipTest("NORIKV_SERVER is not set")
+
+    def script(self, **variables):
+        return StartScript(NORIKV.parent, NORIKV_SERVER=os.environ["NORIKV_SERVER"], **variables)
+
+    def terminate(self, script):
+        script.process.terminate()
+        self.assertEqual(script.wait(), 0, script.log())
+        self.assertIn("Shutdown complete", script.log())
+        self.assertNotIn("WARNING", script.log())
+
+    def kill(self, script):
+        """Returns the time of the kill."""
+        server, now = script.child("server.yaml"), time.monotonic()
+        os.kill(server, signal.SIGKILL)
+        self.assertEqual(script.wait(), 1, script.log())
+        self.assertIn("WARNING", script.log())
+        self.assertFalse(listens(script.address))
+        return now
+
+    def restart_under_load(self, stop):
+        with self.script() as script:
+            script.launch()
+            with Services(script) as services:
+                services.await_successes()
+                opened = [openings(script.log())]
+                killed = stop(script)
+                restarted = time.monotonic()
+                script.start()
+                services.await_successes()
+            opened.append(openings(script.log()))
+            # A shard that was opened twice writes to a deleted file, which shows only after another kill.
+            missing = set(services.missing(script))
+            time.sleep(2 * UNSYNCED)
+            self.kill(script)
+            script.start()
+            missing.update(services.missing(script))
+            self.kill(script)  # faster than a clean stop
+        excused = {key for key in missing if killed and killed - UNSYNCED <= services.confirmed[key] < restarted}
+        print(f"{stop.__name__}: openings {opened}; {len(missing)} of {len(services.confirmed)} confirmed puts missing, "
+              f"{len(excused)} of them from the last 50 ms", flush=True)
+        self.assertEqual(opened, [ONCE_EACH, ONCE_EACH])
+        self.assertEqual(missing - excused, set())
+
+    def test_terminated(self):
+        """after SIGTERM to the script no shard is opened twice, and no confirmed put is missing"""
+        for number in range(ROUNDS):
+            with self.subTest(number):
+                self.restart_under_load(self.terminate)
+
+    def test_killed(self):
+        """after SIGKILL to the server no shard is opened twice, and only puts of the last 50 ms may be missing"""
+        for number in range(ROUNDS):
+            with self.subTest(number):
+                self.restart_under_load(self.kill)
+
+    def test_control(self):
+        """without the script the same services open a shard twice"""
+        twice = 0
+        for number in range(max(ROUNDS, 10)):  # it is a race, which nearly every restart loses
+            if twice and number >= ROUNDS:
+                break
+            with real_server() as server:
+                with Services(server) as services:
+                    services.await_successes()
+                    server.do("restart")
+                    services.await_successes()
+                opened = server.openings()
+                server.do("restart")
+                print(f"control: openings {opened}; {len(services.missing(server))} of {len(services.confirmed)} "
+                      "confirmed puts missing", flush=True)
+            twice += max(opened.values()) > 1
+        self.assertGreater(twice, 0)
+
+    def test_tls(self):
+        """with the TLS configuration of the manual only a client with certificate and token is served"""
+        script = self.use(self.script(shards=2))
+        certify(script.folder, "server", "ca")
+        certify(script.folder, "client", "clients-ca")
+        (script.folder / "tls.cfg").write_text(documented("haproxy", [("/etc/norikv", script.folder)]))
+        script.start(NORIKV_PROXY_CONFIG=script.folder / "tls.cfg")
+        tls = {"ca": script.folder / "ca.pem", "certificate": script.folder / "client.pem", "key": script.folder / "client.pem.key"}
+        self.expect(self.use(client(script, **tls, token=TOKEN)).call("put", "key", "value"), "ok")
+        self.expect(self.use(client(script, **tls, token="wrong")).call("get", "key"), "failed", "^unauthenticated")
+        self.expect(self.use(client(script, seconds=2)).call("get", "key"), "failed", "TLS")
+        self.terminate(script)
+
+
+if __name__ == "__main__":
+    main()
