@@ -34,13 +34,14 @@ prometheus_dep = dependency('prometheus-cpp-core', version: '>=1.0', required: g
 prometheus_enabled = prometheus_dep.found()
 
 # The transports, at least one.
-grpc_dep = dependency('grpc++', version: '>=1.51', required: get_option('grpc'))
-grpc_enabled = grpc_dep.found()
+# The servers of norikv-testing need gRPC too, so -Dtesting=enabled looks for it even if the client shall not use it.
+grpc_dep = dependency('grpc++', version: '>=1.51', required: get_option('testing').enabled() ? true : get_option('grpc'))
+grpc_enabled = grpc_dep.found() and get_option('grpc').allowed()
 if grpc_dep.type_name() == 'internal' and get_option('unity') != 'off'
   error('gRPC is not installed, and its wrap needs -Dunity=off. Or build without it: -Dgrpc=disabled')
 endif
 # Release builds of newer versions of Abseil can lack a function that its headers call unless NDEBUG is defined.
-if grpc_enabled and grpc_dep.type_name() != 'internal' and not cpp.links(
+if grpc_dep.found() and grpc_dep.type_name() != 'internal' and not cpp.links(
     '#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }', args: '-std=c++20', dependencies: grpc_dep,
     name: 'Abseil without NDEBUG')
   add_project_arguments('-DNDEBUG', language: 'cpp')
@@ -58,13 +59,13 @@ protobuf_name = grpc_enabled ? 'protobuf' : 'protobuf-lite'
 protobuf_dep = dependency(protobuf_name, version: '>=3.21')
 
 # In a subproject only the libraries are there, and norikv-testing is compiled only if somebody links it.
-testing_enabled = get_option('testing').require(grpc_enabled,
-  error_message: 'the servers of norikv-testing need the option grpc').allowed()
+testing_enabled = get_option('testing').allowed() and grpc_dep.found()
 cli_enabled = get_option('cli').disable_auto_if(meson.is_subproject()).allowed()
 examples_enabled = get_option('examples').disable_auto_if(meson.is_subproject()).allowed()
-tests_enabled = get_option('tests').disable_auto_if(meson.is_subproject()).allowed()
+tests_enabled = get_option('tests').disable_auto_if(meson.is_subproject()).require(grpc_enabled or not testing_enabled,
+  error_message: 'the tests that use norikv-testing need the option grpc').allowed()
 if not testing_enabled and not meson.is_subproject()
-  message('Without norikv-testing' + (grpc_enabled ? '' : ', whose servers need the option grpc,') +
+  message('Without norikv-testing' + (grpc_enabled ? '' : ', whose servers need the option grpc or -Dtesting=enabled,') +
     ' the command has no `norikv serve`, and only the tests and examples that start no server are built')
 endif
 
@@ -114,7 +115,7 @@ endif
 # Last, so that it stands next to Meson's error if the parent project asks for it.
 if not testing_enabled and meson.is_subproject()
   message('There is no dependency norikv-testing: ' +
-    (grpc_enabled ? 'the option norikv:testing is disabled' : 'its servers need gRPC (-Dnorikv:grpc=enabled)'))
+    (get_option('testing').disabled() ? 'the option norikv:testing is disabled' : 'its servers need gRPC (-Dnorikv:testing=enabled links it for them alone)'))
 endif
 
 summary({'transport grpc': grpc_enabled, 'transport h2': h2_enabled, 'norikv-testing': testing_enabled,

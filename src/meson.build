@@ -3,6 +3,8 @@
 layer_args = ['-fvisibility=hidden', '-fvisibility-inlines-hidden', '-Wshadow'] + cpp.get_supported_arguments('-Wno-subobject-linkage')
 # A subproject does not get its default options for unity builds.
 layer_options = meson.is_subproject() ? ['unity=on', 'unity_size=16'] : []
+# gRPC's headers put whatever status code a server sends into an enum.
+foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')
 
 subdir('util')
 subdir('public')

@@ -13,7 +13,7 @@ norikv_library = library('norikv',
   link_whole: [norikv_util, norikv_public, norikv_wire, norikv_core, norikv_flow, norikv_watch, norikv_loop, norikv_tls, grpc_enabled ? [norikv_grpc] : [],
                h2_enabled ? [norikv_h2] : [], norikv_client, norikv_connect, norikv_url],
   link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_map] : []), link_depends: norikv_map,
-  dependencies: [uv_dep, grpc_dep, openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep],
+  dependencies: [uv_dep, grpc_enabled ? grpc_dep : [], openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep],
   version: meson.project_version(), soversion: soversion, install: true)
 # A program that gives a client its loop calls libuv itself.
 norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: uv_dep,
@@ -76,6 +76,7 @@ cmake_values = {
   'TESTING_FILE': install_testing ? fs.name(norikv_testing_library.full_path()) : '',
   'PROMETHEUS_FILE': install_prometheus ? fs.name(norikv_prometheus_library.full_path()) : '',
   'TRANSPORT_MODULES': ' '.join([protobuf_name, grpc_enabled ? ['grpc++'] : [], h2_enabled ? ['libnghttp2', 'zlib'] : []]),
+  'TESTING_MODULES': install_testing and not grpc_enabled ? 'grpc++' : '',
   'NODELETE': get_option('default_library') == 'static' ? ';'.join(nodelete) : '',
   'VERSION': meson.project_version(),
   'POINTER_SIZE': cpp.sizeof('void*').to_string(),
@@ -83,3 +84,7 @@ cmake_values = {
 foreach name : ['norikv-config.cmake', 'norikv-config-version.cmake']
   configure_file(input: name + '.in', output: name, configuration: cmake_values, install_dir: cmake_dir)
 endforeach
+
+# What the CMakeLists.txt at the root must know of this build.
+configure_file(input: 'meson-facts.cmake.in', output: 'meson-facts.cmake', configuration: cmake_values + {
+  'BUNDLED_INCLUDE': expected_bundled ? expected_project.get_variable('expected_include_path') : ''})

@@ -6,6 +6,11 @@ test('counting', python, args: files('counting.py'), suite: 'build')
 test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: 180)
 test('headers alone', nice, args: [python.full_path(), files('headers.py'), 'Alone'], suite: ['build', 'long'], timeout: 180)
 test('without h2', python, args: [files('without_h2.py'), meson.project_build_root()], suite: ['build', 'long'], timeout: 180)
+if grpc_enabled and h2_enabled
+  test('cmake', nice, args: [python.full_path(), files('fetch_content.py'), 'Configured'], suite: 'build', timeout: 120)
+  # It compiles the libraries twice more.
+  test('cmake builds', python, args: [files('fetch_content.py'), 'Built'], suite: ['build', 'long'], timeout: 900, is_parallel: false)
+endif
 if cli_enabled and testing_enabled
   # It compiles the library once more.
   test('without grpc', python, args: [files('without_grpc.py'), norikv_command], suite: ['build', 'long'], timeout: 900,

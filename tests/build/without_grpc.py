@@ -123,20 +123,6 @@ class Options(unittest.TestCase):
                    fails=True)
         self.assertIn("its servers need gRPC", said[-1000:])
 
-    @unittest.skipUnless(shutil.which("git") and shutil.which("cmake"), "there is no git or no cmake")
-    def test_external_project(self):
-        """a CMake project with the ExternalProject of docs/building.md puts and gets"""
-        make_repository(self.folder / "norikv.git")
-        snippet = re.search(r"^include\(ExternalProject\)[^`]*", (ROOT / "docs" / "building.md").read_text(), re.MULTILINE)[0]
-        snippet = snippet.replace("ADDRESS-OF-THIS-GIT-REPOSITORY", f"file://{self.folder / 'norikv.git'}")
-        shutil.copy(ROOT / "tests" / "build" / "consumers" / "without_grpc" / "over_h2.cpp", self.folder)
-        (self.folder / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.16)\nproject(user CXX)\nadd_executable(program over_h2.cpp)\n" +
-            snippet.replace("--buildtype=release", "--buildtype=plain"))
-        run("cmake", "-GNinja", "-S", self.folder, "-B", self.folder / "build")
-        run("cmake", "--build", self.folder / "build")
-        self.assertIn("read: hello\n", run_with_node(self.folder / "build" / "program"))
-
     def test_no_transport(self):
         """without any transport the configuration fails"""
         said = run("meson", "setup", self.folder, ROOT, "-Dgrpc=disabled", "-Dh2=disabled", fails=True)
