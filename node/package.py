@@ -2,7 +2,7 @@
 """Builds the npm package `norikv` from the compiled TypeScript, the add-on and the documents.
 
 usage: package.py FOLDER ADD-ON... [FILE...]: one add-on (*.node) for each platform. The other files are copied into dist/:
-the static command (command/link.py), and the licences of the statically linked libraries.
+the command (command/link.py), and the notices of the statically linked libraries (notices.py).
 """
 
 from __future__ import annotations
@@ -12,9 +12,11 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+import notices
 import packed_documents
 
 SOURCE = Path(__file__).resolve().parent
@@ -59,10 +61,12 @@ def store(addons: list[Addon], dist: Path) -> None:
     (dist / "addons.js").write_text(f"exports.addons = {{\n{entries}}};\n")
 
 
-def manifest(addons: list[Addon], documents: list[str]) -> str:
-    """The package.json of the package, with which npm refuses other platforms."""
+def manifest(addons: list[Addon], documents: list[str], licenses: Sequence[str] = ()) -> str:
+    """The package.json of the package, with which npm refuses other platforms. `licenses` are those of linked libraries."""
     fields = json.loads((SOURCE / "package.json").read_text())
     del fields["scripts"]  # they compile the add-on
+    if licenses:
+        fields["license"] = " AND ".join([f"({fields['license']})", *licenses])
     fields["files"] += documents
     for part, name in enumerate(["os", "cpu"]):
         fields[name] = sorted({addon.platform.split("-")[part] for addon in addons})
@@ -103,7 +107,7 @@ def assemble(folder: Path, *files: Path) -> None:
     install_tools(folder)
     subprocess.run(["node_modules/.bin/tsc"], cwd=folder, check=True, stdout=sys.stderr)  # it prints errors to stdout
     store(addons, folder / "dist")
-    (folder / "package.json").write_text(manifest(addons, packed_documents.store(folder)))
+    (folder / "package.json").write_text(manifest(addons, packed_documents.store(folder), notices.licenses_in(files)))
     (folder / "README.md").write_text(readme(addons))
     for file in files:
         if file.suffix != ".node":

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # static_libraries.sh DIR [arm64]: compiles the libraries that Debian and Ubuntu do not have as static ones for use in a shared
-# library, from the distribution's source packages, in the versions of the installed headers. DIR/pkgconfig then describes them,
-# and DIR/LICENSES has the licences of all libraries that are linked statically.
+# library, from the distribution's source packages, in the versions of the installed headers. DIR/pkgconfig then describes them.
 # With arm64 it cross-compiles them, unpacks Debian's other libraries and Node in DIR/sysroot, and writes Meson's DIR/cross.ini.
 set -euo pipefail
 apt=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/private_apt.sh
@@ -61,5 +60,4 @@ archive fmtlib-*/ fmt fmt -DFMT_TEST=OFF -DFMT_DOC=OFF
 # The add-on calls the libuv of the Node that loads it, so it needs the headers alone.
 grep -v '^Libs' "$(pkg-config --variable=pcfiledir libuv)/libuv.pc" >pkgconfig/libuv.pc
 
-cat "$root"/usr/share/doc/{libexpected,libfmt,libnghttp2,libprotobuf,libssl,libxxhash,zlib1g}-dev/copyright >LICENSES
 touch done
