@@ -1,6 +1,3 @@
-# gRPC's headers put whatever status code a server sends into an enum.
-foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')
-
 # The same limits are in sockets.cpp and texts.cpp.
 if grpc_dep.version().version_compare('>=1.87')
   warning(('gRPC @0@ is newer than 1.86, so the client does not watch its sockets: it finds dead connections later and can ' +
