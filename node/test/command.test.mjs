@@ -61,17 +61,39 @@ test('without a program the command and serve say how to get one', async () => {
     assert.match((await support.run(serve, {}, [], 60_000, { PATH })).output, /can't start norikv: .*dev cli.*`command`/);
 });
 
-test('the packed program loads no library, finds names with both transports, and has its licences', packed, () => {
-  assert.match(run('ldd', [program]).stdout, /statically linked/);
+test('the packed program loads only the runtime, finds names with both transports, and has its licences', packed, () => {
+  const loaded = [...run('ldd', [program]).stdout.matchAll(/(\S+)\.so\S* =>/g)].map(([, name]) => name);
+  assert.deepEqual(loaded.sort(), ['libc', 'libgcc_s', 'libm', 'libstdc++']);
+  assert.doesNotMatch(run('objdump', ['-p', program]).stdout, /GLIBC_2\.(3[5-9]|[4-9]\d)|GLIBCXX_3\.4\.[3-9]\d/);  // as on RHEL 9
   for (const transport of ['grpc', 'h2']) {
     const named = `${url.replace('127.0.0.1', 'localhost')}&transport=${transport}`;
     const { status, stderr } = run(norikv, ['put', 'named', transport, '--url', named], { env: {} });
     assert.equal(status, 0, stderr);
   }
   const licences = readFileSync(`${program}.LICENSES`, 'utf8');
-  for (const source of ['abseil', 'c-ares', 'cli11', 'fmtlib', 'glibc', 'grpc', 'libuv1', 'nghttp2', 'openssl', 'protobuf', 're2', 'zlib'])
+  for (const source of ['abseil', 'c-ares', 'cli11', 'fmtlib', 'grpc', 'libuv1', 'nghttp2', 'openssl', 'protobuf', 're2', 'zlib'])
     assert.match(licences, new RegExp(`: ${source}=`));
-  assert.match(licences, /GNU LESSER GENERAL PUBLIC LICENSE\s+Version 2\.1/);
+  assert.match(licences, /NOTICE.txt ====\s+Copyright \d+ gRPC authors/);
+  const { license } = JSON.parse(readFileSync('node_modules/norikv/package.json', 'utf8'));
+  assert.match(license, /^\(MIT OR Apache-2.0\) AND Apache-2.0 AND .*BSD-3-Clause/);
+});
+
+// With a static glibc the program died of SIGFPE, or blamed the certificate.
+test('the packed program uses TLS if the configuration of OpenSSL loads a provider or an engine', packed, async (t) => {
+  const certificate = support.certificate();
+  t.after(certificate.remove);
+  const { options } = await support.cluster({ arguments: certificate.arguments });
+  writeFileSync('authority.pem', certificate.ca);
+  const provider = 'providers=all\n[all]\ndefault=on\nlegacy=on\n[on]\nactivate=1';
+  const engine = 'engines=all\n[all]\nafalg=off\n[off]\ninit=0';
+  for (const modules of [provider, engine]) {
+    writeFileSync('openssl.cnf', `openssl_conf=modules\n[modules]\n${modules}\n`);
+    for (const transport of ['grpc', 'h2']) {
+      const secure = `norikvs://${options.nodes[0]}?tls_ca=authority.pem&transport=${transport}`;
+      const { status, stderr } = run(norikv, ['put', 'key', 'value', '--url', secure], { env: { OPENSSL_CONF: 'openssl.cnf' } });
+      assert.equal(status, 0, stderr);
+    }
+  }
 });
 
 test('serve needs no PATH', packed, async () => {
