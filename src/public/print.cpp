@@ -84,7 +84,7 @@ std::string print_text(Print, const BulkProgress& progress) {
 }
 
 std::string print_text(Print, const BulkResult& result) {
-  const std::string numbers = text(BulkProgress{result.succeeded, result.failed.size()});
+  std::string numbers = text(BulkProgress{result.succeeded, result.failed.size()});
   if (result) return numbers;
   return fmt::format("{}, {} not tried; {}: {}", numbers, result.not_tried.size(),
                      result.stopped ? "stopped" : "first failure", text(result.error()));
