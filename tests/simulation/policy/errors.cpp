@@ -101,9 +101,10 @@ void Policy::check_attempts(const OperationRecord& operation) const {
   const std::size_t listed = std::min<std::size_t>({failed, error.attempts.size(), 4});
   for (std::size_t i = 0; i < listed; ++i) {
     const Attempt& told = error.attempts[i];
+    // An opening request that the operation has gone on without is listed when it really ends, or the operation does.
     const bool made = std::any_of(operation.attempts.begin(), operation.attempts.end(), [&](const AttemptRecord& each) {
       return told.node == address_of_node(each.node) &&
-             (!each.ended || each.given_up || told.outcome == each.meaning.code);
+             (!each.ended || each.given_up || each.runs_on || told.outcome == each.meaning.code);
     });
     if (!made) {
       fail("status", operation,
