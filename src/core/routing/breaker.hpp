@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include <norikv/options.hpp>
+#include <norikv/stats.hpp>
 
 #include "core/operations/backoff.hpp"
 
@@ -13,7 +14,7 @@ namespace norikv::core {
 /// closes it again. Owned by `Calls`. (M. Nygard, "Release It!": closed, open, half open.)
 class Breaker {
  public:
-  enum class State : std::uint8_t { closed, open, half_open };
+  using State = BreakerState;
 
   explicit Breaker(const BreakerOptions& options) : options_(options) {}
 

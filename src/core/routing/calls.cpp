@@ -8,18 +8,6 @@
 namespace norikv::core {
 namespace {
 
-std::uint64_t number(Breaker::State state) {
-  switch (state) {
-    case Breaker::State::closed:
-      return static_cast<std::uint64_t>(BreakerState::closed);
-    case Breaker::State::open:
-      return static_cast<std::uint64_t>(BreakerState::open);
-    case Breaker::State::half_open:
-      return static_cast<std::uint64_t>(BreakerState::half_open);
-  }
-  return 0;
-}
-
 void drop_settled(std::deque<TimePoint>& settling, TimePoint now) {
   while (!settling.empty() && settling.front() <= now) settling.pop_front();
 }
@@ -206,7 +194,7 @@ std::size_t Calls::queued() const {
 }
 
 void Calls::update_breaker_gauge(std::size_t node) {
-  nodes_[node].counters->breaker.set(number(breakers_[node].state()));
+  nodes_[node].counters->breaker.set(static_cast<std::uint64_t>(breakers_[node].state()));
 }
 
 }  // namespace norikv::core

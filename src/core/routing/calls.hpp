@@ -94,10 +94,6 @@ class Calls {
   }
   [[nodiscard]] bool has_in_flight(std::size_t node) const { return nodes_[node].in_flight > 0; }
   template <class Visit>
-  void for_each(Visit visit) const {
-    for (const auto& [id, call] : calls_) visit(call);
-  }
-  template <class Visit>
   void for_each(Visit visit) {
     for (auto& [id, call] : calls_) visit(call);
   }
