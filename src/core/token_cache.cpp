@@ -27,10 +27,6 @@ constexpr Duration refusals_forgotten = 2 * failing_source.cap;
 
 }  // namespace
 
-TokenCache::TokenCache(const TokenOptions& options)
-    : settings_{static_cast<bool>(options.source), options.metadata_key, options.prefix, options.refresh_before,
-                options.answer_timeout} {}
-
 const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) {
   if (current_ && current_->ends <= now) current_.reset();
   if (!current_) {
@@ -48,8 +44,8 @@ const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) 
 
 void TokenCache::ask(TokenReason reason, TimePoint now) {
   if (asked_) {
-    if (now < asked_->since + settings_.answer_timeout) return;
-    failure_ = "the token source did not answer for " + util::to_text(settings_.answer_timeout);
+    if (now < asked_->since + options_.answer_timeout) return;
+    failure_ = "the token source did not answer for " + util::to_text(options_.answer_timeout);
   } else if (now < not_before_) {
     return;
   }
@@ -58,7 +54,7 @@ void TokenCache::ask(TokenReason reason, TimePoint now) {
   pending_ = Ask{id, reason};
 }
 
-TimePoint TokenCache::next_step() const { return asked_ ? asked_->since + settings_.answer_timeout : not_before_; }
+TimePoint TokenCache::next_step() const { return asked_ ? asked_->since + options_.answer_timeout : not_before_; }
 
 TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string> answer, TimePoint now,
                                        double fraction) {
@@ -73,9 +69,9 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   recent_.push_back(answer->text);
   if (recent_.size() > most_recent) recent_.pop_front();
   const TimePoint ends = answer->expires.value_or(TimePoint::max());
-  Current renewed{{settings_.prefix + answer->text, ++generation_}, TimePoint::max(), ends};
+  Current renewed{{options_.prefix + answer->text, ++generation_}, TimePoint::max(), ends};
   // At least half of the lifetime passes first, so that a short-lived token is not refreshed constantly.
-  if (answer->expires) renewed.refresh_at = std::max(ends - settings_.refresh_before, now + (ends - now) / 2);
+  if (answer->expires) renewed.refresh_at = std::max(ends - options_.refresh_before, now + (ends - now) / 2);
   current_ = std::move(renewed);
   return Step::renewed;
 }

@@ -18,10 +18,10 @@ enum class AskId : std::uint64_t {};
 /// operations and passes the requests to the driver.
 class TokenCache {
  public:
-  explicit TokenCache(const TokenOptions& options);
+  explicit TokenCache(TokenOptions options) : options_(std::move(options)) {}
 
   /// Whether requests carry tokens at all.
-  [[nodiscard]] bool enabled() const { return settings_.enabled; }
+  [[nodiscard]] bool enabled() const { return static_cast<bool>(options_.source); }
 
   struct Usable {
     std::string value;             ///< The metadata value: prefix and token.
@@ -32,7 +32,7 @@ class TokenCache {
   /// refused token until its renewal if some node has accepted it, so that one node cannot block requests to the
   /// others.
   [[nodiscard]] const Usable* use(TimePoint now, std::uint64_t refused = 0);
-  [[nodiscard]] const std::string& metadata_key() const { return settings_.metadata_key; }
+  [[nodiscard]] const std::string& metadata_key() const { return options_.metadata_key; }
 
   /// A request for the source. `take_ask` returns each one once.
   struct Ask {
@@ -65,14 +65,6 @@ class TokenCache {
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
-  // `TokenOptions` without the user's function.
-  struct Settings {
-    bool enabled = false;
-    std::string metadata_key;
-    std::string prefix;
-    Duration refresh_before;
-    Duration answer_timeout;
-  };
   struct Current {
     Usable usable;
     TimePoint refresh_at;
@@ -89,7 +81,7 @@ class TokenCache {
   void pause(std::uint32_t retry, TimePoint now, double fraction);
   [[nodiscard]] std::string why_invalid(const Token& token, TimePoint now) const;
 
-  const Settings settings_;
+  const TokenOptions options_;
   std::optional<Current> current_;
   std::deque<std::string> recent_;  // the latest tokens, without prefix
   std::optional<Asked> asked_;
