@@ -14,7 +14,6 @@ ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint3
     nodes_[index].configured = true;
     add(index, first);
   }
-  snapshots_.set_total_shards(total_shards, number_.in_doubt());
   publish_queueing_range();
   publish(first);
 }
@@ -264,7 +263,8 @@ void ClusterState::publish(const Change& change) {
   const bool membership = !change.added.empty() || !change.removed.empty();
   if (membership) snapshots_.rebuild(nodes_, shards_);
   if (members_.take_changed()) snapshots_.set_members(members_.list());
-  snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty() || change.has_new_shard_number);
+  snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty() || change.has_new_shard_number,
+                     number_);
 }
 
 }  // namespace norikv::core

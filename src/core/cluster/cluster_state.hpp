@@ -227,7 +227,6 @@ class ClusterState {
   void begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change);
   void learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change);
   [[nodiscard]] bool dials_all_of(const wire::LeaderView& view) const;
-  void adopt_shard_number(TimePoint now, Change& change);
   void process_slice(std::size_t index, Change& change);
   void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);
   [[nodiscard]] std::int32_t claim_of(std::size_t index, PendingView& pending, std::uint32_t leader) const;

@@ -5,15 +5,6 @@
 // The number of shards, and the tables that depend on it.
 namespace norikv::core {
 
-void ClusterState::learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
-  const std::uint32_t before = number_.total();
-  number_.on_view(index, view, dials_all_of(view), now);
-  snapshots_.set_total_shards(number_.total(), number_.in_doubt());
-  if (number_.total() == before) return;
-  change.has_new_shard_number = true;
-  adopt_shard_number(now, change);
-}
-
 /// A balancer can't lead to a node that has failed, so such a node does not count. A node that is dialled and has not
 /// sent a view has no id yet, so it can be any one of the view's nodes.
 bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
@@ -24,8 +15,12 @@ bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
   return std::ranges::count_if(view.nodes, is_stranger) <= std::ranges::count_if(nodes_, has_no_id);
 }
 
-void ClusterState::adopt_shard_number(TimePoint now, Change& change) {
+void ClusterState::learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
+  const std::uint32_t before = number_.total();
+  number_.on_view(index, view, dials_all_of(view), now);
   const std::uint32_t total = number_.total();
+  if (total == before) return;
+  change.has_new_shard_number = true;
   const std::size_t size = std::max<std::size_t>(shards_.size(), total);  // the tables never shrink
   const bool grows = size > shards_.size();
   shards_.resize(size);

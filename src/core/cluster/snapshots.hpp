@@ -8,6 +8,8 @@
 
 #include <norikv/cluster.hpp>
 
+#include "core/shards/shard_number.hpp"
+
 namespace norikv::core {
 
 /// Builds the immutable `ClusterView`s that users see. Successive ones share their unchanged parts. A view lists only
@@ -19,10 +21,6 @@ class Snapshots {
     if (at >= 0) nodes_.set(static_cast<std::size_t>(at), view);
   }
   void set_shard(std::uint32_t shard, const ShardView& view) { shards_.set(shard, translate(view)); }
-  void set_total_shards(std::uint32_t total, bool in_doubt) {
-    total_shards_ = total;
-    in_doubt_ = in_doubt;
-  }
   void set_members(const std::vector<MemberView>& members) {
     members_.assign(members.size(), [&](std::size_t at) { return members[at]; });
   }
@@ -41,14 +39,14 @@ class Snapshots {
   }
 
   /// Makes the edits visible in `latest`.
-  void publish(bool new_generation) {
+  void publish(bool new_generation, const ShardNumber& number) {
     auto next = std::make_shared<ClusterView>();
     next->generation = latest_ == nullptr ? 0 : latest_->generation + (new_generation ? 1 : 0);
     next->nodes = nodes_.share();
     next->shards = shards_.share();
     next->members = members_.share();
-    next->total_shards = total_shards_;
-    next->total_shards_in_doubt = in_doubt_;
+    next->total_shards = number.total();
+    next->total_shards_in_doubt = number.in_doubt();
     latest_ = std::move(next);
   }
   [[nodiscard]] const std::shared_ptr<const ClusterView>& latest() const { return latest_; }
@@ -66,8 +64,6 @@ class Snapshots {
   decltype(ClusterView::nodes)::Editor nodes_;
   decltype(ClusterView::shards)::Editor shards_;
   decltype(ClusterView::members)::Editor members_;
-  std::uint32_t total_shards_ = 0;
-  bool in_doubt_ = false;
   std::shared_ptr<const ClusterView> latest_;
 };
 
