@@ -64,6 +64,11 @@ struct Decide {
 };
 /// An event for the observer. It precedes the callback of its operation.
 using Observation = std::variant<OperationStart, AttemptStart, AttemptEnd, RetryPlan, OperationEnd>;
+[[nodiscard]] inline WarningEvent warning(WarningKind kind, std::uint32_t shard, std::string node,
+                                          std::string message) {
+  return {.kind = kind, .node = std::move(node), .shard = shard, .version = {}, .message = std::move(message)};
+}
+
 /// A call of the token source. The driver skips it if `Session::awaits` is false.
 struct AskToken {
   TokenCache::Ask ask;

@@ -40,8 +40,7 @@ void Session::end_at_outage(OpId id) {
 
 void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoint now) {
   observer_.on_refusal(kind, error.code, now);
-  env_.out.deliveries.emplace_back(
-      Completion{std::move(callback), tl::make_unexpected(std::move(error)), std::nullopt});
+  deliver(Completion{std::move(callback), tl::make_unexpected(std::move(error)), std::nullopt});
 }
 
 std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback callback) {

@@ -68,7 +68,7 @@ void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, 
   }
   if (!reply.body) return on_failure(op, call, malformed("the reply has no message", effect), now);
   wire::Decoded<Success> success = decode_success(call.method, call.shard, std::move(*reply.body));
-  if (!success) return on_failure(op, call, malformed(std::move(success.error()), effect), now);
+  if (!success) return on_failure(op, call, malformed(success.error(), effect), now);
   on_success(op, call, std::move(*success), now);
 }
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "util/make_error.hpp"
+
 namespace norikv::core {
 
 std::uint64_t Readiness::wait(Need need, TimePoint deadline, ReadyCallback callback) {
@@ -20,10 +22,8 @@ void Readiness::end(std::uint64_t id, Result<void> result) {
 }
 
 void Readiness::fail(std::uint64_t id, ErrorCode code, std::string_view why, ErrorCause cause) {
-  Error error;
+  Error error = util::make_error(code, why);
   error.cause = cause;
-  error.code = code;
-  error.message = why;
   end(id, tl::make_unexpected(std::move(error)));
 }
 

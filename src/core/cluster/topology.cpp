@@ -61,14 +61,11 @@ void Topology::publish_members() {
 }
 
 void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival) {
-  WarningEvent event;
-  event.kind = WarningKind::rival_leaders;
-  event.node = cluster_.address(node);
-  event.shard = rival.shard;
-  event.message =
-      event.node + " and " + cluster_.address(rival.node) + " both claim to lead shard " + std::to_string(rival.shard) +
+  const std::string& address = cluster_.address(node);
+  const std::string text =
+      address + " and " + cluster_.address(rival.node) + " both claim to lead shard " + std::to_string(rival.shard) +
       ": if they are separate stores, reads miss confirmed writes; name the nodes of one cluster, each once";
-  env_.out.deliveries.emplace_back(std::move(event));
+  env_.out.deliveries.emplace_back(warning(WarningKind::rival_leaders, rival.shard, address, text));
 }
 
 // --- the number of shards ---
@@ -99,12 +96,8 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message) {
   env_.counters.cluster.shard_count_mismatches.add();
-  WarningEvent event;
-  event.kind = WarningKind::shard_count_mismatch;
-  event.node = cluster_.address(node);
-  event.shard = shard;
-  event.message = std::move(message);
-  env_.out.deliveries.emplace_back(std::move(event));
+  env_.out.deliveries.emplace_back(
+      warning(WarningKind::shard_count_mismatch, shard, cluster_.address(node), std::move(message)));
 }
 
 // --- answers to requests ---
@@ -116,9 +109,7 @@ void Topology::on_answer(std::size_t node, TimePoint now) {
 
 void Topology::forget_leader(std::uint32_t shard, std::size_t node, std::string_view why, TimePoint asked,
                              TimePoint now) {
-  std::string cause{why};
-  cause += " " + cluster_.address(node);
-  apply(cluster_.forget_leader(shard, node, std::move(cause), asked, now));
+  apply(cluster_.forget_leader(shard, node, std::string{why} + " " + cluster_.address(node), asked, now));
 }
 
 // --- changes ---

@@ -40,10 +40,6 @@ ShardOffset::Sample sample_of(const WriteHistory& write, Version found) {
   return sample;
 }
 
-WarningEvent warning(WarningKind kind, std::uint32_t shard, const std::string& node, std::string message) {
-  return {.kind = kind, .node = node, .shard = shard, .version = {}, .message = std::move(message)};
-}
-
 }  // namespace
 
 void Confirmer::forget_shards() {

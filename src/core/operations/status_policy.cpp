@@ -213,13 +213,11 @@ Verdict verdict_of(ErrorCode code, std::string_view detail) {
   return verdict;
 }
 
-Verdict malformed(std::string detail, Effect effect) {
-  Verdict verdict;
+Verdict malformed(std::string_view detail, Effect effect) {
+  Verdict verdict = verdict_of(ErrorCode::protocol, detail);
   verdict.failure = Failure::permanent;
-  verdict.code = ErrorCode::protocol;
   verdict.applied_unknown = effect == Effect::write;
   verdict.node_answered = true;
-  verdict.detail = std::move(detail);
   return verdict;
 }
 

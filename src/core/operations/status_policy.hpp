@@ -64,7 +64,7 @@ struct Verdict {
 [[nodiscard]] Verdict verdict_of(ErrorCode code, std::string_view detail = {});
 
 /// The verdict on an OK reply that is missing or does not decode.
-[[nodiscard]] Verdict malformed(std::string detail, Effect effect);
+[[nodiscard]] Verdict malformed(std::string_view detail, Effect effect);
 
 /// The pushback time in a reply's metadata, from 0 to `max_pushback`. A negative or malformed value means "do not
 /// retry" and yields the maximum.
