@@ -68,7 +68,8 @@ void ObserverFeed::count_failure(ErrorCode code) {
   if (code == ErrorCode::deadline_exceeded) counters_.operations.deadline_exceeded.add();
 }
 
-void ObserverFeed::report_start(const Operation& op, TimePoint now) {
+void ObserverFeed::on_start(const Operation& op, TimePoint now) {
+  if (!on_) return;
   auto start = facts_of<OperationStart>(op);
   start.at = now;
   start.queued = now - op.request().submitted;
@@ -76,7 +77,11 @@ void ObserverFeed::report_start(const Operation& op, TimePoint now) {
   out_.deliveries.emplace_back(Observation{std::move(start)});
 }
 
-void ObserverFeed::report_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
+void ObserverFeed::on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
+  counters_.requests.attempts.add();
+  if (op.write.confirms()) counters_.writes.confirmations.add();
+  if (op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
+  if (!on_) return;
   auto start = facts_of<AttemptStart>(op);
   start.number = call.number;
   start.reason = reason;
@@ -85,8 +90,9 @@ void ObserverFeed::report_attempt(const Operation& op, const CallRecord& call, A
   out_.deliveries.emplace_back(Observation{std::move(start)});
 }
 
-void ObserverFeed::report_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error,
-                                      TimePoint now) {
+void ObserverFeed::on_attempt_end(const Operation& op, const CallRecord& call, std::optional<ErrorCode> error,
+                                  TimePoint now) {
+  if (!on_) return;
   auto end = facts_of<AttemptEnd>(op);
   end.number = call.number;
   end.node = cluster_.address(call.node);
@@ -96,8 +102,9 @@ void ObserverFeed::report_attempt_end(const Operation& op, const CallRecord& cal
   out_.deliveries.emplace_back(Observation{std::move(end)});
 }
 
-void ObserverFeed::report_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
-                                const Decision& decision, TimePoint now) {
+void ObserverFeed::on_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
+                            const Decision& decision, TimePoint now) {
+  if (!on_) return;
   const std::optional<RetryCause> cause = cause_of(verdict);
   if (!cause) return;
   auto retry = facts_of<RetryPlan>(op);
@@ -110,7 +117,9 @@ void ObserverFeed::report_retry(const Operation& op, const CallRecord& call, con
   out_.deliveries.emplace_back(Observation{std::move(retry)});
 }
 
-void ObserverFeed::report_end(const Operation& op, const Outcome& outcome, TimePoint now) {
+void ObserverFeed::on_end(const Operation& op, const Outcome& outcome, TimePoint now) {
+  if (!op.is_probe()) count_end(op, outcome, now);
+  if (!on_) return;
   auto end = facts_of<OperationEnd>(op);
   if (!outcome) {
     end.error = outcome.error().code;
