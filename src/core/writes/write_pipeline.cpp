@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/server_assumptions.hpp"
+#include "util/earlier.hpp"
 
 namespace norikv::core {
 
@@ -19,13 +20,13 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now, Lim
     drop_if_idle(place.lane, now);
     return full ? Entry::full : Entry::misses_deadline;
   }
-  take_or_await_places(write);
-  if (starts) {
-    begin(place.lane, lane, write, now);
-    return Entry::started;
+  if (!starts) {
+    enter_queued(write);
+    return Entry::queued;
   }
-  enqueue(lane, write);
-  return Entry::queued;
+  take_or_await_places(write);
+  begin(place.lane, lane, write, now);
+  return Entry::started;
 }
 
 void WritePipeline::take_or_await_places(const Write& write) {
@@ -35,7 +36,10 @@ void WritePipeline::take_or_await_places(const Write& write) {
   });
 }
 
-void WritePipeline::enqueue(Lane& lane, const Write& write) {
+void WritePipeline::enter_queued(const Write& write) {
+  Lane& lane = lanes_[write.place.lane];
+  lane.pipelined = lane.pipelined || write.place.by_key;
+  take_or_await_places(write);
   if (holds_places(write)) lane.ready.push_back(write);
   ++lane.queued;
   if (write.place.by_key) ++lane.queued_by_key;
@@ -78,18 +82,11 @@ void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
 }
 
 WritePipeline::Dequeued WritePipeline::take_ready(std::uint32_t id, TimePoint now) {
-  if (const auto wake = wakes_.find(id); wake != wakes_.end()) {
-    timers_.cancel(wake->second);
-    wakes_.erase(wake);
-  }
+  if (const auto wake = wakes_.extract(id)) timers_.cancel(wake.mapped());
+  const auto found = lanes_.find(id);
+  if (found == lanes_.end()) return {};
+  Lane& lane = found->second;
   Dequeued dequeued;
-  if (const auto lane = lanes_.find(id); lane != lanes_.end()) start_ready(id, lane->second, dequeued, now);
-  if (const std::optional<TimePoint> next = next_ready(id))
-    wakes_.emplace(id, timers_.schedule(*next, {TimerKind::lane, id}));
-  return dequeued;
-}
-
-void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Dequeued& dequeued, TimePoint now) {
   settle(lane, now);
   while (!lane.ready.empty() && may_start(lane, lane.ready.front(), now)) {
     const Write next = lane.ready.front();
@@ -105,6 +102,9 @@ void WritePipeline::start_ready(std::uint32_t id, Lane& lane, Dequeued& dequeued
     }
   }
   drop_if_idle(id, now);
+  if (const std::optional<TimePoint> next = next_ready(id))
+    wakes_.emplace(id, timers_.schedule(*next, {TimerKind::lane, id}));
+  return dequeued;
 }
 
 std::optional<std::uint32_t> WritePipeline::take_changed() {
@@ -115,14 +115,11 @@ std::optional<std::uint32_t> WritePipeline::take_changed() {
 }
 
 std::optional<TimePoint> WritePipeline::next_ready(std::uint32_t id) const {
-  const auto found = lanes_.find(id);
-  if (found == lanes_.end()) return std::nullopt;
-  const Lane& lane = found->second;
+  const Lane& lane = lane_at(id);
   std::optional<TimePoint> next;
   if (!lane.ready.empty()) next = free_at(lane, lane.ready.front());
   if (lane.settling.empty() || lane.queued == lane.ready.size()) return next;
-  const TimePoint settled = *places_.at(key_place(lane.settling.front())).settles;
-  return next ? std::min(*next, settled) : settled;
+  return util::earlier(next, places_.at(key_place(lane.settling.front())).settles);
 }
 
 void WritePipeline::on_acknowledged(std::uint32_t lane, TimePoint sent, Duration duration) {
@@ -158,11 +155,6 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
   return {of_shard, of_key, std::min({paced, spaced, of_key * pipelined.in_flight_per_shard}), options_.combine};
 }
 
-TimePoint WritePipeline::next_send(std::uint32_t lane) const {
-  const auto found = lanes_.find(lane);
-  return found == lanes_.end() ? TimePoint{} : found->second.next_send;
-}
-
 void WritePipeline::sent(std::uint32_t lane, TimePoint now) {
   if (const Duration apart = distance(lane); apart > Duration{0}) lanes_[lane].next_send = now + apart;
 }
@@ -194,11 +186,6 @@ std::uint32_t WritePipeline::contention(const Place& place, TimePoint now) const
   return std::max(contention_.commits(key_place(place), now), contention_.commits(widest_place(place), now));
 }
 
-std::size_t WritePipeline::queued(std::uint32_t lane) const {
-  const auto found = lanes_.find(lane);
-  return found == lanes_.end() ? 0 : found->second.queued;
-}
-
 bool WritePipeline::is_awaited(const Place& place) const {
   return !places_.at(key_place(place)).waiting.empty() || !places_.at(widest_place(place)).waiting.empty();
 }
@@ -208,9 +195,14 @@ bool WritePipeline::is_key_busy(const Place& place) const {
   return held != places_.end() && 2 * held->second.waiting.size() > queued(place.lane);
 }
 
-std::size_t WritePipeline::taken(std::uint32_t lane) const {
-  const auto found = lanes_.find(lane);
-  return found == lanes_.end() ? 0 : found->second.in_flight + found->second.settling.size();
+std::size_t WritePipeline::taken(std::uint32_t id) const {
+  const Lane& lane = lane_at(id);
+  return lane.in_flight + lane.settling.size();
+}
+
+const WritePipeline::Lane& WritePipeline::lane_at(std::uint32_t id) const {
+  const auto found = lanes_.find(id);
+  return found == lanes_.end() ? idle_lane_ : found->second;
 }
 
 bool WritePipeline::holds_places(const Write& write) const {
@@ -227,7 +219,7 @@ bool WritePipeline::is_full(const Lane& lane, const Place& place, bool key_is_fr
   const std::size_t ordinary = lane.queued - lane.queued_by_key;
   if (in_shard_order(place)) return ordinary >= options_.queued_per_shard;
   if (unlimited() || !key_is_free) return false;
-  if (place.by_key) return lane.ready.size() >= most_ready_by_key();
+  if (place.by_key) return lane.ready.size() >= std::max(options_.queued_per_shard, pipelined.queued_per_shard);
   return std::min(lane.ready.size(), ordinary) >= options_.queued_per_shard;
 }
 
@@ -280,8 +272,7 @@ std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& w
 }
 
 bool WritePipeline::may_start(const Lane& lane, const Write& write, TimePoint now) const {
-  const std::optional<TimePoint> at = free_at(lane, write);
-  return at && *at <= now;
+  return free_at(lane, write).value_or(TimePoint::max()) <= now;
 }
 
 void WritePipeline::begin(std::uint32_t id, Lane& lane, const Write& write, TimePoint now) {
@@ -311,21 +302,18 @@ bool WritePipeline::misses_deadline(const Lane& lane, const Write& write, TimePo
 }
 
 Duration WritePipeline::distance(std::uint32_t lane) const {
-  const auto found = lanes_.find(lane);
   // Vector writes are not read back, so there would be no feedback to raise their rate.
   const bool adapts = options_.in_flight_per_shard != 1 && options_.confirm != Confirm::never && lane != vector_lane;
   // Without confirmation, writes that are ordered by key keep the initial rate, at which they do not collide.
-  const bool paced = adapts || (found != lanes_.end() && found->second.pipelined);
+  const bool paced = adapts || lane_at(lane).pipelined;
   return paced ? std::max(options_.spacing, pace_.distance()) : options_.spacing;
 }
 
 void WritePipeline::drop_if_idle(std::uint32_t id, TimePoint now) {
-  const auto found = lanes_.find(id);
-  if (found == lanes_.end()) return;
-  const Lane& lane = found->second;
+  const Lane& lane = lane_at(id);
   if (lane.in_flight == 0 && lane.queued == 0 && lane.settling.empty() &&
       std::max({lane.quiet, lane.closed_until, lane.next_start, lane.next_send}) <= now)
-    lanes_.erase(found);
+    lanes_.erase(id);
 }
 
 }  // namespace norikv::core

@@ -108,7 +108,7 @@ class WritePipeline {
 
   /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
   /// blocked loop, several started writes would be sent together.
-  [[nodiscard]] TimePoint next_send(std::uint32_t lane) const;
+  [[nodiscard]] TimePoint next_send(std::uint32_t lane) const { return lane_at(lane).next_send; }
   void sent(std::uint32_t lane, TimePoint now);
   /// A started write has `waited` for `next_send`. No more start while such writes accumulate.
   void on_send_delayed(std::uint32_t lane, Duration waited);
@@ -125,7 +125,7 @@ class WritePipeline {
   /// the last few seconds.
   [[nodiscard]] std::uint32_t contention(const Place& place, TimePoint now) const;
 
-  [[nodiscard]] std::size_t queued(std::uint32_t lane) const;
+  [[nodiscard]] std::size_t queued(std::uint32_t lane) const { return lane_at(lane).queued; }
   /// The number of the lane's writes that are in flight or settling.
   [[nodiscard]] std::size_t taken(std::uint32_t lane) const;
   /// The number of held places in all lanes.
@@ -159,7 +159,7 @@ class WritePipeline {
     TimePoint next_send{};
   };
 
-  void start_ready(std::uint32_t id, Lane& lane, Dequeued& dequeued, TimePoint now);
+  [[nodiscard]] const Lane& lane_at(std::uint32_t id) const;
   // A key of `places_` is one of these two.
   [[nodiscard]] static Place key_place(const Place& place) { return {place.lane, place.key, true}; }
   [[nodiscard]] Place widest_place(const Place& place) const {
@@ -175,14 +175,9 @@ class WritePipeline {
   }
   [[nodiscard]] bool holds_places(const Write& write) const;
   [[nodiscard]] bool is_full(const Lane& lane, const Place& place, bool key_is_free) const;
-  /// The limit on `Lane::ready` for writes that are ordered by key.
-  [[nodiscard]] std::size_t most_ready_by_key() const {
-    return std::max(options_.queued_per_shard, pipelined.queued_per_shard);
-  }
   /// 0 = unlimited.
   [[nodiscard]] std::uint32_t most_in_flight(const Place& place) const;
   void take_or_await_places(const Write& write);
-  void enqueue(Lane& lane, const Write& write);
   static void dequeue(Lane& lane, const Place& place);
   void pass_on(Lane& lane, const Place& held);
   void settle(Lane& lane, TimePoint now);
@@ -205,6 +200,7 @@ class WritePipeline {
   WritePace pace_;
   std::uint32_t slowest_ = 0;  // of the lanes that are in use, the one whose writes take longest
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;
+  const Lane idle_lane_{};  // stands for the lanes that are not in `lanes_`
   std::pmr::unordered_map<Place, Taken, PlaceHash> places_;
   Contention contention_;
   std::vector<std::uint32_t> changed_;                // lanes

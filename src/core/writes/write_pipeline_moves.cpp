@@ -39,11 +39,4 @@ void WritePipeline::enter_started(const Place& place, OpId write) {
   places_.try_emplace(place, Taken{write});
 }
 
-void WritePipeline::enter_queued(const Write& write) {
-  Lane& lane = lanes_[write.place.lane];
-  lane.pipelined = lane.pipelined || write.place.by_key;
-  take_or_await_places(write);
-  enqueue(lane, write);
-}
-
 }  // namespace norikv::core
