@@ -228,8 +228,7 @@ class Session {
   void on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now);
   void execute(Operation& op, WriteStep&& next, TimePoint now);
   [[nodiscard]] WriteContext write_context(TimePoint now) {
-    return {
-        env_, topology_.cluster(), writes_, confirmer_, now, closing_.begun ? closing_.grace_ends : TimePoint::max()};
+    return {env_, topology_.cluster(), writes_, confirmer_, now, closing_.grace_ends};
   }
 
   // session_cluster.cpp: topology streams and changes of the cluster
@@ -250,20 +249,16 @@ class Session {
   Operation& add_own_read(Request&& request, TimePoint now);
   void end_search(const LeaderSearch::Search& search, TimePoint now);
 
-  struct TokenWaiters {
-    std::set<OpId> operations;
-    TimerId timer;  // set while an operation or a stream waits
-  };
-
   struct Closing {
     bool begun = false;
-    TimePoint grace_ends{};
+    TimePoint grace_ends = TimePoint::max();
     TimerId timer;
   };
 
   Environment env_;
   TokenCache tokens_;
-  TokenWaiters token_waiters_;
+  std::set<OpId> token_waiters_;
+  TimerId token_timer_;  // set while an operation or a stream waits for a token
   Topology topology_;
   Streams streams_;
   ObserverFeed observer_;

@@ -108,13 +108,13 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
   const auto watch = [&](Operation& op) {
     if (router_.hangs_at_old_leader(op) && !env_.timers.pending(op.timers.second)) schedule_second(op, now);
   };
-  std::vector<std::pair<Operation*, step::Fail>> failed;
+  std::vector<Operation*> failed;
   for (const std::uint32_t shard : shards) {
     search_.mark_changed(shard);
     confirmer_.on_leader_change(shard);
     resume_opening_waiters(shard);
     operations_.for_each_of_shard(shard, [&](Operation& op) {
-      if (auto failure = op.write.on_leader_change(write_context(now))) failed.emplace_back(&op, std::move(*failure));
+      if (op.write.on_leader_change(write_context(now))) failed.push_back(&op);
       watch(op);
     });
   }
@@ -123,7 +123,7 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
     op.leave_queue();
     operations_.resume(op);
   }
-  for (const auto& [op, failure] : failed) interrupt(*op, failure.ending, failure.why, now);
+  for (Operation* const op : failed) interrupt(*op, Ending::lost_by_former_leader, verdict_of(ErrorCode::aborted), now);
   if (changes.nodes_changed) {  // a leader's node may not be down any more
     search_.mark_all_changed();
     operations_.for_each(watch);

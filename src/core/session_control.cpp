@@ -121,7 +121,7 @@ void Session::fail_all(TimePoint now) {
 
 Ticket* Session::undecided(OpId id) {
   Operation* const op = operations_.find(id);
-  return op == nullptr ? nullptr : &op->ticket();
+  return op == nullptr ? nullptr : &op->request().ticket;
 }
 
 std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {

@@ -22,7 +22,7 @@ void Session::stop_waiting(Operation& op) {
 /// Removes the operation from the waiters for a leader, for a token and for a slot.
 void Session::leave_queues(Operation& op) {
   if (op.waits() == Waits::leader) search_.leave(op.shard(), op.id());
-  if (op.waits() == Waits::token) token_waiters_.operations.erase(op.id());
+  if (op.waits() == Waits::token) token_waiters_.erase(op.id());
   leave_queue(op);
 }
 

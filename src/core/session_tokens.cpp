@@ -14,16 +14,16 @@ void Session::await_token(Operation& op) {
   // The pending reply continues the operation.
   if (op.in_flight.any()) return;
   op.wait_for(Waits::token);
-  token_waiters_.operations.insert(op.id());
+  token_waiters_.insert(op.id());
 }
 
 /// Runs after each input. Emits a pending token request and, while anything waits for a token, sets a timer for the end
 /// of the source's backoff or timeout.
 void Session::poll_token_cache(TimePoint now) {
   if (const std::optional<TokenCache::Ask> ask = tokens_.take_ask()) env_.out.deliveries.emplace_back(AskToken{*ask});
-  env_.timers.cancel(token_waiters_.timer);
-  if (token_waiters_.operations.empty() && !streams_.awaits_token()) return;
-  token_waiters_.timer = env_.timers.schedule(std::max(tokens_.next_step(), now), {TimerKind::token, 0});
+  env_.timers.cancel(token_timer_);
+  if (token_waiters_.empty() && !streams_.awaits_token()) return;
+  token_timer_ = env_.timers.schedule(std::max(tokens_.next_step(), now), {TimerKind::token, 0});
 }
 
 void Session::on_token(AskId id, tl::expected<Token, std::string> answer, TimePoint now) {
@@ -34,13 +34,13 @@ void Session::on_token(AskId id, tl::expected<Token, std::string> answer, TimePo
 }
 
 void Session::resume_token_waiters(TimePoint now) {
-  for (const OpId id : std::exchange(token_waiters_.operations, {})) operations_.resume(*operations_.find(id));
+  for (const OpId id : std::exchange(token_waiters_, {})) operations_.resume(*operations_.find(id));
   streams_.on_token(now);
 }
 
 void Session::fail_token_waiters(TimePoint now) {
   const std::string why = tokens_.failure();
-  for (const OpId id : std::exchange(token_waiters_.operations, {})) {
+  for (const OpId id : std::exchange(token_waiters_, {})) {
     const Operation* const op = operations_.find(id);
     if (op == nullptr) continue;
     // A search without a token fails all operations that wait for it.

@@ -33,10 +33,10 @@ void Session::enter_lane(Operation& op, TimePoint now) {
     case WritePipeline::Entry::queued:
       return;
     case WritePipeline::Entry::full:
-      op.ticket().refused = true;
+      op.request().ticket.refused = true;
       return fail(op, Ending::queue_full, verdict_of(ErrorCode::overloaded), now);
     case WritePipeline::Entry::misses_deadline:
-      op.ticket().refused = true;
+      op.request().ticket.refused = true;
       return fail(op, Ending::would_time_out, verdict_of(ErrorCode::overloaded), now);
   }
 }

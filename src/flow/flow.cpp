@@ -30,9 +30,9 @@ void Flow::close(Duration grace, TimePoint now) {
 std::size_t Flow::run(TimePoint now) {
   if (std::exchange(total_shards_, session_.total_shards()) != session_.total_shards()) {
     bulks_.on_new_shard_number(now);
-    submitter_.on_new_shard_number(now);
+    submitter_.combiner().on_new_shard_number(now);
   }
-  submitter_.run(now);
+  submitter_.combiner().run(now);
   const std::size_t started = scheduler_.start_jobs(now);
   waiters_.wake();
   bulks_.run();
@@ -45,7 +45,7 @@ void Flow::advance_to(TimePoint now) {
   if (checks) session_.check_stalls(traffic_of_, now);
   if (needs_stall_clock()) session_.start_stall_clock(now);
   session_.advance_to(now);
-  submitter_.advance_to(now);
+  submitter_.combiner().advance_to(now);
   bulks_.advance_to(now);
   waiters_.advance_to(now);
   if (checks) scheduler_.check(now);
@@ -53,7 +53,7 @@ void Flow::advance_to(TimePoint now) {
 
 std::optional<TimePoint> Flow::next_deadline() const {
   std::optional<TimePoint> next = util::earlier(session_.next_deadline(), session_.stall_clock().next_check());
-  for (const auto& other : {submitter_.next_deadline(), bulks_.next_deadline(), waiters_.next_deadline()})
+  for (const auto& other : {submitter_.combiner().next_deadline(), bulks_.next_deadline(), waiters_.next_deadline()})
     next = util::earlier(next, other);
   return next;
 }

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "core/session.hpp"
@@ -33,11 +32,8 @@ class Submitter {
   /// Carries out a `core::Decide`. Of a group of combined updates it runs one function, and queues the delivery again.
   void decide(core::Decide& decide, const Updater& updater);
 
-  /// Continues after combined writes have ended. Call it after deliveries.
-  void run(TimePoint now) { combiner_.run(now); }
-  void on_new_shard_number(TimePoint now) { combiner_.on_new_shard_number(now); }
-  void advance_to(TimePoint now) { combiner_.advance_to(now); }
-  [[nodiscard]] std::optional<TimePoint> next_deadline() const { return combiner_.next_deadline(); }
+  [[nodiscard]] Combiner& combiner() { return combiner_; }
+  [[nodiscard]] const Combiner& combiner() const { return combiner_; }
 
  private:
   const bool combines_;

@@ -217,7 +217,6 @@ class ClusterState {
   void remove(std::size_t index, TimePoint now, Change& change);
   /// Adds and removes nodes so that exactly the configured ones and, transitively, their peers are present.
   void update_membership(TimePoint now, Change& change);
-  void begin_incarnation(Node& node);
   [[nodiscard]] Translations translate(const wire::LeaderView& view) const;
   [[nodiscard]] const wire::Node* self_entry(const Node& node, const wire::LeaderView& view,
                                              const Translations& addresses, bool first_of_stream) const;

@@ -49,7 +49,9 @@ ClusterState::Change ClusterState::on_next_slice(std::size_t index) {
 void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change) {
   const bool first = std::exchange(nodes_[index].fresh_stream, false);
   if (first) {
-    begin_incarnation(nodes_[index]);
+    ++nodes_[index].view.incarnation;
+    nodes_[index].view.shards_complete = false;
+    std::ranges::fill(nodes_[index].claims, unlisted);
     members_.on_new_stream(address(index), arrived);
     change.nodes.push_back(index);
   } else if (view.epoch < nodes_[index].view.epoch) {
@@ -78,12 +80,6 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   node.pending->arrived = arrived;
   node.pending->previous_view = previous_view;
   node.pending->first_of_stream = first;
-}
-
-void ClusterState::begin_incarnation(Node& node) {
-  ++node.view.incarnation;
-  node.view.shards_complete = false;
-  std::fill(node.claims.begin(), node.claims.end(), unlisted);
 }
 
 ClusterState::Translations ClusterState::translate(const wire::LeaderView& view) const {

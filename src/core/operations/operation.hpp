@@ -51,7 +51,6 @@ class Operation {
   /// Whether it holds its place in the `WritePipeline`.
   [[nodiscard]] bool has_place() const { return write.has_place() && !is_requeued; }
   [[nodiscard]] bool writes() const { return request_.effect() == Effect::write; }
-  [[nodiscard]] Ticket& ticket() { return request_.ticket; }
   [[nodiscard]] Callback take_callback() { return std::move(callback_); }
 
   // The current stage and its request.

@@ -131,12 +131,6 @@ WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& cal
 
 // --- 4. the read-back ---
 
-/// Comes in any stage, because it also ends a write that has started over after its read-back.
-std::optional<step::Fail> WriteFsm::on_leader_change(const WriteContext& context) {
-  if (!confirmation_.on_leader_change(context)) return std::nullopt;
-  return abort_with(Ending::lost_by_former_leader);
-}
-
 WriteStep WriteFsm::on_read_back(const WriteContext& context, const CallRecord& call, const std::optional<Entry>& found,
                                  std::optional<WatchId> stream) {
   if (!confirmation_.acknowledged() &&

@@ -71,7 +71,9 @@ class WriteFsm {
   /// `stream`: the topology stream to the node.
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
-  [[nodiscard]] std::optional<step::Fail> on_leader_change(const WriteContext& context);
+  /// Returns whether the write must end. Comes in any stage, because it also ends a write that has started over after
+  /// its read-back.
+  [[nodiscard]] bool on_leader_change(const WriteContext& context) { return confirmation_.on_leader_change(context); }
   /// The entry counts as read now, whichever request has brought it.
   [[nodiscard]] WriteStep on_read_back(const WriteContext& context, const CallRecord& call,
                                        const std::optional<Entry>& found, std::optional<WatchId> stream = {});
