@@ -46,8 +46,7 @@ bool Session::waits_behind_others(const Operation& op, const std::set<std::size_
 bool Session::postpone_deadline(Request& request, TimePoint now) const {
   if (!request.clock_stopped) return false;
   const Duration stopped = stalls_.stopped_for_shard(request.shard, now);
-  const Duration more = stopped - std::exchange(*request.clock_stopped, stopped);
-  request.deadline += more;
+  request.deadline += stopped - std::exchange(*request.clock_stopped, stopped);
   return request.deadline > now;
 }
 

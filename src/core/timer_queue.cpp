@@ -5,28 +5,24 @@
 namespace norikv::core {
 
 TimerId TimerQueue::schedule(TimePoint at, TimerToken token) {
-  std::uint32_t slot = 0;
   if (free_.empty()) {
-    slot = static_cast<std::uint32_t>(slots_.size());
+    free_.push_back(static_cast<std::uint32_t>(slots_.size()));
     slots_.emplace_back();
-  } else {
-    slot = free_.back();
-    free_.pop_back();
   }
+  const std::uint32_t slot = free_.back();
+  free_.pop_back();
   Slot& entry = slots_[slot];
   entry.at = at;
   entry.order = next_order_++;
   entry.token = token;
   heap_.push_back(slot);
-  place(heap_.size() - 1, slot);
   sift_up(heap_.size() - 1);
   return {slot, entry.version};
 }
 
 void TimerQueue::cancel(TimerId& id) {
-  const TimerId stale = id;
+  if (pending(id)) remove_at(slots_[id.slot].position);
   id = {};
-  if (pending(stale)) remove_at(slots_[stale.slot].position);
 }
 
 bool TimerQueue::bring_forward(TimerId id, TimePoint at) {

@@ -64,15 +64,11 @@ void ClusterState::reclaim_indices(const std::vector<std::size_t>& indices) {
     nodes_[index].view = NodeView{};
   }
   // Clear old claims, so that a claim for the next node with this index counts as a change.
+  const auto is_old = [&](std::int32_t claim) { return claim >= 0 && reclaimed[static_cast<std::size_t>(claim)]; };
   for (Node& node : nodes_) {
     if (!node.present) continue;
-    for (std::int32_t& claim : node.claims) {
-      if (claim >= 0 && reclaimed[static_cast<std::size_t>(claim)]) claim = nobody;
-    }
-    if (node.pending == nullptr) continue;
-    for (std::int32_t& claim : node.pending->claims) {
-      if (claim >= 0 && reclaimed[static_cast<std::size_t>(claim)]) claim = not_looked_up;
-    }
+    std::ranges::replace_if(node.claims, is_old, nobody);
+    if (node.pending != nullptr) std::ranges::replace_if(node.pending->claims, is_old, not_looked_up);
   }
 }
 
@@ -212,9 +208,8 @@ void ClusterState::on_possible_restart(std::size_t node, TimePoint now) {
 }
 
 std::size_t ClusterState::nodes_up() const {
-  return static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const Node& node) {
-    return node.present && node.view.health == NodeHealth::up;
-  }));
+  const auto is_up = [](const Node& node) { return node.present && node.view.health == NodeHealth::up; };
+  return static_cast<std::size_t>(std::ranges::count_if(nodes_, is_up));
 }
 
 std::int32_t ClusterState::find(std::string_view address_or_id) const {

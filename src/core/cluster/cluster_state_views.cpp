@@ -12,9 +12,8 @@ namespace {
 constexpr std::size_t max_peers = 1024;
 
 std::optional<std::uint32_t> highest_shard(const wire::LeaderView& view) {
-  std::uint32_t highest = 0;
-  for (const wire::LeaderView::Shard& shard : view.shards) highest = std::max(highest, shard.id);
-  return view.shards.empty() ? std::nullopt : std::optional{highest};
+  if (view.shards.empty()) return std::nullopt;
+  return std::ranges::max(view.shards, {}, &wire::LeaderView::Shard::id).id;
 }
 
 }  // namespace
@@ -147,8 +146,7 @@ void ClusterState::process_slice(std::size_t index, Change& change) {
   process_shards(index, pending, left, change);
   const bool listed_all = pending.next == pending.view.shards.size();
   if (listed_all && pending.first_of_stream) forget_unconfirmed(index, pending, left, change);
-  std::stable_sort(change.leaders.begin(), change.leaders.end(),
-                   [](const LeaderChange& a, const LeaderChange& b) { return a.shard < b.shard; });
+  std::ranges::stable_sort(change.leaders, {}, &LeaderChange::shard);
   if (!listed_all || (pending.first_of_stream && pending.next_to_confirm < shards_.size())) return;
   check_rival(index, change);
   if (!std::exchange(node.view.shards_complete, true)) snapshots_.set_node(index, node.view);

@@ -33,9 +33,8 @@ void Readiness::fail_all(ErrorCode code, std::string_view why) {
 
 void Readiness::on_nodes(std::size_t up, std::size_t all) {
   for (auto waiter = waiters_.begin(); waiter != waiters_.end();) {
-    const auto [id, need] = std::pair{waiter->first, waiter->second.need};
-    ++waiter;
-    if (up >= (need == Need::any_node ? 1 : all)) end(id, {});
+    const auto& [id, each] = *waiter++;  // `end` erases it
+    if (up >= (each.need == Need::any_node ? 1 : all)) end(id, {});
   }
 }
 

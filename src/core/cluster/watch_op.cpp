@@ -14,14 +14,14 @@ WatchOp::Step WatchOp::start(TimePoint now) {
 
 WatchOp::Step WatchOp::open_again(TimePoint now) {
   last_heard_ = now;
-  return {.open = true, .wake_at = now + silence_, .new_state = {}, .retry_in = {}};
+  return {.open = true, .wake_at = now + silence_};
 }
 
 WatchOp::Step WatchOp::on_view(TimePoint now) {
   last_heard_ = now;
   failures_ = 0;
   silences_ = 0;
-  Step step{.open = false, .wake_at = now + silence_, .new_state = {}, .retry_in = {}};
+  Step step{.wake_at = now + silence_};
   if (state_ != ConnectionState::connected) step.new_state = ConnectionState::connected;
   state_ = ConnectionState::connected;
   return step;
@@ -31,18 +31,16 @@ WatchOp::Step WatchOp::on_end(TimePoint now, double fraction) {
   const Duration pause = backoff_delay(reconnect_, failures_, fraction);
   ++failures_;
   state_ = ConnectionState::backing_off;
-  return {.open = false, .wake_at = now + pause, .new_state = ConnectionState::backing_off, .retry_in = pause};
+  return {.wake_at = now + pause, .new_state = ConnectionState::backing_off, .retry_in = pause};
 }
 
 WatchOp::Step WatchOp::on_timer(TimePoint now, double fraction) {
   if (state_ == ConnectionState::backing_off) return start(now);
-  if (now < last_heard_ + silence_)
-    return {.open = false, .wake_at = last_heard_ + silence_, .new_state = {}, .retry_in = {}};
+  if (now < last_heard_ + silence_) return {.wake_at = last_heard_ + silence_};
   if (state_ != ConnectionState::silent) {
     // Wait once more before replacing the stream: a blocked loop sees this timer before the pending views.
     state_ = ConnectionState::silent;
-    return {
-        .open = false, .wake_at = now + backoff_delay(reconnect_, 0, fraction), .new_state = state_, .retry_in = {}};
+    return {.wake_at = now + backoff_delay(reconnect_, 0, fraction), .new_state = state_};
   }
   Step step = open_again(now);
   *step.wake_at += backoff_delay(reconnect_, ++silences_, fraction);

@@ -19,10 +19,10 @@ class WatchOp {
 
   /// What to do after an input.
   struct Step {
-    bool open = false;                 ///< Open a stream, replacing the current one.
-    std::optional<TimePoint> wake_at;  ///< Call `on_timer` then.
-    std::optional<ConnectionState> new_state;
-    std::optional<Duration> retry_in;  ///< Set if `new_state` is `backing_off`.
+    bool open = false;                   ///< Open a stream, replacing the current one.
+    std::optional<TimePoint> wake_at{};  ///< Call `on_timer` then.
+    std::optional<ConnectionState> new_state{};
+    std::optional<Duration> retry_in{};  ///< Set if `new_state` is `backing_off`.
   };
 
   [[nodiscard]] Step start(TimePoint now);

@@ -1,9 +1,8 @@
 #pragma once
 
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
-#include <vector>
+#include <deque>
 
 #include <norikv/routing.hpp>
 #include <norikv/types.hpp>
@@ -39,9 +38,8 @@ class StoredWrites {
 
   /// `offset`: see `ShardOffset`.
   void add(const Write& write, std::int64_t offset) {
-    if (writes_.size() < server::most_writes_per_second) return writes_.push_back({write, offset});
-    writes_[oldest_] = {write, offset};
-    oldest_ = (oldest_ + 1) % writes_.size();
+    writes_.push_back({write, offset});
+    if (writes_.size() > server::most_writes_per_second) writes_.pop_front();
   }
 
   /// Whether a stored write has taken the index of `write`. It is only likely if the entry may be another client's.
@@ -68,8 +66,7 @@ class StoredWrites {
     if (stored.offset == 0) return true;
     const std::uint32_t shard = jump_hash(stored.write.key, shards);
     ShardOffset offset;
-    for (std::size_t age = 0; age < writes_.size(); ++age) {
-      const Stored& other = writes_[(oldest_ + age) % writes_.size()];
+    for (const Stored& other : writes_) {
       if (other.write.stream == stored.write.stream && jump_hash(other.write.key, shards) == shard)
         offset.learn({.offset = other.offset, .stream = other.write.stream});
     }
@@ -82,8 +79,7 @@ class StoredWrites {
            std::chrono::abs(one.sent - other.sent) < server::shortest_restart;
   }
 
-  std::vector<Stored> writes_;
-  std::size_t oldest_ = 0;
+  std::deque<Stored> writes_;  // oldest first
 };
 
 }  // namespace norikv::core

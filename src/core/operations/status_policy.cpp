@@ -235,15 +235,13 @@ Duration parse_pushback(const Metadata& metadata) {
 
 std::optional<VersionMismatch> parse_version_mismatch(std::string_view text) {
   std::uint64_t numbers[4] = {};
-  std::size_t found = 0;
-  while (found < 4) {
+  for (std::uint64_t& number : numbers) {
     const std::size_t sign = text.find('=');
     if (sign == std::string_view::npos) return std::nullopt;
     text.remove_prefix(sign + 1);
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), numbers[found]);
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
     if (error != std::errc{}) return std::nullopt;
     text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-    ++found;
   }
   return VersionMismatch{Version{numbers[0], numbers[1]}, Version{numbers[2], numbers[3]}};
 }

@@ -66,13 +66,11 @@ std::optional<LeaderSearch::Search> LeaderSearch::end(std::uint32_t shard) {
 void LeaderSearch::suspend(std::uint32_t shard) {
   const auto found = searches_.find(shard);
   if (found == searches_.end()) return;
-  Search left;
-  left.rounds = found->second.rounds;
-  left.next_round = found->second.next_round;
-  if (left.rounds == 0)
+  Search& search = found->second;
+  if (search.rounds == 0)
     searches_.erase(found);
   else
-    found->second = std::move(left);
+    search = Search{.rounds = search.rounds, .next_round = search.next_round};
 }
 
 std::optional<OpId> LeaderSearch::take_searcher(Search& search) {

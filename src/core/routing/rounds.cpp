@@ -60,8 +60,7 @@ std::optional<std::size_t> Rounds::other_replica(std::uint32_t shard, std::size_
 }
 
 bool Rounds::is_usable(std::size_t node, TimePoint now) const {
-  if (cluster_.is_unreachable(node)) return false;
-  return breakers_[node].allows(now);
+  return !cluster_.is_unreachable(node) && breakers_[node].allows(now);
 }
 
 bool Rounds::any_usable(TimePoint now) const {
