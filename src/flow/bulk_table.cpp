@@ -1,7 +1,5 @@
 #include "flow/bulk_table.hpp"
 
-#include <algorithm>
-
 #include "flow/errors.hpp"
 #include "util/earlier.hpp"
 #include "util/make_error.hpp"

@@ -2,12 +2,9 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include <norikv/cluster.hpp>
 #include <norikv/options.hpp>
-
-#include "core/ids.hpp"
 
 namespace norikv::core {
 

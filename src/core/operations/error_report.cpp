@@ -1,7 +1,6 @@
 #include "core/operations/error_report.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "core/confirm/confirmer.hpp"
 #include "core/server_assumptions.hpp"

@@ -1,6 +1,5 @@
 #include "core/operations/operations.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "util/sorted_keys.hpp"
