@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <unordered_map>
 
 #include <node_api.h>
@@ -91,10 +92,12 @@ napi_value NativeClient::start(napi_value call_id, Convert convert, const Submit
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
   const std::uint32_t id = whole(env_, call_id);
-  const Operation operation = submit([this, pending, id, convert](const Result<T>& result) {
+  const Operation operation = submit([this, pending, id, convert](const auto& result) {
     if (id != 0) cancellable_.erase(id);
     if (environment_.ends()) return;
-    if (result) {
+    if constexpr (std::is_same_v<T, BulkResult>) {  // it lists its failures itself
+      pending.resolve(convert(env_, result));
+    } else if (result) {
       pending.resolve(convert(env_, *result));
     } else {
       pending.reject(to_js(env_, result.error(), wording_));
