@@ -95,6 +95,15 @@ class Script(Case):
         self.start()
         self.assertRegex(self.script.log(), WARNING)
 
+    def test_no_data(self):
+        """a server that fails before it has stored anything causes no warning about data"""
+        for name in ("fail-server", "hold-warm"):
+            (self.folder / name).touch()
+        for _ in range(2):
+            self.script.launch()
+            self.assertEqual(self.script.wait(), 1)
+            self.assertNotIn("WARNING", self.script.log())
+
     def test_proxy_dies(self):
         """if the proxy dies the server is stopped cleanly, and the script fails"""
         self.start()
@@ -157,7 +166,6 @@ class Script(Case):
         first.terminate()
         first.wait(60)
         (self.folder / "events").write_text("")
-        (self.script.data / "lsm").mkdir()  # as the real server does
         self.refused("total_shards: 4; with NORIKV_SHARDS=8", NORIKV_SHARDS=8)
 
 

@@ -42,6 +42,8 @@ if role == "warm":
     note("ends")
     sys.exit(0)
 signal.signal(signal.SIGINT, on_signal)
+if role == "server":
+    (Path(arguments[-1]).parent / "lsm").mkdir(exist_ok=True)
 host, port = re.search(r"(?:rpc_addr:|bind) (\S+):(\d+)", Path(arguments[-1]).read_text()).groups()
 with socket.create_server((host, int(port))):
     while folder.exists():
