@@ -79,6 +79,7 @@ cmake_values = {
   'TESTING_MODULES': install_testing and not grpc_enabled ? 'grpc++' : '',
   'NODELETE': get_option('default_library') == 'static' ? ';'.join(nodelete) : '',
   'VERSION': meson.project_version(),
+  'SOVERSION': soversion,
   'POINTER_SIZE': cpp.sizeof('void*').to_string(),
 }
 foreach name : ['norikv-config.cmake', 'norikv-config-version.cmake']

@@ -20,6 +20,11 @@ add_executable(program_test EXCLUDE_FROM_ALL "{CONSUMERS}/uses_testing.cpp")
 enable_testing()
 add_test(NAME test COMMAND program_test)
 """
+SHIPPING = """
+if(BUILD_SHARED_LIBS)
+  install(IMPORTED_RUNTIME_ARTIFACTS norikv::norikv DESTINATION lib)
+endif()
+"""
 
 
 @unittest.skipUnless(shutil.which("git") and shutil.which("cmake"), "there is no git or no cmake")
@@ -31,7 +36,7 @@ class Project(unittest.TestCase):
         make_repository(cls.folder / "norikv.git")
         snippet = re.search(r"^include\(FetchContent\)[^`]*", (ROOT / "docs" / "building.md").read_text(), re.MULTILINE)[0]
         address = f'"{(cls.folder / "norikv.git").as_uri()}"'
-        (cls.folder / "CMakeLists.txt").write_text(PROJECT + snippet.replace("ADDRESS-OF-THIS-GIT-REPOSITORY", address))
+        (cls.folder / "CMakeLists.txt").write_text(PROJECT + snippet.replace("ADDRESS-OF-THIS-GIT-REPOSITORY", address) + SHIPPING)
 
     @classmethod
     def configure(cls, name, *options):
@@ -118,6 +123,9 @@ class Built(Project):
     def test_with_grpc(self):
         """with Ninja and shared libraries, a program with gRPC runs, and so does its test"""
         self.check(True, "-GNinja", "-DBUILD_SHARED_LIBS=ON")
+        run("cmake", "--install", self.build, "--prefix", self.folder / "shipped")
+        needed = re.search(r"(libnorikv\.so\S*) =>", run("ldd", self.build / "program"))[1]
+        self.assertTrue((self.folder / "shipped" / "lib" / needed).exists(), needed)
 
 
 if __name__ == "__main__":
