@@ -22,7 +22,6 @@ void ClusterState::on_stream_opened(std::size_t node, TimePoint now) {
   nodes_[node].fresh_stream = true;
   nodes_[node].stream_opened = now;
   nodes_[node].pending.reset();
-  if (number_.has_view(node)) number_.on_possible_restart(node, now);
 }
 
 ClusterState::Change ClusterState::on_view(std::size_t index, wire::LeaderView view, TimePoint now) {
@@ -51,6 +50,8 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
     ++nodes_[index].view.incarnation;
     nodes_[index].view.shards_complete = false;
     std::ranges::fill(nodes_[index].claims, unlisted);
+    // A stream that replaces a healthy one, as for new certificates, can lead to another process too.
+    if (number_.has_view(index)) number_.on_possible_restart(index, nodes_[index].stream_opened);
     members_.on_new_stream(address(index), arrived);
     change.nodes.push_back(index);
   } else if (view.epoch < nodes_[index].view.epoch) {

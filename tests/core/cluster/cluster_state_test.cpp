@@ -294,6 +294,7 @@ TEST_CASE("A shard beyond the configured number disproves it until the next stre
   CHECK(cluster.state.shard_number().is_disproved());
   CHECK(cluster.leader(1) == 0);
   cluster.open(0);
+  cluster.show(0, {{1, "node0"}});
   CHECK_FALSE(cluster.state.shard_number().is_disproved());
 }
 
