@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -89,13 +90,16 @@ class ShardFinder {
     });
   }
 
-  /// The search repeats a failed read without a word, so this read reports a failure that no repetition would cure.
+  /// The search repeats a failed read without a word, so this read reports a failure that no repetition would cure. It
+  /// has little time, because in a cluster without leaders the reads of the search wait for it.
   void test_reads() {
-    client_->get(core::key_of_shard_0, {.timeout = max_duration}, [this](Result<std::optional<Entry>> found) {
-      if (found) return;
-      finish(not_counted(found.error().code, "a read at " + found.error().node + " failed: " + found.error().message,
-                         found.error().cause));
-    });
+    client_->get(core::key_of_shard_0, {.timeout = std::chrono::seconds{1}},
+                 [this](Result<std::optional<Entry>> found) {
+                   if (found || found.error().advice() != Advice::do_not_retry) return;
+                   finish(not_counted(found.error().code,
+                                      "a read at " + found.error().node + " failed: " + found.error().message,
+                                      found.error().cause));
+                 });
   }
 
   void poll() {
