@@ -12,6 +12,8 @@ type Rule = [expected: string, holds: (value: unknown) => boolean];
 type Rules<Options> = Record<keyof Options, Rule>;
 
 const loneSurrogate = /\p{Surrogate}/u;
+/** The options of which a message shows no value, whatever its type. */
+const secretOptions = new Set(['token', 'key']);
 
 const isString = (value: unknown) => typeof value === 'string';
 const isPem = (value: unknown) => isString(value) || Buffer.isBuffer(value);
@@ -148,8 +150,10 @@ export function checkOptions(call: CallName, options: object): void {
 
 function check(call: string, rules: Record<string, Rule>, options: object): void {
   for (const name in options) {
-    if (!Object.hasOwn(rules, name))
-      throw invalid(`${call} has no option ${name}; it takes ${Object.keys(rules).join(', ')}`);
+    if (!Object.hasOwn(rules, name)) {
+      const shownName = /^[\w$-]{1,32}$/.test(name) ? name : 'of this name';  // any other may be a URL or a secret
+      throw invalid(`${call} has no option ${shownName}; it takes ${Object.keys(rules).join(', ')}`);
+    }
     const value = (options as Record<string, unknown>)[name];
     const [expected, holds] = rules[name];
     if (value !== undefined && !holds(value)) throw mustBe(name, expected, value);
@@ -157,7 +161,7 @@ function check(call: string, rules: Record<string, Rule>, options: object): void
 }
 
 function mustBe(name: string, expected: string, value: unknown): NorikvError {
-  return invalid(`${name} must be ${expected}, not ${shown(value)}`);
+  return invalid(`${name} must be ${expected}, not ${secretOptions.has(name) ? kindOf(value) : shown(value)}`);
 }
 
 /** Quotes a string only if it is a short word, because any other may be a URL or a secret. */

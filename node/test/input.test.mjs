@@ -5,6 +5,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { ReadableStream } from 'node:stream/web';
 import { test } from 'node:test';
 
+import { Client } from 'norikv';
 import { serve } from 'norikv/testing';
 
 import * as support from './support.mjs';
@@ -12,6 +13,12 @@ import * as support from './support.mjs';
 const { options } = await support.cluster();
 const failure = (call) => call.then(() => assert.fail('the call has succeeded'), (error) => error);
 const json = { encoding: 'json' };
+
+test('a message about options quotes neither a URL that is used as a name nor a token of the wrong type', () => {
+  assert.throws(() => new Client({ ...options, 'norikv://db?token=SECRET': true }), { message: /^Client has no option of this name; [^:]*$/ });
+  for (const token of [123456, 123456n])
+    assert.throws(() => new Client({ ...options, token }), { message: `token must be a string or a function, not ${typeof token}` });
+});
 
 test('a stream of bytes is no source, and a stream of objects is one', async (t) => {
   const client = support.client(t, options);
