@@ -206,6 +206,18 @@ class Import(WithServer):
                 self.assertRegex(process.stderr.readline(), rb"\Anorikv: warning: .* --shards\n")
                 process.communicate(timeout=LIMIT)
 
+    def test_collision(self) -> None:
+        """if the server loses writes that the client has not confirmed, import ends with 4 and says to verify"""
+        name = self.file(table(200))
+        for _ in range(10):  # the server loses writes by chance, so a load may also be complete
+            with serving("--commit-delay", shards=1) as server:
+                url = f"{server.addresses[0]}?shards=1&confirm=never&writes=pipelined"
+                code, _, stderr = run("--url", url, "import", name)
+                self.assertEqual((code, run("--url", url, "verify", name)[0]), (4, 1) if code else (0, 0), stderr)
+            if code:
+                break
+        self.assertRegex(stderr, r"run `norikv verify`[^\n]*\n\Z")
+
     def test_no_entries(self) -> None:
         """an input without entries is reported once, and is no error"""
         for command in (["import"], ["import", "--dry-run"], ["verify"], ["del", "--keys"], ["get", "--keys"]):
@@ -272,6 +284,31 @@ class Keys(WithServer):
                 self.assertEqual(run(*self.url, "del", "--keys", self.file(content), *options.split())[0], 0)
                 self.assertEqual(run(*self.url, "get", "u1")[0], 1)
         self.assert_failure(2, "stdin:1: ", *self.url, "del", "--keys", "-", stdin=b"u1,a\nu2,b\n")
+
+    def test_other_tables_as_keys(self) -> None:
+        """del refuses a table below a title, one that psql has drawn, and one with spaces, also from a pipe"""
+        for content, advice in ((b"# users\nu1,a\nu2,b", "--format csv"), (b" key \n-----\n u1\n u2\n(2 rows)\n\n", "psql -At"),
+                                (b"u1 alice\n", "awk"), (b"Users\nu1 alice\nu2 bob\n", "awk"), (b" u1\n u2\n", "awk")):
+            for name in (self.file(content), "-"):
+                self.assert_failure(2, advice, *self.url, "del", "--keys", name, stdin=content)
+        run(*self.url, "put", "New York", "v")
+        for content in (b"Los Angeles\nNew York\n", b"# no keys\nu1\nu2\n"):
+            self.assertEqual(run(*self.url, "del", "--keys", "-", stdin=content)[0], 0)
+        self.assertEqual(run(*self.url, "get", "New York")[0], 1)
+
+    def test_waiting_pipe(self) -> None:
+        """del removes the plain keys that have arrived, also while half a line follows"""
+        run(*self.url, "put", "u2", "v")
+        process = self.start("del", "--keys", "-")
+        process.stdin.write(b"u1\r\nu2\r\n\r\nhal")
+        self.wait_until(lambda: run(*self.url, "get", "u2")[0] == 1)
+        self.assertRegex(process.communicate(b"f\n", timeout=LIMIT)[0], rb"\ARemoved 3 keys")
+
+    def test_keys_that_may_not_be_read(self) -> None:
+        """if the server refuses the read that checks a list, del notes its doubt and tries to remove the keys"""
+        with serving("--token", "sesame") as server:
+            _, _, stderr = run("del", *server.options, "--keys", "-", stdin=b"a,b\n")
+        self.assertRegex(stderr, r'\Anorikv: stdin:1: "a,b" looks like .* is taken for a key .*\n(.*\n)*.*no token was sent')
 
     def test_keys_like_rows(self) -> None:
         """keys with a delimiter are removed if one of the first is stored, or with --format lines"""
@@ -369,6 +406,7 @@ class Manual(Case):
         for command in ["", *self.commands()]:
             text = run(*command.split(), "--help")[1].decode()
             self.assertEqual([line for line in text.splitlines() if len(line) > 79], [], command)
+            self.assertIn(f"\nExamples:\n  norikv {command}", text)
         self.assertRegex(run("--help")[1], rb"(?s)\nCommands:\n  put .*\nExamples:\n  norikv .*\nOptions:\n")
         self.assertRegex(run("serve", "--help")[1], rb"\n  replicated  one leader per shard, .*\n {14}\w")
 

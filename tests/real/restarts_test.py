@@ -1,9 +1,10 @@
 """The library and a real server that restarts."""
 
+import subprocess
 import time
 
 from ledger import Ledger
-from programs import KEY_OF_SHARD_1, PATIENCE, Case, client, documented, killed_server, main, real_server
+from programs import KEY_OF_SHARD_1, NORIKV, PATIENCE, Case, client, documented, environment, killed_server, main, real_server
 from proxies import Haproxy, Nginx
 
 
@@ -84,6 +85,10 @@ class Restarts(Case):
         self.assertNotIn("ok", [each.verdict for each in outcomes])
         self.assertIn("never stored", outcomes[-1].text)
         self.expect(inserter.call("warnings"), "ok", "writes_dropped")
+        bench = subprocess.run([NORIKV, "bench", "--nodes", server.address, "--shards", "1", "--keys", "20", "--time", "1s"],
+                               capture_output=True, text=True, env=environment(), timeout=PATIENCE)
+        self.assertNotEqual(bench.returncode, 0)
+        self.assertIn("never stored", bench.stderr)
 
 
 if __name__ == "__main__":

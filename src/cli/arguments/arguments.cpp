@@ -249,10 +249,14 @@ class Grammar {
   [[nodiscard]] std::string usage_message(const CLI::ParseError& error, const Shielded& shielded) const {
     const auto entry =
         std::ranges::find(entries_, shielded.command, [](const Subcommand& each) { return each.app->get_name(); });
-    if (entry == entries_.end()) return no_command(app_, shielded.command);
+    const std::vector<std::string> extra = app_.remaining(true);
+    if (entry == entries_.end()) {
+      if (extra.empty() || !extra.front().starts_with("--")) return no_command(app_, shielded.command);
+      // What was taken for the command may be the secret value of this option.
+      return fmt::format("{} is not expected before the command (see norikv --help)", shown_word(extra.front()));
+    }
     const CLI::App* const parsed = entry->app;
     const std::string where = fmt::format("see norikv {} --help", parsed->get_name());
-    const std::vector<std::string> extra = app_.remaining(true);
     if (extra.empty()) return fmt::format("{}: {} ({})", parsed->get_name(), error.what(), where);
     const std::string word = unshield(extra.front());
     std::string hint = word.size() > 1 && word.front() == '-' ? "; a key or value with a dash goes after --" : "";
@@ -260,7 +264,7 @@ class Grammar {
     for (const CLI::Option* option : parsed->get_options()) options.push_back(option->get_name());
     const auto likely = word.starts_with("--") ? likely_name(word.substr(0, word.find('=')), options) : std::nullopt;
     if (likely) hint = fmt::format("; did you mean {}?", *likely);
-    return fmt::format("{}: {} is not expected here{} ({})", parsed->get_name(), in_quotes(word), hint, where);
+    return fmt::format("{}: {} is not expected here{} ({})", parsed->get_name(), shown_word(word), hint, where);
   }
 
   CLI::App app_{help::program, "norikv"};

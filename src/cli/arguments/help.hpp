@@ -87,8 +87,8 @@ Examples:
 inline constexpr const char* import_more =
     R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
 --no-header. A column or field whose name ends in _base64 is decoded. A JSON value that is no
-string is stored as its source text. With --base64 a missing or null value is empty.
-Nothing is trimmed. Of equal keys the last wins.
+string is stored as its source text. With --base64 a null value is empty, and so is a missing
+one if no other field could be the value. Nothing is trimmed. Of equal keys the last wins.
 
 Formats:
   csv          quotes enclose cells, as in RFC 4180
@@ -116,11 +116,16 @@ inline constexpr const char* verify_more =
     R"(Reads files as `import` does. Prints `missing KEY` or `differs KEY`, and a summary on stderr. Exit
 code 1: there is a difference. Keys that only the server has are not found. To repair:
   norikv verify --json data.csv | norikv import -
---json: {"key":"k","value":"as in the file","problem":"missing"|"differs","line":2})";
+--json: {"key":"k","value":"as in the file","problem":"missing"|"differs","line":2}
+
+Examples:
+  norikv verify users.csv --key-field id --value-field profile
+  norikv verify backup.jsonl --url norikv://db2:7447)";
 
 inline constexpr const char* warm_more =
     R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, so
-run this before the programs start. Each open shard reserves 256 MiB of the server's disk; the sum
+run this before programs can reach the server, as docs/deployment.md shows; running programs reconnect
+by themselves. Each open shard reserves 256 MiB of the server's disk; the sum
 is printed first, on stderr. It waits for all nodes, and writes nothing.
 
 It finds the number of shards itself, reports a given number that differs, and ends when a topology
@@ -128,17 +133,25 @@ view lists all shards. If the server sends no views, it opens the given number, 
 --json: {"open":4,"shards":4,"seconds":0.5}
 
 Examples:
-  norikv warm --nodes db1:7447 && exec my-service)";
+  norikv warm --nodes 127.0.0.1:7447)";
 
 inline constexpr const char* completion_more = R"(The scripts are installed with the command. To load one by hand:
   bash  source <(norikv completion bash)
   zsh   source <(norikv completion zsh)
-  fish  norikv completion fish | source)";
+  fish  norikv completion fish | source
 
-inline constexpr const char* man_more = R"(The page is installed with the command. To read it without that:
+Examples:
+  norikv completion zsh > ~/.zfunc/_norikv)";
+
+inline constexpr const char* man_more = R"(The page is installed with the command, and can also be read without that.
+
+Examples:
   norikv man | man -l -)";
 
-inline constexpr const char* help_more = R"(`norikv COMMAND --help` prints the same.)";
+inline constexpr const char* help_more = R"(`norikv COMMAND --help` prints the same.
+
+Examples:
+  norikv help import)";
 
 inline constexpr const char* status_more =
     R"(Prints for each node its health, the round trip of a read and the number of shards it leads, then
@@ -174,7 +187,10 @@ inline constexpr const char* count_shards_more =
     R"(Reads a few keys, and sees which shards the server lists afterwards. That takes some seconds, and can
 create shards of 256 MiB each: at most 4 if the number is a power of two. To do it only once:
   export NORIKV_SHARDS=$(norikv count-shards)
---json: {"shards":1024})";
+--json: {"shards":1024}
+
+Examples:
+  norikv count-shards --nodes db1:7447)";
 
 inline constexpr const char* serve_more = R"(Serves an empty cluster in memory, on 127.0.0.1, until SIGINT or SIGTERM.
 Prints `listening 127.0.0.1:PORT` per node once all of them listen.

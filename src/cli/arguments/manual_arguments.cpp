@@ -43,12 +43,18 @@ std::string help_of(const CLI::App& program, const std::string& name) {
   return program_help(description);
 }
 
+std::string shown_word(const std::string& word) {
+  const std::string name = word.substr(0, word.find('='));
+  if (name.find("://") != std::string::npos) return "a URL";
+  return in_quotes(name.size() == word.size() || name.starts_with('-') ? name : name + "=...");
+}
+
 std::string no_command(const CLI::App& program, const std::string& word) {
   const std::vector<std::string> names = command_names(program);
   if (word.empty()) return fmt::format("name a command: {} (see norikv --help)", fmt::join(names, ", "));
   if (const std::optional<std::string> likely = likely_name(word, names))
-    return fmt::format("{} is not a command: did you mean {}? (see norikv --help)", in_quotes(word), *likely);
-  return fmt::format("{} is not a command: use one of {}", in_quotes(word), fmt::join(names, ", "));
+    return fmt::format("{} is not a command: did you mean {}? (see norikv --help)", shown_word(word), *likely);
+  return fmt::format("{} is not a command: use one of {}", shown_word(word), fmt::join(names, ", "));
 }
 
 Subcommand completion_entry(CLI::App& program) {

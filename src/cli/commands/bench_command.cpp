@@ -32,6 +32,7 @@ ClientOptions options_of(const Bench& bench) {
   ClientOptions options = options_for_writes(bench.target, bench.allow_large);
   options.connection.transport = bench.transport;
   options.writes = pipelined;
+  options.writes.confirm = bench.target.base.writes.confirm;
   options.writes.repeatable = bench.repeatable;
   if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;
   // Raise the client's limits so that they do not affect the measurement.

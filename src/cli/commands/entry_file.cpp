@@ -75,6 +75,17 @@ std::optional<Record> EntryFile::next() {
   }
 }
 
+bool EntryFile::has_line() {
+  try {
+    return reader_ && reader_->has_line([this] {
+      pollfd watched{descriptor(), POLLIN, 0};
+      return ::poll(&watched, 1, 0) > 0;
+    });
+  } catch (const InputError& error) {
+    throw failure(error);
+  }
+}
+
 Failure EntryFile::failure(const InputError& error) const {
   return {ExitCode::usage, "input", fmt::format("{}:{}: {}", name_, error.line, error.message)};
 }

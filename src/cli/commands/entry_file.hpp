@@ -30,6 +30,8 @@ class EntryFile {
 
   /// After a stop signal a pipe is not read any further, because its writer may have ended inside a line.
   [[nodiscard]] std::optional<Record> next();
+  /// Whether the next line has arrived, so that a list of keys needs no wait for it. Valid after `next`.
+  [[nodiscard]] bool has_line();
   void rewind();
 
   /// As in `EntryReader`; valid after `next`.

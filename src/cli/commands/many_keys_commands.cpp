@@ -71,11 +71,14 @@ void name_not_removed(const std::string& key, Work& work) {
             JsonObject{}.text("note", "may not be removed").bytes("key", key));
 }
 
-bool is_stored(Client& client, const Target& target, const std::string& key, Work& work) {
+/// Returns nothing if this caller may not read, although it may be allowed to remove.
+std::optional<bool> is_stored(Client& client, const Target& target, const std::string& key, Work& work) {
   auto read = future::get(client, key);
   while (read.wait_for(Work::redraw_interval) != std::future_status::ready) work.check();
   const Result<std::optional<Entry>> found = read.get();
   if (found) return found->has_value();
+  const ErrorCode code = found.error().code;
+  if (code == ErrorCode::permission_denied || code == ErrorCode::unauthenticated) return std::nullopt;
   Failure failure = client_failure(found.error(), target);
   failure.message += "; the command reads the first lines to see whether they are keys, unless you pass --format";
   throw std::move(failure);
@@ -83,8 +86,7 @@ bool is_stored(Client& client, const Target& target, const std::string& key, Wor
 
 /// The server reports no difference if a key is missing, so `del` would remove nothing of a table, and succeed. Only
 /// missing keys are held back while a pipe is waited for. `source` gives them again.
-void refuse_other_format(Client& client, const Target& target, RecordSource& source, const EntryFile& input,
-                         Work& work) {
+void refuse_other_format(Client& client, const Target& target, RecordSource& source, EntryFile& input, Work& work) {
   work.start("checking", [] { return Progress{}; });
   std::vector<Record> first;
   const auto take = [&] {
@@ -92,12 +94,18 @@ void refuse_other_format(Client& client, const Target& target, RecordSource& sou
     if (record) first.push_back(std::move(*record));
     return record.has_value();
   };
-  while (take() && source.total) {
+  while (take() && input.is_guessed_list() && input.has_line()) {
   }
-  if (const std::optional<InputError> doubt = input.is_guessed_list() ? doubt_about_list(first) : std::nullopt) {
-    for (std::size_t index = 0; !is_stored(client, target, first[index].key, work);) {
-      if (++index == first.size() && !take()) throw input.failure(*doubt);
+  for (std::size_t index = 0; input.is_guessed_list();) {
+    const std::optional<InputError> doubt = doubt_about_list(first);
+    if (!doubt) break;
+    const std::optional<bool> stored = is_stored(client, target, first[index].key, work);
+    if (!stored) {
+      const auto note = doubt_about_list(first, "is taken for a key because the server refuses a read to check that");
+      work.tell(input.failure(note.value_or(*doubt)).message);
     }
+    if (stored.value_or(true)) break;
+    if (++index == first.size() && !take()) throw input.failure(*doubt);
   }
   source.next = [first = std::move(first), index = std::size_t{0}, next = std::move(source.next)]() mutable {
     return index < first.size() ? std::optional{std::move(first[index++])} : next();
@@ -140,7 +148,7 @@ Outcome<void> run(const GetMany& get, Format format) {
 Outcome<void> run(const DelMany& del, Format format) {
   return with_keys(
       del.target, del.keys, format, Printing::at_the_end,
-      [&del](Client& client, RecordSource& source, const EntryFile* input, Work& work) {
+      [&del](Client& client, RecordSource& source, EntryFile* input, Work& work) {
         Outcome<void> checked =
             attempt([&] { input != nullptr ? refuse_other_format(client, del.target, source, *input, work) : void(); });
         if (!checked) return checked;

@@ -73,6 +73,11 @@ bool is_like_header(const Row& row, const TableLayout& table) {
 
 void check_row(const Row& row, const TableLayout& table) {
   const auto wrong = [&row](std::string message) { return InputError{row.line, std::move(message)}; };
+  const auto ends_with_backslash = [](const std::string& cell) { return cell.ends_with('\\'); };
+  if (!table.dialect_is_known && row.cells.size() > table.columns &&
+      std::any_of(row.cells.begin(), row.cells.end() - 1, ends_with_backslash))
+    throw wrong("the row has too many columns, and a backslash may escape a delimiter: " +
+                format_choices(table.dialect.delimiter));
   if (row.cells.size() != table.columns) {
     throw wrong(fmt::format("the row has {} column{}, but {} has {}: a cell that contains {} must be in quotes",
                             row.cells.size(), row.cells.size() == 1 ? "" : "s",
@@ -106,10 +111,10 @@ bool has_backslash_as_text(const Row& row) {
 }
 
 /// Looks no further than a row may be long, so that the memory stays bounded.
-bool backslash_follows_as_text(Text& text) {
-  return text.look_ahead([&text] {
+bool backslash_follows_as_text(Text& text, char delimiter) {
+  return text.look_ahead([&text, delimiter] {
     for (std::size_t bytes = 0; bytes < most_record_bytes && text.peek() != Text::end; text.take()) {
-      const Row row = take_row(text, {'\t', false});
+      const Row row = take_row(text, {delimiter, false});
       if (has_backslash_as_text(row)) return true;
       for (const std::string& cell : row.cells) bytes += cell.size() + 1;
     }
@@ -182,7 +187,10 @@ EntryReader::EntryReader(ReadBytes read, InputOptions options)
     : EntryReader(read_first_line(std::move(read)), std::move(options)) {}
 
 EntryReader::EntryReader(Source source, InputOptions options)
-    : note_(source.has_left_entries && describes_file(options)
+    : left_mark_(!describes_file(options)  ? LeftMark::optional
+                 : source.has_left_entries ? LeftMark::required
+                                           : LeftMark::forbidden),
+      note_(left_mark_ == LeftMark::required
                 ? "this is a file of --failed, so the options that describe a file are ignored"
                 : ""),
       options_(source.has_left_entries ? for_left_entries(options) : std::move(options)),
@@ -197,7 +205,7 @@ EntryReader::EntryReader(Source source, InputOptions options)
     has_key_per_line_ = true;
   } else if (options_.format == FileFormat::json || options_.format == FileFormat::json_map ||
              (!options_.format && begins_like_json(text_))) {
-    json_.emplace(text_, options_);
+    json_.emplace(text_, options_, left_mark_);
   } else {
     table_ = take_layout(text_, options_);
     if (table_) note_ = table_->note;
@@ -223,7 +231,7 @@ std::optional<Record> EntryReader::next_row() {
     }
     refuse_inner_mark(row.cells.front(), row.line, options_);
     check_row(row, *table_);
-    if (!table_->dialect_is_known && table_->dialect.delimiter == '\t') refuse_escapes(row);
+    if (!table_->dialect_is_known) refuse_escapes(row);
     const auto bytes = [&](Part part, Field field) {
       return field_bytes(row.cells[field.index], part, field, options_, row.line);
     };
@@ -240,7 +248,9 @@ std::optional<Record> EntryReader::next_row() {
 /// One backslash that is no escape shows that the program which wrote the file does not escape.
 void EntryReader::refuse_escapes(const Row& row) {
   const std::string& key = row.cells[table_->key.index];
-  if (table_->header.empty() && has_backslash(key) && printable(unescaped(key).value_or("")) == key) {
+  const char delimiter = table_->dialect.delimiter;
+  if (delimiter == '\t' && table_->header.empty() && has_backslash(key) &&
+      printable(unescaped(key).value_or("")) == key) {
     throw InputError{row.line,
                      "the key has an escape, as `norikv get` writes it in keys but not in values: export "
                      "with get --json, or " +
@@ -250,9 +260,9 @@ void EntryReader::refuse_escapes(const Row& row) {
   const bool is_affected = has_backslash(key) || (table_->value && has_backslash(row.cells[table_->value->index])) ||
                            (options_.whole_record && std::ranges::any_of(row.cells, has_backslash));
   if (backslashes_are_text_ || !is_affected) return;
-  backslashes_are_text_ = backslash_follows_as_text(text_);
+  backslashes_are_text_ = backslash_follows_as_text(text_, delimiter);
   if (!backslashes_are_text_)
-    throw InputError{row.line, "every backslash may be an escape, such as \\n: " + format_choices('\t')};
+    throw InputError{row.line, "every backslash may be an escape, such as \\n: " + format_choices(delimiter)};
 }
 
 std::optional<Record> EntryReader::next_key() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -22,6 +23,8 @@ class EntryReader {
   [[nodiscard]] const std::string& note() const { return note_; }
   /// Whether each line is taken for a key only because no option says otherwise.
   [[nodiscard]] bool is_guessed_list() const { return has_key_per_line_ && !options_.format && !options_.base64; }
+  /// As in `Text`.
+  [[nodiscard]] bool has_line(const std::function<bool()>& has_bytes) { return text_.has_line(has_bytes); }
 
  private:
   struct Source;
@@ -32,6 +35,7 @@ class EntryReader {
   void refuse_escapes(const Row& row);
   std::optional<Record> next_key();
 
+  const LeftMark left_mark_;
   std::string note_;
   const InputOptions options_;
   Text text_;

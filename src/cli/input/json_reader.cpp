@@ -61,16 +61,40 @@ std::string json_key(const JsonFields& object, const InputOptions& options) {
   return json_bytes(object.values[field->index], Part::key, *field, options, object.line);
 }
 
-/// Whether a field other than the key holds base64, so that the value may only have another name. etcd's HTTP API
-/// writes its numbers as strings.
-bool has_other_base64(const JsonFields& object, const InputOptions& options) {
+/// Whether a field other than the key holds text or further fields, so that the value may only have another name.
+/// etcd's HTTP API writes its numbers as strings.
+bool may_have_value_elsewhere(const JsonFields& object, const InputOptions& options) {
   const std::size_t key = find_field(Part::key, object.names, options, object.line).value_or(Field{}).index;
   for (std::size_t index = 0; index < object.values.size(); ++index) {
     const auto& [text, is_string] = object.values[index];
-    if (index != key && is_string && text.find_first_not_of("0123456789") != std::string::npos && from_base64(text))
-      return true;
+    const bool may_be_value =
+        is_string ? text.find_first_not_of("-0123456789") != std::string::npos : text.find_first_of("{[") == 0;
+    if (index != key && may_be_value) return true;
   }
   return false;
+}
+
+std::string json_value(const JsonFields& object, const InputOptions& options) {
+  if (options.whole_record) return object.source;
+  if (const std::optional<Field> field = find_field(Part::value, object.names, options, object.line))
+    return json_bytes(object.values[field->index], Part::value, *field, options, object.line);
+  // etcd leaves out an empty value.
+  if (is_given_in_base64(Part::value, options) && !may_have_value_elsewhere(object, options)) return {};
+  throw missing_field(Part::value, object, options);
+}
+
+void check_left_mark(const JsonFields& object, LeftMark mark) {
+  if (mark == LeftMark::optional) return;
+  bool is_marked = false;
+  for (std::size_t index = 0; index < object.names.size(); ++index)
+    is_marked |= object.names[index] == left_mark_name && object.values[index].text == left_mark_value;
+  if (is_marked == (mark == LeftMark::required)) return;
+  throw InputError{
+      object.line,
+      is_marked
+          ? "this entry is from a file of --failed: read that file by itself, without the options that describe a file"
+          : "this entry follows a file of --failed, for which the options that describe a file are ignored: read the "
+            "files one by one"};
 }
 
 bool is_white(int byte) { return byte == ' ' || byte == '\t' || byte == '\n' || byte == '\r'; }
@@ -124,22 +148,12 @@ bool JsonReader::find_member() {
 std::optional<Record> JsonReader::next_member() {
   if (!find_member()) return std::nullopt;
   const JsonFields member = take_json_member(text_);
+  check_left_mark(member, mark_);
   const auto bytes = [&](const JsonFields::Value& value, Part part) {
     return json_bytes(value, part, {0, is_given_in_base64(part, options_)}, options_, member.line);
   };
   return Record{bytes({member.names.front(), true}, Part::key),
                 options_.keys_only ? "" : bytes(member.values.front(), Part::value), member.line};
-}
-
-std::string JsonReader::value_of(const JsonFields& object) {
-  if (options_.whole_record) return object.source;
-  if (const std::optional<Field> field = find_field(Part::value, object.names, options_, object.line)) {
-    has_seen_value_ = true;
-    return json_bytes(object.values[field->index], Part::value, *field, options_, object.line);
-  }
-  // etcd leaves out an empty value.
-  if (is_given_in_base64(Part::value, options_) && (has_seen_value_ || !has_other_base64(object, options_))) return {};
-  throw missing_field(Part::value, object, options_);
 }
 
 std::optional<Record> JsonReader::next() {
@@ -152,9 +166,10 @@ std::optional<Record> JsonReader::next() {
     return Record{json_bytes(key.values.front(), Part::key, field, options_, key.line), {}, key.line};
   }
   const JsonFields object = take_json_object(text_);
+  check_left_mark(object, mark_);
   Record record{json_key(object, options_), {}, object.line};
   if (!options_.base64) refuse_unmarked_base64(object);
-  if (!options_.keys_only) record.value = value_of(object);
+  if (!options_.keys_only) record.value = json_value(object, options_);
   return record;
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/input/fields.hpp"
 #include "cli/input/json_object.hpp"
+#include "cli/input/left_entries.hpp"
 
 namespace norikv::cli {
 
@@ -12,7 +13,7 @@ namespace norikv::cli {
 /// json-map each member of an object is an entry. If only keys are read, a string or a number may replace an object.
 class JsonReader {
  public:
-  JsonReader(Text& text, const InputOptions& options) : text_(text), options_(options) {}
+  JsonReader(Text& text, const InputOptions& options, LeftMark mark) : text_(text), options_(options), mark_(mark) {}
   [[nodiscard]] std::optional<Record> next();
 
  private:
@@ -20,13 +21,12 @@ class JsonReader {
   bool find_element();
   bool find_member();
   std::optional<Record> next_member();
-  std::string value_of(const JsonFields& object);
 
   Text& text_;
   const InputOptions& options_;
+  const LeftMark mark_;
   Place place_ = Place::outside;
   bool is_in_map_ = false;
-  bool has_seen_value_ = false;  // an earlier object had the field of the value
 };
 
 }  // namespace norikv::cli

@@ -1,6 +1,7 @@
 #include "cli/input/key_list.hpp"
 
 #include <algorithm>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -11,7 +12,7 @@
 namespace norikv::cli {
 namespace {
 
-/// What the line looks like, and the options for that; empty for an ordinary key.
+/// What the line looks like, and what to do then; empty for an ordinary key.
 std::pair<std::string_view, std::string_view> look_of(const Record& line) {
   std::string_view text = trimmed(line.key);
   if (text.size() > 1 && text.ends_with(',')) text.remove_suffix(1);
@@ -19,26 +20,43 @@ std::pair<std::string_view, std::string_view> look_of(const Record& line) {
   const bool is_string =
       text.size() > 1 && text.starts_with('"') && text.ends_with('"') && !has("\",\"") && !has("\";\"");
   const bool is_array = text == "[" || (text.starts_with('[') && text.ends_with(']'));
-  if (has("\t")) return {"a row of a table", "--format tsv with --no-header or --key-field NAME"};
-  if (is_string || is_array) return {"JSON", "--format json"};
+  if (has("\t")) return {"a row of a table", "pass --format tsv with --no-header or --key-field NAME"};
+  if (is_string || is_array) return {"JSON", "pass --format json"};
   if (has(",") || has(";") || has("|"))
-    return {"a row of a table", "--format csv with --no-header or --key-field NAME"};
+    return {"a row of a table", "pass --format csv with --no-header or --key-field NAME"};
   return {};
 }
 
+/// Whether it is the line that psql and similar programs draw below a header.
+bool is_rule(const Record& line) {
+  return line.key.find("---") != std::string::npos && line.key.find_first_not_of("-+| ") == std::string::npos;
+}
+
+bool has_space(const Record& line) { return line.key.find(' ') != std::string::npos; }
+
 }  // namespace
 
-std::optional<InputError> doubt_about_list(const std::vector<Record>& first_lines) {
+std::optional<InputError> doubt_about_list(const std::vector<Record>& first_lines, std::string_view finding) {
+  const auto doubt = [finding](const Record& line, std::string_view look, std::string_view advice) {
+    return InputError{line.line,
+                      fmt::format("{} looks like {}, and {}: {}, or pass --format lines if each line is a key",
+                                  in_quotes(line.key), look, finding, advice)};
+  };
+  if (const auto rule = std::ranges::find_if(first_lines, is_rule); rule != first_lines.end())
+    return doubt(*rule, "part of a drawn table", "print only the keys, as with psql -At");
   const auto is_odd = [](const Record& line) { return !look_of(line).first.empty(); };
   const auto odd = std::ranges::find_if(first_lines, is_odd);
-  if (odd == first_lines.end()) return std::nullopt;
   // A table may have a title, and lines that continue a cell.
-  if (odd != first_lines.begin() && 2 * std::ranges::count_if(first_lines, is_odd) < std::ssize(first_lines))
-    return std::nullopt;
-  const auto [look, options] = look_of(*odd);
-  return InputError{odd->line, fmt::format("{} looks like {}, and the first lines are no stored keys: pass {}, or "
-                                           "--format lines if each line is a key",
-                                           in_quotes(odd->key), look, options)};
+  if (odd != first_lines.end() &&
+      (odd == first_lines.begin() || 2 * std::ranges::count_if(first_lines, is_odd) >= std::ssize(first_lines))) {
+    const auto [look, advice] = look_of(*odd);
+    return doubt(*odd, look, advice);
+  }
+  // Spaces are common in a title, so the first line counts only if there is no other.
+  const auto rows = std::span{first_lines}.subspan(first_lines.size() > 1 ? 1 : 0);
+  if (rows.empty() || 2 * std::ranges::count_if(rows, has_space) < std::ssize(rows)) return std::nullopt;
+  return doubt(*std::ranges::find_if(rows, has_space), "a row of a table with spaces",
+               "keep only the keys, as with awk '{print $1}'");
 }
 
 }  // namespace norikv::cli

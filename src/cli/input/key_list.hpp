@@ -2,7 +2,7 @@
 
 #include <cstddef>
 #include <optional>
-#include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/input/fields.hpp"
@@ -12,8 +12,9 @@ namespace norikv::cli {
 /// How many lines show what a list of keys is. The same number is compared with the server.
 inline constexpr std::size_t first_lines_of_list = 16;
 
-/// If the first lines of a list of keys look like a table or like JSON: a message with the options for that, which is
-/// true if the server has none of these keys. Keys may have any form, so the look alone proves nothing.
-[[nodiscard]] std::optional<InputError> doubt_about_list(const std::vector<Record>& first_lines);
+/// If the first lines of a list of keys look like a table or like JSON: a message with the options for that. Keys may
+/// have any form, so the look alone proves nothing, and `finding` adds what the server has said about these keys.
+[[nodiscard]] std::optional<InputError> doubt_about_list(
+    const std::vector<Record>& first_lines, std::string_view finding = "the first lines are no stored keys");
 
 }  // namespace norikv::cli

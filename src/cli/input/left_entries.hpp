@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "util/given_text.hpp"
@@ -11,6 +12,13 @@ namespace norikv::cli {
 inline constexpr std::string_view left_entry_start = R"({"key)";
 /// Takes the place of the object's closing brace.
 inline constexpr std::string_view left_entry_end = R"(,"left_by":"norikv import"})";
+
+/// The same mark as a field, which survives if another program formats the file.
+inline constexpr std::string_view left_mark_name = "left_by";
+inline constexpr std::string_view left_mark_value = "norikv import";
+
+/// Options that describe a file apply either to all its objects or to none, so then all must agree in their mark.
+enum class LeftMark : std::uint8_t { optional, required, forbidden };
 
 [[nodiscard]] inline bool is_left_entry(std::string_view line) {
   return line.starts_with(left_entry_start) && util::trimmed(line).ends_with(left_entry_end);

@@ -120,8 +120,9 @@ std::string format_choices(char delimiter) {
            "cells as in CSV, or --format raw-tsv to keep quotes and backslashes as they are";
   }
   return fmt::format(
-      "pass --format csv if quotes enclose cells, or --format raw-tsv --delimiter '{}' to keep them, as for a file "
-      "from sqlite3 or psql -A",
+      "pass --format escaped-tsv --delimiter '{0}' for a file from PostgreSQL's COPY, --format csv if quotes enclose "
+      "cells, or --format raw-tsv --delimiter '{0}' to keep quotes and backslashes, as for a file from sqlite3 or psql "
+      "-A",
       delimiter);
 }
 

@@ -103,6 +103,18 @@ void Text::skip_line_ends() {
   while (peek() != end && at_line_end()) take();
 }
 
+bool Text::has_line(const std::function<bool()>& has_bytes) {
+  return look_ahead([&] {
+    bool has_text = false;
+    for (std::size_t taken = 0; taken < chunk_bytes; ++taken, take()) {
+      if (at_.offset == text_.size() && !ended_ && !has_bytes()) return false;
+      if (peek() == end || (has_text && at_line_end())) return true;
+      has_text = !at_line_end();
+    }
+    return false;
+  });
+}
+
 bool Text::read_more() {
   if (ended_) return false;
   std::array<char, chunk_bytes> chunk;

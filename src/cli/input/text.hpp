@@ -55,6 +55,8 @@ class Text {
   [[nodiscard]] bool follows_return() const { return at_.follows_return; }
   /// Takes line ends, and with them empty lines.
   void skip_line_ends();
+  /// Whether the next line that is not empty can be taken without waiting. `has_bytes` tells that for one more read.
+  [[nodiscard]] bool has_line(const std::function<bool()>& has_bytes);
   /// The line of the next byte, from 1. A line ends with LF, CRLF or CR.
   [[nodiscard]] std::uint64_t line() const { return at_.line; }
 

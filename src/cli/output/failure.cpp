@@ -183,7 +183,7 @@ std::string to_json(const Failure& failure) {
   if (!failure.error) return json.str();
   const Error& error = *failure.error;
   if (!error.node.empty()) json.text("node", error.node);
-  if (error.shard) json.number("shard", *error.shard);
+  if (error.shard && !error.shard_may_not_exist) json.number("shard", *error.shard);
   json.number("attempts", error.attempts_made).boolean("maybe_applied", error.maybe_applied);
   if (error.cause != ErrorCause::none) json.text("cause", to_string(error.cause));
   if (error.mismatch) {

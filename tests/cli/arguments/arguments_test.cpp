@@ -290,6 +290,15 @@ TEST_CASE("a dash that begins no option is pointed out") {
   CHECK(contains(complaint({"get", "--bogus", "k"}), "\"--bogus\" is not expected here"));
 }
 
+TEST_CASE("a word that is not understood is shown without what may be a secret") {
+  CHECK(contains(complaint({"get", "a", "--tokn=SECRET"}), "\"--tokn\" is not expected here; did you mean --token?"));
+  CHECK(contains(complaint({"--tokn", "SECRET", "get", "a"}), "\"--tokn\" is not expected before"));
+  for (const std::string word : {"--tokn=SECRET", "-token=SECRET", "token=SECRET", "norikv://SECRET@db"}) {
+    CHECK_FALSE(contains(complaint({"status", word}), "SECRET"));
+    CHECK_FALSE(contains(complaint({word, "status"}), "SECRET"));
+  }
+}
+
 TEST_CASE("the error names missing and surplus arguments") {
   CHECK(contains(complaint({"put"}), "KEY is required"));
   CHECK(contains(complaint({"put", "k"}), "VALUE is required"));

@@ -250,6 +250,17 @@ TEST_CASE("TSV without a format is refused if every backslash may be an escape")
   CHECK(entries_of("key\tvalue\tnote\nb\t1\t" + value) == Entries{{"b", "1"}});
 }
 
+TEST_CASE("escapes need a format beside every delimiter that is not CSV's") {
+  const std::string file = "key|value\np1|a\\nb\\\\c\n";
+  check_refusal(file, 2, "--format escaped-tsv --delimiter '|'");
+  check_refusal("p1:a\\nb\n", 1, "--format escaped-tsv --delimiter ':'", {.delimiter = ':', .has_header = false});
+  check_refusal("key|value\np1|a\\|b\n", 2, "--format escaped-tsv --delimiter '|'");
+  CHECK(entries_of(file, {.format = FileFormat::escaped_tsv, .delimiter = '|'}) == Entries{{"p1", "a\nb\\c"}});
+  CHECK(entries_of(file, {.format = FileFormat::csv}) == Entries{{"p1", "a\\nb\\\\c"}});
+  CHECK(entries_of(file + "p2|C:\\dir\n").at(0).second == "a\\nb\\\\c");
+  CHECK(entries_of("key;value\np1;a\\nb\n") == Entries{{"p1", "a\\nb"}});
+}
+
 TEST_CASE("a key that get has escaped is refused, whatever its value has") {
   check_refusal("a\\x5cb\tC:\\dir\n", 1, "get --json", {.has_header = false});
 }
@@ -301,6 +312,12 @@ TEST_CASE("with --base64 a missing or null value is empty, unless it may have an
   CHECK(entries_of(R"([{"key":"YQ==","mod_revision":"1234"}])", {.base64 = Base64::both}) == Entries{{"a", ""}});
   CHECK(entries_of(R"([{"Key":"dir/","Flags":0,"Value":null}])", {.base64 = Base64::value}) == Entries{{"dir/", ""}});
   check_refusal(R"({"key":"a","data":"aGk="})", 1, "--value-field", {.base64 = Base64::value});
+  for (const std::string other :
+       {R"("valeu":"aGk=")", R"("val":"hello world")", R"("data":{"a":1})", R"("all":["aGk="])"})
+    check_refusal("{\"key\":\"a\",\"value\":\"\"}\n{\"key\":\"b\"," + other + "}", 2, "--value-field",
+                  {.base64 = Base64::value});
+  check_refusal(R"({"key":"a","data":{"value":"aGk="}})", 1, "no field",
+                {.value_field = "data.value", .base64 = Base64::value});
   check_refusal(R"({"key":"YQ=="})", 1, "--value-field", {.base64 = Base64::key});
   check_refusal(R"({"key":null,"value":""})", 1, "must be a string", {.base64 = Base64::both});
 }
@@ -337,6 +354,19 @@ TEST_CASE("a file of --failed is read right under the options of the first impor
     CHECK(EntryReader{bytes_of(file), options}.note().find("ignored") != std::string::npos);
   }
   CHECK(EntryReader{bytes_of(file), {}}.note().empty());
+}
+
+TEST_CASE("entries of --failed that are joined with others or formatted are refused if options describe the file") {
+  const std::string left = "{\"key\":\"a\",\"value\":\"8080\",\"left_by\":\"norikv import\"}\n";
+  const std::string other = "{\"key\":\"b\",\"value\":\"aGk=\"}\n";
+  const std::string formatted = "{\n \"key\": \"a\",\n \"left_by\": \"norikv import\",\n \"value\": \"8080\"\n}\n";
+  const InputOptions options{.base64 = Base64::value};
+  check_refusal(other + left, 2, "is from a file of --failed", options);
+  check_refusal(left + other, 2, "follows a file of --failed", options);
+  check_refusal(formatted, 1, "is from a file of --failed", options);
+  check_refusal(formatted, 3, "is from a file of --failed", {.format = FileFormat::json_map});
+  CHECK(entries_of(left + formatted, options) == Entries{{"a", "8080"}, {"a", "8080"}});
+  CHECK(entries_of(left + other + formatted) == Entries{{"a", "8080"}, {"b", "aGk="}, {"a", "8080"}});
 }
 
 TEST_CASE("a carriage return outside quotes, as pandas may write it, is text with --line-end lf") {

@@ -185,6 +185,14 @@ TEST_CASE("a client error in JSON has its cause, if one is known") {
   CHECK(contains(to_json(client_failure(error, target)), R"("cause":"shard_opening")"));
 }
 
+TEST_CASE("a shard that may not exist is named neither in the message nor in JSON") {
+  Error error = error_of(ErrorCode::permission_denied);
+  error.shard = 934;
+  CHECK(contains(to_json(client_failure(error, target)), "934"));
+  error.shard_may_not_exist = true;
+  CHECK_FALSE(contains(to_json(client_failure(error, target)), "934"));
+}
+
 TEST_CASE("a wrong number of shards is reported with its source") {
   Target given = target;
   given.shards_source = "the URL parameter shards";
