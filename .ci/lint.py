@@ -71,8 +71,8 @@ def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
     flags = compiler_flags(build)
 
     def flags_of(file: Path) -> Flags:
-        """Its own, or those of the nearest source."""
-        return flags[max(flags, key=lambda source: len(os.path.commonprefix([source, file])))]
+        """Its own, or those of the nearest source, preferably in the same folder."""
+        return flags[max(flags, key=lambda source: (source.parent == file.parent, len(os.path.commonprefix([source, file]))))]
 
     units: dict[tuple[Flags, Path | None], list[Path]] = defaultdict(list)
     for file in files:

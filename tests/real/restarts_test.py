@@ -86,7 +86,7 @@ class Restarts(Case):
         self.assertIn("never stored", outcomes[-1].text)
         self.expect(inserter.call("warnings"), "ok", "writes_dropped")
         bench = subprocess.run([NORIKV, "bench", "--nodes", server.address, "--shards", "1", "--keys", "20", "--time", "1s"],
-                               capture_output=True, text=True, env=environment(), timeout=PATIENCE)
+                               capture_output=True, text=True, env=environment(), timeout=PATIENCE, check=False)
         self.assertNotEqual(bench.returncode, 0)
         self.assertIn("never stored", bench.stderr)
 

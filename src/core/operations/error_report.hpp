@@ -59,16 +59,15 @@ struct ErrorFacts {
 
   std::vector<Attempt> attempts{};  ///< Failed attempts, including those of the leader search that it waits for.
   std::uint32_t attempts_made = 0;
-  std::string node{};              ///< The node that was asked last.
-  bool has_recovered = false;      ///< A request of the operation has succeeded after its last failure.
-  bool searches_leader = false;    ///< The operation asks the nodes for the leader.
-  bool awaits_search = false;      ///< The operation waits while another one asks the nodes.
-  std::string opening_node{};      ///< The node that is probably opening the shard; empty if there is none.
-  std::uint32_t wrong_shards = 0;  ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
-  std::string token_failure{};     ///< Why the operation has no token, if it waits for one.
-  Duration noticed_late{0};        ///< How long after the deadline the client noticed it.
-  /// The number of shards is in doubt, and the server may have too few for `shard`.
-  bool shard_may_not_exist = false;
+  std::string node{};                ///< The node that was asked last.
+  bool shard_may_not_exist = false;  ///< The number of shards is in doubt, and may be too small for `shard`.
+  bool has_recovered = false;        ///< A request of the operation has succeeded after its last failure.
+  bool searches_leader = false;      ///< The operation asks the nodes for the leader.
+  bool awaits_search = false;        ///< The operation waits while another one asks the nodes.
+  std::string opening_node{};        ///< The node that is probably opening the shard; empty if there is none.
+  std::uint32_t wrong_shards = 0;    ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
+  std::string token_failure{};       ///< Why the operation has no token, if it waits for one.
+  Duration noticed_late{0};          ///< How long after the deadline the client noticed it.
 };
 
 /// A timer that fires this late means that the application has blocked the loop.
