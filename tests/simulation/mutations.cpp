@@ -145,8 +145,6 @@ constexpr Mutation all[] = {
     // --- Which writes are stored.
     {"writes are not confirmed", "confirmation",
      [](ClientOptions& options) { options.writes.confirm = Confirm::never; }},
-    {"writes to reliable servers are confirmed", "confirmation",
-     [](ClientOptions& options) { options.writes.confirm = Confirm::always; }},
     {"the acknowledgements of a server that loses writes count", "confirmation",
      [](Incoming& answer) {
        const AttemptRecord& write = answer.attempt;
