@@ -71,6 +71,8 @@ void Session::locate(Request& request, TimePoint now) const {
 void Session::move_operations(TimePoint now) {
   const std::optional<ShardRange> range = leader_table().queueing_range();
   const std::uint32_t lanes = range ? range->least : total_shards_;
+  // Without views the doubt does not end, so queued writes get the order that the options give them.
+  const bool relies_on_options = !range && shard_number().in_doubt();
   writes_.move_settling(lanes);
   calls_.for_each([&](CallRecord& call) {
     if (!call.place || !is_of_key(call.method) || call.place->lane == jump_hash(call.key, lanes)) return;
@@ -90,6 +92,7 @@ void Session::move_operations(TimePoint now) {
       move_to_new_shard(op, now);
     }
     leader_table().locate(op.request());
+    if (relies_on_options && !op.has_place()) op.request().has_uncertain_lane = false;
     if (!op.writes() || op.request().place() == former) continue;
     leave_former_lane(op, former, now);
     if (!op.has_place()) queued.push_back(&op);

@@ -102,6 +102,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
   Request request = request_for(*last);
   request.id = first.id;
   request.ordered_by_key = first.ordered_by_key || last->ordered_by_key;
+  request.has_uncertain_lane = first.has_uncertain_lane || last->has_uncertain_lane;
   request.submitted = first.submitted;
   request.deadline = deadline;
   request.clock_stopped = clock_stopped;

@@ -39,10 +39,9 @@ class LeaderTable {
     request.lane = jump_hash(request.key, range->least);
     return jump_hash(request.key, range->most) != *request.lane;
   }
-  /// The same for a new request. A lane that may hold the keys of many shards must not make them wait for each other,
-  /// so such a write is ordered by key only. The rate of the lane still keeps it apart from other writes.
+  /// The same for a new request, which keeps the answer.
   void locate_new(Request& request) const {
-    if (locate(request)) request.ordered_by_key = true;
+    if (locate(request)) request.has_uncertain_lane = true;
   }
 
   /// See `ShardNumber::queueing_range`.

@@ -39,6 +39,9 @@ struct Request {
   bool user_idempotency_key = false;  ///< The user chose the key, so it may have been used before.
   bool may_apply_twice = false;       ///< The option `repeatable`. Never with a condition or a user's key.
   bool ordered_by_key = false;
+  /// The write was submitted to a lane that may hold the keys of many shards. These must not wait for each other, so it
+  /// is ordered by key only, and the rate of the lane keeps it apart from other writes.
+  bool has_uncertain_lane = false;
   /// While the number of shards is in doubt: the lane of a write, which is its shard under the smallest possible
   /// number.
   std::optional<std::uint32_t> lane;
@@ -75,7 +78,7 @@ struct Request {
   /// Whether it has a condition that the server does not check. The server compares only the version of a put.
   [[nodiscard]] bool only_client_checks() const { return conditional && !(is_update() && expected); }
   [[nodiscard]] Place place() const {
-    return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key};
+    return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key || has_uncertain_lane};
   }
   [[nodiscard]] QueuedWrite as_queued() const { return {id, place(), deadline, is_exclusive()}; }
   /// Whether the option `repeatable` can apply.

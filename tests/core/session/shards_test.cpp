@@ -216,4 +216,18 @@ TEST_CASE("Writes are no longer kept apart once the topology stream is refused, 
   CHECK(script.in_flight() == "1 2 3 4 5 6 7 8 9");
 }
 
+TEST_CASE("Once the topology stream is refused, queued writes of one shard follow each other as the options say") {
+  OneShard script{OneShard::WithoutView{}};
+  script.put(OneShard::key_of(1), "started");
+  for (int i = 0, found = 0; found < 2; ++i) {
+    const std::string key = "key " + std::to_string(i);
+    if (shard_of(key, 1024) == 700) script.put(key, std::to_string(++found));
+  }
+  script.refuse_stream();
+  script.wait(100ms);
+  CHECK(script.in_flight() == "1 started");
+  script.acknowledge("1");
+  CHECK(script.in_flight() == "2 started");
+}
+
 }  // namespace norikv::shards_test
