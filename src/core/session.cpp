@@ -126,7 +126,11 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   router_.count_in_round(op, node, now);
 
   CallRecord record{request.id, node, request.shard, call.method, dialect, op.in_flight.total() + 1, now};
-  if (topology_.cluster().has_led(node, request.shard)) record.role = Role::leader;
+  // While the number of shards is in doubt, the keys of one routed shard are in several real shards. Another key's
+  // reply then does not show that the node has led this key, so the node must have led the write's lane too.
+  const std::uint32_t lane = std::min(request.lane.value_or(request.shard), request.shard);
+  if (topology_.cluster().has_led(node, request.shard) && topology_.cluster().has_led(node, lane))
+    record.role = Role::leader;
   record.key = request.key;
   Openings::Shards closed;
   if (is_of_key(call.method)) closed = shard_number().may_open(node, request.shard, request.key);

@@ -108,6 +108,22 @@ TEST_CASE("A dead member in the views does not keep the client from finding the 
   CHECK(finds_shards(guest, 5));
 }
 
+TEST_CASE("A follower's refusal leaves no put in doubt while the number of shards is not known") {
+  for (int round = 0; round < 5; ++round) {  // It depends on the order of the replies whether a client is misled.
+    Cluster cluster = start({.nodes = 3, .profile = testing::Profile::replicated});
+    Guest guest{options_of(cluster.plain_url())};
+    bool has_failed = false;
+    const Subscription members = guest->members().subscribe(
+        [&](const MemberEvent& event) { has_failed = has_failed || event.change == MemberChange::failed; });
+    cluster.stop(2);
+    REQUIRE(guest.loop().run_until([&] { return has_failed; }, 20s));
+    std::vector<PutOutcome> puts(100);
+    for (std::size_t i = 0; i < puts.size(); ++i) guest->put("sensor:" + std::to_string(i), "v", puts[i].callback());
+    REQUIRE(guest.wait(puts));
+    for (const PutOutcome& put : puts) CHECK(ended(put) == "ok");
+  }
+}
+
 TEST_CASE("An error names no shard that may not exist, and no option that the URL has not set") {
   Cluster cluster = start();
   cluster.stop(0);
