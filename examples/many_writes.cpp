@@ -1,8 +1,21 @@
 // Many entries with one call, and many writes of one key.
+#include <charconv>
 #include <iostream>
+#include <string>
 
 #include <norikv/blocking.hpp>
 #include <norikv/testing/cluster.hpp>
+
+// The value names its writer, so that the client can tell whether its own write was stored (docs/write-safety.md).
+// Use a name that no other running program has, such as host name and process id.
+norikv::Change increment(const std::optional<norikv::Entry>& entry) {
+  if (!entry) return norikv::Change::keep();
+  const std::string& value = entry->value;
+  long count = 0;
+  if (std::from_chars(value.data(), value.data() + value.size(), count).ec != std::errc{})
+    return norikv::Change::keep();  // the value is no number
+  return norikv::Change::store(std::to_string(count + 1) + " by host-7");
+}
 
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
@@ -21,15 +34,11 @@ int main() {
     std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
   if (result.stopped) return std::cerr << result.stopped->describe() << '\n', 1;
 
-  // Create a counter before programs share it: two updates of a missing key can both succeed. Rarely, so can two
-  // updates of one version, and an update can undo a put that has given up (see `Client::update`).
+  // Create a counter before programs share it: two updates of a missing key can both succeed.
   if (const auto created = client->put("visits", "0"); !created)
     return std::cerr << created.error().describe() << '\n', 1;
 
   // The client combines these updates, so they need a few commits instead of a thousand.
-  const auto increment = [](const std::optional<norikv::Entry>& entry) {
-    return entry ? norikv::Change::store(std::to_string(std::stoi(entry->value) + 1)) : norikv::Change::keep();
-  };
   for (int i = 0; i < 1000; ++i) {
     client->client().update("visits", increment, [](const norikv::Result<norikv::Updated>& updated) {
       if (!updated) std::cerr << updated.error().describe() << '\n';
@@ -38,5 +47,6 @@ int main() {
   static_cast<void>(client->drain());
   const auto visits = client->get("visits");
   if (!visits) return std::cerr << visits.error().describe() << '\n', 1;
-  std::cout << "visits = " << (*visits ? (*visits)->value : "nothing") << '\n';
+  const std::string value = *visits ? (*visits)->value : "nothing";
+  std::cout << "visits = " << value.substr(0, value.find(' ')) << '\n';
 }

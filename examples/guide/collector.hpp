@@ -22,7 +22,8 @@ class Collector {
     if (equals == std::string::npos || !client_.has_room()) return false;
     const std::string key = "sensor:" + reading.substr(0, equals);
     client_.put(key, reading.substr(equals + 1), {.scope = scope_}, [this, key](const auto& written) {
-      log_ << key << ": " << (written ? "stored" : written.error().describe()) << std::endl;
+      const char* outcome = written ? "stored" : written.error().maybe_applied ? "perhaps stored" : "not stored";
+      log_ << key << ": " << outcome << (written ? "" : ": " + written.error().describe()) << std::endl;
     });
     return true;
   }
