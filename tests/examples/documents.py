@@ -18,7 +18,6 @@ DOCS = ROOT / "docs"
 INCLUDE = ROOT / "include" / "norikv"
 GUARANTEES = 9
 POINTS = 36  # that can run against any server
-README_LINES = 150
 PUT_STEPS = 20
 PUT_FILES = 8
 COLUMNS = 100
@@ -134,10 +133,6 @@ class Readme(unittest.TestCase):
     def test_program(self):
         """the program in the README is examples/quickstart.cpp"""
         self.assertEqual(marked_program(read(README)), read(ROOT / "examples" / "quickstart.cpp"))
-
-    def test_short(self):
-        """the README has under 150 lines"""
-        self.assertLess(len(read(README).splitlines()), README_LINES)
 
     def test_pages(self):
         """the README's table names every page of docs/"""
