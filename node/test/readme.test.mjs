@@ -1,0 +1,59 @@
+// The shorter programs of the README. Its first program and its test run in command.test.mjs.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { test } from 'node:test';
+
+import * as support from './support.mjs';
+
+const readme = readFileSync(new URL('node_modules/norikv/README.md', import.meta.url), 'utf8');
+const programs = [...readme.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text);
+const { url } = await support.cluster();
+const start = `import { BulkError, Client } from 'norikv'; const client = new Client('${url}');`;
+
+/** Runs the program that contains `word` between `before` and `after`, and returns its output. */
+async function outputOf(word, before, after = '', environment = {}) {
+  const program = programs.find((text) => text.includes(word));
+  assert.ok(program, `the README has no program with ${word}`);
+  const { code, output } = await support.run(`${before}\n${program}\n${after}`, {}, [], 60_000, environment);
+  assert.equal(code, 0, output);
+  return output;
+}
+
+test('the counter of the README names its writer, and refuses a value that is no number', async () => {
+  assert.match(await outputOf('.update(', `${start} await client.put('visits', '41 by another');`), /^42 by .+:\d+\n$/);
+  await assert.rejects(outputOf('.update(', `${start} await client.put('visits', 'many');`), /Error: the counter is missing/);
+});
+
+test('the bulk write of the README stores its entries', async () => {
+  const output = await outputOf('.putMany(', `${start} const users = [{ id: 7 }];`, "console.log(String(await client.get('user:7')));");
+  assert.equal(output, '{"id":7}\n');
+});
+
+test('the watch of the README begins with the defaults', async () => {
+  const before = `${start} const defaults = 'defaults'; const reload = (value) => { console.log(value); client.close(); };`;
+  assert.equal(await outputOf('reload(', before), 'defaults\n');
+});
+
+test('the loop over members of the README prints a member', async () => {
+  const before = `${start} const { log } = console; console.log = (...words) => { log(...words); client.close(); };`;
+  assert.equal(await outputOf('.members()', before), 'node0 joined\n');
+});
+
+test('the tracing of the README reports a call', { skip: !(await import('node:diagnostics_channel')).tracingChannel }, async () => {
+  assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
+});
+
+test('the service of the README stores a setting and sends it', async () => {
+  const free = createServer().listen(0, '127.0.0.1');
+  await once(free, 'listening');
+  const { port } = free.address();
+  await once(free.close(), 'close');
+  const browser = `
+    await new Promise(setImmediate);
+    await fetch('http://127.0.0.1:${port}/theme', { method: 'PUT', body: '"dark"' });
+    const { body } = await fetch('http://127.0.0.1:${port}/theme');
+    process.stdout.write((await body.getReader().read()).value, () => process.exit());`;
+  assert.equal(await outputOf('createServer', '', browser, { NORIKV_URL: url, PORT: `${port}`, NODE_NO_WARNINGS: '1' }), 'data: "dark"\n\n');
+});
