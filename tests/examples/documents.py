@@ -160,10 +160,10 @@ class Reference(unittest.TestCase):
 
     def test_operation_options(self):
         """docs/options.md has every option of an operation, and no other"""
-        found = structs("options.hpp") | structs("vectors.hpp") | structs("admin.hpp") | structs("bulk.hpp")
+        found = structs("options.hpp") | structs("vectors.hpp") | structs("admin.hpp") | structs("bulk.hpp") | structs("watch.hpp")
         names = [name for name in found if name.endswith("Options") and name not in structs("options.hpp").keys() - {
             "PutOptions", "GetOptions", "RemoveOptions", "UpdateOptions", "ReadyOptions", "CloseOptions", "ConnectOptions"}]
-        self.assertEqual(len(names), 12)
+        self.assertEqual(len(names), 13)
         listed = first_cells(section(DOCS / "options.md", "## Options of an operation"))
         self.assertEqual(sorted(listed), sorted({field for name in names for field in found[name]}))
 
