@@ -20,6 +20,9 @@
 ///
 /// Call it from any thread except the loop's, where waiting would deadlock. On the loop's thread (in callbacks and
 /// update functions too) every call fails with `invalid_argument`, and nothing is sent.
+///
+/// With `TransportKind::grpc`, do not call it in a handler of your own gRPC callback server either. Such a handler
+/// occupies a thread that must deliver the client's replies, so the call can time out.
 namespace norikv::blocking {
 namespace detail {
 

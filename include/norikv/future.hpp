@@ -21,6 +21,9 @@
 /// Wait for the futures on any thread except the loop's, where waiting would deadlock. As
 /// long as the loop runs every future becomes ready: with `closed` if the client closes first, with `cancelled` if the
 /// operation's scope ends. Destroying a future does not cancel the operation.
+///
+/// With `TransportKind::grpc`, do not wait in a handler of your own gRPC callback server either. Such a handler
+/// occupies a thread that must deliver the client's replies, so the operation can time out.
 namespace norikv::future {
 namespace detail {
 

@@ -34,7 +34,8 @@ struct WriteOptions {
   /// Maximum queued writes per shard; further ones fail with `overloaded`, unless the number of shards is in doubt.
   std::uint32_t queued_per_shard = 64;
   /// How long a shard's write queue (its "lane") pauses after a write with an unknown outcome, and before every
-  /// snapshot. The default covers three commit ticks of the server.
+  /// snapshot. The default covers three commit ticks of the server. If `in_flight_per_shard` is 0 and writes are not
+  /// read back, a write with an idempotency key is retried without this pause.
   Duration lane_settle = std::chrono::milliseconds{500};
   /// Generates an idempotency key for every write that has none, as `IdempotencyKey{automatic}` does. Off by default,
   /// because NoriKV 0.1.0 never frees these keys.
@@ -49,7 +50,7 @@ struct WriteOptions {
   /// idempotency key of your own are sent alone. Only the writes of one key keep their order.
   /// - Each keeps its own timeout, cancellation and result. An unknown outcome is reported to all in that write.
   /// - A value that was not sent itself has the version {0, 0}, in results and for the next update function.
-  /// - If the server loses an update (docs/server.md, "Limits of confirmation"), all that were in that write are lost.
+  /// - If the server loses an update (docs/write-safety.md, "Exceptions"), all that were in that write are lost.
   /// - `stats` and observers see one operation, with the id of the first write.
   bool combine = false;
 };

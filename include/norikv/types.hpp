@@ -82,7 +82,7 @@ struct Precondition {
 
 /// The write takes effect only if the key exists with this version. NoriKV 0.1.0 does not compare and write atomically:
 /// rarely, two writes on one version both succeed, or this write undoes a put or remove of the same commit that has
-/// given up (`Client::put`; docs/server.md, "Limits of confirmation").
+/// given up (`Client::put`; docs/write-safety.md, "Exceptions").
 [[nodiscard]] constexpr Precondition at(Version version) noexcept { return Precondition{version, false}; }
 
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,

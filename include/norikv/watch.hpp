@@ -71,7 +71,8 @@ struct KeyEvent {
 /// `Client::ref`).
 ///
 /// The server can't push changes, so the client polls the key's leader, one read at a time for all subscriptions of the
-/// key. A new subscription, and the end of a write of this client to the key, cause a poll at once.
+/// key. A new subscription, and the end of a write of this client to the key, cause a poll at once. Each poll
+/// transfers the whole value.
 ///
 /// Polls count as gets in `Client::stats` and for observers. They use nothing of `LimitOptions::operations`, and
 /// `drain` and `close` do not wait for them. At most 128 are in flight, and at most an eighth of

@@ -23,6 +23,10 @@ namespace norikv::core {
 ///
 /// A sample is wrong if another client has stored the same bytes. It is too large if that client came later. It is too
 /// small only if the write was also lost, which is rare. So the estimate is the smallest offset that is not rare.
+///
+/// A restart can go unnoticed if the shard had only very few writes before it, and the first update after it is lost
+/// while another client stores the same bytes. The estimate is then too small, and the next update can be applied
+/// twice.
 class ShardOffset {
  public:
   /// A write whose read-back has found its bytes in a new entry.
