@@ -13,7 +13,7 @@
 // Helpers for the stories: scenario tests that run for seconds of real time and print their measurements.
 namespace norikv::test {
 
-/// Prints one line of measurements, as quoted in docs/performance.md.
+/// Prints one line of measurements.
 template <class... Arguments>
 void tell(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
   const std::string line = fmt::format(format, std::forward<Arguments>(arguments)...);

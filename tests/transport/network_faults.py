@@ -3,7 +3,7 @@
 
     tests/transport/network_faults.py build/src/cli/norikv [CASE]
 
-Each case prints the longest time that an operation took, per transport: docs/performance.md has the table.
+Each case prints the longest time that an operation took, per transport.
 """
 
 import contextlib
