@@ -71,7 +71,7 @@ void Session::locate(Request& request, TimePoint now) const {
 void Session::move_operations(TimePoint now) {
   const std::optional<ShardRange> range = leader_table().queueing_range();
   const std::uint32_t lanes = range ? range->least : total_shards_;
-  // Without views the doubt does not end, so queued writes get the order that the options give them.
+  // Without views the doubt does not end, so all queued writes queue again, in the order that the options give them.
   const bool relies_on_options = !range && shard_number().in_doubt();
   writes_.move_settling(lanes);
   calls_.for_each([&](CallRecord& call) {
@@ -92,8 +92,9 @@ void Session::move_operations(TimePoint now) {
       move_to_new_shard(op, now);
     }
     leader_table().locate(op.request());
-    if (relies_on_options && !op.has_place()) op.request().has_uncertain_lane = false;
-    if (!op.writes() || op.request().place() == former) continue;
+    const bool queues_again = relies_on_options && !op.has_place();
+    if (queues_again) op.request().has_uncertain_lane = false;
+    if (!op.writes() || (op.request().place() == former && !queues_again)) continue;
     leave_former_lane(op, former, now);
     if (!op.has_place()) queued.push_back(&op);
   }

@@ -46,8 +46,9 @@ class OneShard {
     }
   }
 
-  core::OpId put(const std::string& key, const std::string& value) {
+  core::OpId put(const std::string& key, const std::string& value, bool ordered_by_key = false) {
     core::Request request;
+    request.ordered_by_key = ordered_by_key;
     request.id = core::OpId{++last_id_};
     request.method = wire::Method::put;
     request.key = key_hash(key);
@@ -228,6 +229,21 @@ TEST_CASE("Once the topology stream is refused, queued writes of one shard follo
   CHECK(script.in_flight() == "1 started");
   script.acknowledge("1");
   CHECK(script.in_flight() == "2 started");
+}
+
+TEST_CASE("Writes of a key keep their order when the topology stream is refused, also if their lane stays") {
+  OneShard script{OneShard::WithoutView{}};
+  std::string key = "key";
+  for (int i = 0; shard_of(key, 1024) != 0; ++i) key = "key " + std::to_string(i);
+  script.put(key, "1");
+  script.put(key, "2");
+  script.put(key, "3", true);
+  script.refuse_stream();
+  for (const char* value : {"1", "2", "3"}) {
+    script.wait(100ms);
+    REQUIRE(script.in_flight() == value);
+    script.acknowledge(value);
+  }
 }
 
 }  // namespace norikv::shards_test
