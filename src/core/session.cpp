@@ -126,10 +126,11 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   router_.count_in_round(op, node, now);
 
   CallRecord record{request.id, node, request.shard, call.method, dialect, op.in_flight.total() + 1, now};
-  // While the number of shards is in doubt, the keys of one routed shard are in several real shards. Another key's
-  // reply then does not show that the node has led this key, so the node must have led the write's lane too.
-  const std::uint32_t lane = std::min(request.lane.value_or(request.shard), request.shard);
-  if (topology_.cluster().has_led(node, request.shard) && topology_.cluster().has_led(node, lane))
+  // In doubt, another key of the routed shard may be in another real shard, so the node must have led the lane too.
+  // Not if it is the only node, because `role_of` then can't tell a deposed leader by the time of its refusal.
+  const ClusterState& cluster = topology_.cluster();
+  const std::uint32_t lane = request.lane && cluster.node_count() > 1 ? *request.lane : request.shard;
+  if (cluster.has_led(node, request.shard) && cluster.has_led(node, std::min(lane, request.shard)))
     record.role = Role::leader;
   record.key = request.key;
   Openings::Shards closed;
