@@ -54,7 +54,8 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (!node) return;
   tokens_.redact(end.message);
   topology_.on_stream_end(*node);
-  if (!streams_.is(*node, ConnectionState::connecting)) topology_.on_possible_restart(*node, now);
+  if (!streams_.is(*node, ConnectionState::connecting) || shard_number().has_view(*node))
+    topology_.on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
     tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
     readiness_.on_refused(*node);

@@ -108,6 +108,20 @@ TEST_CASE("After a restart with a warm leader cache one read opens the shard, an
   CHECK(script.quiet());
 }
 
+TEST_CASE("A node may have restarted if the stream that replaces a healthy one ends before its first view") {
+  Script script{watched_nodes(1)};
+  script.claims(0, {5, 6});
+  lead(script, 5, 0);
+  script.session().reopen_streams(script.now());
+  script.wait(1ms);
+  script.end_stream(0);
+  script.wait(1ms);
+  script.get(5);
+  script.get(5);
+  CHECK(script.expect(a_get).opens());
+  CHECK(script.quiet());
+}
+
 TEST_CASE("A node whose stream stays silent may have restarted") {
   Led script;
   script.wait(4s);
