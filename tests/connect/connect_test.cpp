@@ -93,6 +93,15 @@ TEST_CASE("Without new views the number of shards is an error") {
   CHECK(error(1min) == ErrorCode::invalid_argument);
 }
 
+TEST_CASE("The search ends at a shard beyond the client's limit") {
+  Cluster cluster = start();
+  const std::string view = "\x08\x01\x1a\x04\x08\x80\x80\x40";  // epoch 1, and shard 2 to the power of 20
+  const auto views = cluster.reply_with({.body = view}, {.method = testing::Method::watch});
+  const Result<std::uint32_t> shards = Client::find_total_shards(without_count(cluster));
+  REQUIRE_FALSE(shards);
+  CHECK(shards.error().code == ErrorCode::not_supported);
+}
+
 TEST_CASE("A scope, or the end of its coroutine, cancels a connect and releases the loop") {
   const Cluster cluster = start({.view_interval = 1h});
   const ClientOptions options = without_count(cluster);

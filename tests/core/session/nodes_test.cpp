@@ -473,8 +473,7 @@ TEST_CASE("A view that lacks a shard its node has written to tells that total_sh
   script.claims(0, {0});
   REQUIRE(script.warnings.size() == 1);
   CHECK(script.warnings[0].kind == WarningKind::shard_count_mismatch);
-  CHECK(script.warnings[0].shard > 0);  // the lowest shard that is proven not to exist
-  CHECK(script.warnings[0].shard <= 9);
+  CHECK(script.warnings[0].shard == 1);  // the lowest shard that is proven not to exist
   script.wait(1s);
   script.claims(0, {0});
   CHECK(script.warnings.size() == 1);

@@ -148,6 +148,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
       belief.after == static_cast<std::int32_t>(node) &&
       (belief.source == LeaderSource::view || state.has_led(*state.known_leader(entry.shard), entry.shard));
   attempt.runs_on = entry.runs_on;
+  attempt.follows_late_reply = std::exchange(operation.had_late_reply, false);
   if (is_write) {
     Lane& lane = lanes_[operation.lane()];
     lane.writes.push_back({operation.number, operation.attempts.size()});

@@ -19,13 +19,14 @@ namespace norikv::simulation {
 /// A request as the client is expected to see it, which can differ from what was observed: for example, a request that
 /// the client no longer waits for has ended here.
 struct AttemptRecord : ObservedRequest {
-  bool given_up = false;      ///< The client cancelled it.
-  bool searches = false;      ///< Sent while the leader was unknown.
-  std::size_t token = 0;      ///< The number of its token among those that the client received; 0 = none.
-  bool at_leader = false;     ///< Sent to the known leader.
-  bool node_has_led = false;  ///< A view or an answer had shown its node to be the leader.
-  bool runs_on = false;       ///< A read that may open its shard. The client abandons it without cancelling it.
-  bool reads_back = false;    ///< A read that follows a write which may have been applied.
+  bool given_up = false;            ///< The client cancelled it.
+  bool searches = false;            ///< Sent while the leader was unknown.
+  std::size_t token = 0;            ///< The number of its token among those that the client received; 0 = none.
+  bool at_leader = false;           ///< Sent to the known leader.
+  bool node_has_led = false;        ///< A view or an answer had shown its node to be the leader.
+  bool runs_on = false;             ///< A read that may open its shard. The client abandons it without cancelling it.
+  bool follows_late_reply = false;  ///< See `OperationRecord::had_late_reply`.
+  bool reads_back = false;          ///< A read that follows a write which may have been applied.
 
   /// Whether it is a write that was acknowledged, or has no definite answer.
   [[nodiscard]] bool may_be_applied() const { return is_write() && (succeeded() || unanswered()); }
@@ -40,8 +41,8 @@ struct OperationRecord : ObservedOperation {
   std::vector<AttemptRecord> attempts;
   /// The first attempt of the current step. The read before a write, the write and its read-back are a step each.
   std::size_t step = 0;
-  /// An opening request has ended after the operation had gone on without it. Which of its attempts counts is then not
-  /// followed here, so its next attempts and its error are left to the guarantees.
+  /// Since the latest attempt began, an opening request has ended after the operation had gone on without it. Which of
+  /// the two counts is not followed here, so the next attempt or the error is left to the guarantees.
   bool had_late_reply = false;
 
   /// The attempt that was answered last. With concurrent attempts, it need not be the one that started last.

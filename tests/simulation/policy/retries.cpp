@@ -118,7 +118,7 @@ void Policy::check_retry_budget() const {
     const TimePoint latest =
         step.at + std::max((operation.deadline - step.at) / 2, (operation.deadline - operation.submitted) / 16);
     if (available <= latest) full_at = after;
-    if (next->started < std::min(available, latest) - interval && !operation.had_late_reply)
+    if (next->started < std::min(available, latest) - interval && !next->follows_late_reply)
       fail("retry-budget", operation, "it is tried again before the budget allows it");
   }
 }
