@@ -23,6 +23,16 @@ foreach line : ['#define NORIKV_VERSION_MAJOR ' + version_parts[0] + '\n',
   assert(version_header.contains(line), 'include/norikv/version.hpp does not agree with the project: no ' + line)
 endforeach
 
+# Windows gets the library with h2, and the add-on. gRPC, norikv-testing and the command need POSIX (docs/windows.md).
+for_windows = host_machine.system() == 'windows'
+if for_windows
+  foreach name : ['testing', 'cli']
+    get_option(name).require(false, error_message: 'it needs POSIX, and is not available for Windows')
+  endforeach
+  add_project_arguments('-DNOMINMAX', '-DWIN32_LEAN_AND_MEAN', '-D_WIN32_WINNT=0x0A00',
+    cpp.get_argument_syntax() == 'msvc' ? ['/bigobj', '/utf-8'] : cpp.get_supported_arguments('-Wa,-mbig-obj'), language: 'cpp')
+endif
+
 # The system's packages first, the pinned wraps in subprojects/ second.
 uv_dep = dependency('libuv', version: '>=1.44')
 openssl_dep = dependency('openssl', version: '>=1.1.1')
@@ -35,7 +45,8 @@ prometheus_enabled = prometheus_dep.found()
 
 # The transports, at least one.
 # The servers of norikv-testing need gRPC too, so -Dtesting=enabled looks for it even if the client shall not use it.
-grpc_dep = dependency('grpc++', version: '>=1.51', required: get_option('testing').enabled() ? true : get_option('grpc'))
+grpc_required = get_option('testing').enabled() ? true : get_option('grpc')
+grpc_dep = for_windows ? dependency('', required: false) : dependency('grpc++', version: '>=1.51', required: grpc_required)
 grpc_enabled = grpc_dep.found() and get_option('grpc').allowed()
 if grpc_dep.type_name() == 'internal' and get_option('unity') != 'off'
   error('gRPC is not installed, and its wrap needs -Dunity=off. Or build without it: -Dgrpc=disabled')
@@ -60,11 +71,11 @@ protobuf_dep = dependency(protobuf_name, version: '>=3.21')
 
 # In a subproject only the libraries are there, and norikv-testing is compiled only if somebody links it.
 testing_enabled = get_option('testing').allowed() and grpc_dep.found()
-cli_enabled = get_option('cli').disable_auto_if(meson.is_subproject()).allowed()
+cli_enabled = get_option('cli').disable_auto_if(meson.is_subproject() or for_windows).allowed()
 examples_enabled = get_option('examples').disable_auto_if(meson.is_subproject()).allowed()
 tests_enabled = get_option('tests').disable_auto_if(meson.is_subproject()).require(grpc_enabled or not testing_enabled,
   error_message: 'the tests that use norikv-testing need the option grpc').allowed()
-if not testing_enabled and not meson.is_subproject()
+if not testing_enabled and not meson.is_subproject() and not for_windows
   message('Without norikv-testing' + (grpc_enabled ? '' : ', whose servers need the option grpc or -Dtesting=enabled,') +
     ' the command has no `norikv serve`, and only the tests and examples that start no server are built')
 endif
@@ -105,7 +116,7 @@ subdir('node')
 if tests_enabled
   subdir('tests')
 endif
-if tests_enabled or fuzz_enabled
+if (tests_enabled or fuzz_enabled) and not for_windows
   subdir('tests/fuzz')
 endif
 if benchmarks_enabled
@@ -114,8 +125,8 @@ endif
 
 # Last, so that it stands next to Meson's error if the parent project asks for it.
 if not testing_enabled and meson.is_subproject()
-  message('There is no dependency norikv-testing: ' +
-    (get_option('testing').disabled() ? 'the option norikv:testing is disabled' : 'its servers need gRPC (-Dnorikv:testing=enabled links it for them alone)'))
+  why = get_option('testing').disabled() ? 'the option norikv:testing is disabled' : 'its servers need gRPC (-Dnorikv:testing=enabled links it for them alone)'
+  message('There is no dependency norikv-testing: ' + (for_windows ? 'it is not available for Windows' : why))
 endif
 
 summary({'transport grpc': grpc_enabled, 'transport h2': h2_enabled, 'norikv-testing': testing_enabled,

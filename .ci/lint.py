@@ -78,6 +78,8 @@ def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
     for file in files:
         if file.is_relative_to(ROOT / "node") and not any(source.parent == file.parent for source in flags):
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because Node's headers are not installed")
+        elif file.is_relative_to(ROOT / "src" / "platform" / "windows"):
+            print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because it needs the headers of Windows")
         elif file == ROOT / "examples" / "tracing.cpp" and file not in flags:
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because a library that it needs is not installed")
         else:

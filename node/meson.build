@@ -17,14 +17,20 @@ if node_enabled
   # Node has its own OpenSSL, nghttp2 and zlib, which must not replace those that are linked in. On macOS, symbols are
   # bound to their library anyway.
   node_link_args = []
-  if host_machine.system() != 'darwin'
+  if host_machine.system() != 'darwin' and not for_windows
     node_link_args = ['-Wl,--version-script=' + node_map, '-Wl,--exclude-libs,ALL', '-Wl,-Bsymbolic']
   endif
+  # A DLL has to name the file that has its imports (windows_libraries.sh). Linked first, it hides the static libuv.
+  node_exe_dep = for_windows ? dependency('node-exe', required: get_option('node')) : declare_dependency()
+  node_enabled = node_exe_dep.found()
+endif
+
+if node_enabled
   node_addon = shared_module('norikv_node',
     files('addon/client.cpp', 'addon/client_bulk.cpp', 'addon/client_stats.cpp', 'addon/client_vectors.cpp',
           'addon/environment.cpp', 'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),
     name_prefix: '', name_suffix: 'node', build_by_default: false,
     cpp_args: ['-DNAPI_VERSION=8', '-isystem', node_include], gnu_symbol_visibility: 'hidden',
-    link_with: norikv_library, build_rpath: node_rpath, include_directories: public_include,
+    link_with: norikv_library, build_rpath: node_rpath, include_directories: public_include, dependencies: node_exe_dep,
     link_args: nodelete + node_link_args, link_depends: node_map)
 endif

@@ -1,11 +1,15 @@
 # One static library per layer: what a layer may use is what it is linked to. tests/build/layers.py checks the includes.
 # (The last warning takes a source for a header if several are compiled together.)
-layer_args = ['-fvisibility=hidden', '-fvisibility-inlines-hidden', '-Wshadow'] + cpp.get_supported_arguments('-Wno-subobject-linkage')
+layer_args = cpp.get_supported_arguments('-fvisibility=hidden', '-fvisibility-inlines-hidden', '-Wshadow', '-Wno-subobject-linkage')
+if for_windows and get_option('default_library') != 'static'
+  layer_args += '-DNORIKV_BUILDING_DLL'
+endif
 # A subproject does not get its default options for unity builds.
 layer_options = meson.is_subproject() ? ['unity=on', 'unity_size=16'] : []
 # gRPC's headers put whatever status code a server sends into an enum.
 foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')
 
+subdir('platform')
 subdir('util')
 subdir('public')
 subdir('wire')

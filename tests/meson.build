@@ -26,9 +26,12 @@ test_paths = static_library('test_paths', 'support/paths.cpp', include_directori
 test_paths_dep = declare_dependency(link_with: test_paths)
 
 subdir('unit')
+subdir('platform')
 subdir('loop')
-subdir('build')
-subdir('deploy')
+if not for_windows
+  subdir('build')
+  subdir('deploy')
+endif
 subdir('conformance')
 if cli_enabled
   subdir('cli')

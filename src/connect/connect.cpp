@@ -11,7 +11,7 @@
 #include "client/client_core.hpp"
 #include "client/scope_state.hpp"
 #include "core/shards/shard_search.hpp"
-#include "util/descriptors.hpp"
+#include "platform/process.hpp"
 #include "util/text.hpp"
 
 namespace norikv {
@@ -174,7 +174,7 @@ void Client::find_total_shards(uv_loop_s* loop, ClientOptions options, const Con
 
 Result<std::uint32_t> Client::find_total_shards(ClientOptions options, const ConnectOptions& how) {
   uv_loop_t loop;
-  int error = uv_translate_sys_error(util::try_descriptors(4));  // libuv aborts if it gets only some of them
+  int error = platform::try_descriptors(4);  // libuv aborts if it gets only some of them
   if (error == 0) error = uv_loop_init(&loop);
   if (error != 0)
     return not_counted(ErrorCode::unavailable, std::string{"can't create an event loop: "} + uv_strerror(error));

@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "loop/mailbox.hpp"
+#include "platform/system.hpp"
 #include "util/fork.hpp"
 
 namespace norikv::loop {
@@ -69,6 +70,7 @@ struct EventLoop::State {
   void reopen_if_closed();
   void close_handles(Handles& block);
   void start_drain_round();
+  [[nodiscard]] bool waits_for_operations();
   void on_drain_round();
   void release_in_child();
   void record_thread();
@@ -96,7 +98,7 @@ struct EventLoop::State {
   bool gone = false;
   int closes_pending = 0;
   int drain_rounds = 0;
-  uv_timer_t drain_handle{};
+  uv_async_t drain_handle{};
 };
 
 // --- opening and replacing handles ---
@@ -217,20 +219,37 @@ void EventLoop::State::on_timer() {
 // --- closing ---
 
 void EventLoop::State::start_drain_round() {
-  uv_timer_init(loop, &drain_handle);
+  uv_async_init(loop, &drain_handle, nullptr);  // can't fail, because the loop has an async handle of its own
   drain_handle.data = this;
+  // The pending wake-up defers the callback to the next iteration. Unlike a timer, a closing handle is safe from a host
+  // that closes all handles.
+  if (platform::closes_wait_for_operations) uv_async_send(&drain_handle);
   uv_close(base(&drain_handle), [](uv_handle_t* handle) { static_cast<State*>(handle->data)->on_drain_round(); });
 }
 
+// Handles of a transport, and those that the application has closed, are not counted in `closes_pending`.
+bool EventLoop::State::waits_for_operations() {
+  if (!platform::closes_wait_for_operations) return false;
+  std::vector<const uv_handle_t*> all;
+  const auto collect = [](uv_handle_t* handle, void* list) { static_cast<decltype(all)*>(list)->push_back(handle); };
+  uv_walk(loop, collect, &all);
+  const std::lock_guard lock{added_mutex};
+  return std::ranges::any_of(all, [this](const uv_handle_t* handle) {
+    const auto is_its_async = [handle](const auto& block) { return handle == base(&block->async); };
+    return uv_is_closing(handle) != 0 && (added.contains(handle) || std::ranges::any_of(blocks, is_its_async));
+  });
+}
+
 // The drain phase runs the remaining posted tasks, one round per loop iteration. Each round is the close callback of a
-// dummy timer. At least two rounds are needed: libuv finishes closing handles newest first, so a handle that the
+// dummy handle. At least two rounds are needed: libuv finishes closing handles newest first, so a handle that the
 // application closed in the same iteration is still in use during the first round.
 void EventLoop::State::on_drain_round() {
   if (process.forked()) return;
   record_thread();
   mailbox.fetch();
   mailbox.run(tasks_per_turn);
-  if (++drain_rounds < 2 || closes_pending > 0 || !mailbox.try_seal()) return start_drain_round();
+  if (++drain_rounds < 2 || closes_pending > 0 || waits_for_operations() || !mailbox.try_seal())
+    return start_drain_round();
   handles = nullptr;
   blocks.clear();
   gone = true;

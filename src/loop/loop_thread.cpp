@@ -1,27 +1,16 @@
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <mutex>
 #include <utility>
 
-#include <pthread.h>
 #include <uv.h>
 
 #include "loop/event_loop.hpp"
-#include "util/descriptors.hpp"
-#include "util/system.hpp"
+#include "platform/process.hpp"
+#include "platform/thread.hpp"
 
 namespace norikv::loop {
 namespace {
-
-/// The signals to block, so that the application's threads handle them. Synchronous fault signals stay unblocked:
-/// otherwise they would kill the process without running its handlers.
-sigset_t signals_of_the_host() noexcept {
-  sigset_t signals;
-  sigfillset(&signals);
-  for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGSYS}) sigdelset(&signals, fault);
-  return signals;
-}
 
 struct CloseLoop {
   void operator()(uv_loop_t* loop) const {
@@ -43,20 +32,25 @@ struct LoopThread::State {
   OwnedLoop unstarted;
   uv_loop_t* loop = nullptr;
   std::mutex starting;  // held until `thread` is written
-  pthread_t thread{};
+  platform::Thread thread;
   bool joinable = false;
 };
 
 namespace {
 
-struct Body {
+/// Once the thread has started, it destroys this object.
+struct LoopBody final : platform::Thread::Body {
+  LoopBody(OwnedLoop own_loop, std::shared_ptr<void> owner, std::mutex& start_mutex)
+      : loop(std::move(own_loop)), keep_alive(std::move(owner)), starting(start_mutex) {}
+
   OwnedLoop loop;
   std::shared_ptr<void> keep_alive;
   std::mutex& starting;
 
-  void run() {
+  void run() override {
+    const std::unique_ptr<LoopBody> self{this};
     { const std::lock_guard started(starting); }
-    util::name_this_thread("norikv-loop");
+    platform::name_this_thread("norikv-loop");
     while (uv_run(loop.get(), UV_RUN_DEFAULT) != 0) continue;  // ignore uv_stop
     loop.reset();
     keep_alive.reset();
@@ -75,7 +69,7 @@ LoopThread::~LoopThread() {
 
 std::unique_ptr<LoopThread> LoopThread::create(int& error) {
   // libuv aborts if a process's first loop gets its descriptors for epoll and io_uring, and then no pipe for signals.
-  error = uv_translate_sys_error(util::try_descriptors(4));
+  error = platform::try_descriptors(4);
   if (error != 0) return nullptr;
   auto loop = std::make_unique<uv_loop_t>();
   error = uv_loop_init(loop.get());
@@ -90,21 +84,12 @@ uv_loop_s* LoopThread::loop() noexcept { return state_->loop; }
 
 int LoopThread::start(std::shared_ptr<void> keep_alive) {
   const std::lock_guard starting(state_->starting);
-  auto body = std::unique_ptr<Body>(new Body{std::move(state_->unstarted), std::move(keep_alive), state_->starting});
-  const sigset_t blocked = signals_of_the_host();
-  sigset_t before;
-  pthread_sigmask(SIG_BLOCK, &blocked, &before);  // the thread inherits the mask, so it applies from the start
-  const int error = pthread_create(
-      &state_->thread, nullptr,
-      [](void* argument) -> void* {
-        std::unique_ptr<Body>(static_cast<Body*>(argument))->run();
-        return nullptr;
-      },
-      body.get());
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (error != 0) {
+  auto body = std::make_unique<LoopBody>(std::move(state_->unstarted), std::move(keep_alive), state_->starting);
+  // The application's threads are to handle the signals.
+  const platform::SignalsBlocked blocked{platform::SignalsBlocked::Which::all_but_faults};
+  if (const int error = state_->thread.start(*body); error != 0) {
     state_->unstarted = std::move(body->loop);
-    return uv_translate_sys_error(error);
+    return error;
   }
   static_cast<void>(body.release());  // now owned by the thread
   state_->joinable = true;
@@ -112,12 +97,7 @@ int LoopThread::start(std::shared_ptr<void> keep_alive) {
 }
 
 void LoopThread::join() {
-  if (!std::exchange(state_->joinable, false)) return;
-  if (pthread_equal(state_->thread, pthread_self()) != 0) {
-    pthread_detach(state_->thread);
-  } else {
-    pthread_join(state_->thread, nullptr);
-  }
+  if (std::exchange(state_->joinable, false)) state_->thread.join();
 }
 
 void LoopThread::abandon() noexcept { state_->joinable = false; }

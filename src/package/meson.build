@@ -1,19 +1,20 @@
 # The installed libraries: the layers are linked whole, and only the public API is exported (tests/build/exports.py).
-# norikv-testing has a hidden copy of util, public and wire, so it needs no internal symbol of norikv and may come from a
+# norikv-testing has a hidden copy of platform, util, public and wire, so it needs no internal symbol of norikv and may come from a
 # different build. A process may contain the lite proto twice (tests/build/two_copies).
 # nodelete: gRPC's threads and OpenSSL's clean-up outlive the last client, so a dlclose must not unmap the code that they
 # run. That includes a plug-in into which the static library is linked.
-nodelete = cpp.get_supported_link_arguments('-Wl,-z,nodelete')
+nodelete = for_windows ? [] : cpp.get_supported_link_arguments('-Wl,-z,nodelete')
 norikv_map = meson.current_source_dir() / 'norikv.map'
 norikv_testing_map = meson.current_source_dir() / 'norikv-testing.map'
 norikv_prometheus_map = meson.current_source_dir() / 'norikv-prometheus.map'
-has_maps = cpp.has_link_argument('-Wl,--version-script=' + norikv_map)
+has_maps = not for_windows and cpp.has_link_argument('-Wl,--version-script=' + norikv_map)
 
 norikv_library = library('norikv',
-  link_whole: [norikv_util, norikv_public, norikv_wire, norikv_core, norikv_flow, norikv_watch, norikv_loop, norikv_tls, grpc_enabled ? [norikv_grpc] : [],
+  link_whole: [norikv_platform, norikv_util, norikv_public, norikv_wire, norikv_core, norikv_flow, norikv_watch, norikv_loop, norikv_tls, grpc_enabled ? [norikv_grpc] : [],
                h2_enabled ? [norikv_h2] : [], norikv_client, norikv_connect, norikv_url],
   link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_map] : []), link_depends: norikv_map,
-  dependencies: [uv_dep, grpc_enabled ? grpc_dep : [], openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep],
+  dependencies: [uv_dep, grpc_enabled ? grpc_dep : [], openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep,
+                 platform_deps],
   version: meson.project_version(), soversion: soversion, install: true)
 # A program that gives a client its loop calls libuv itself.
 norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: uv_dep,
@@ -24,9 +25,9 @@ meson.override_dependency('norikv', norikv_dep)
 install_testing = testing_enabled and not meson.is_subproject()
 if testing_enabled
   norikv_testing_library = library('norikv-testing',
-    link_whole: [norikv_util, norikv_public, norikv_wire, norikv_tls, norikv_testing],
+    link_whole: [norikv_platform, norikv_util, norikv_public, norikv_wire, norikv_tls, norikv_testing],
     link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_testing_map] : []), link_depends: norikv_testing_map,
-    dependencies: [uv_dep, grpc_dep, openssl_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep],
+    dependencies: [uv_dep, grpc_dep, openssl_dep, protobuf_dep, xxhash_dep, fmt_dep, platform_deps],
     version: meson.project_version(), soversion: soversion,
     install: install_testing, build_by_default: install_testing)
   norikv_testing_package_dep = declare_dependency(link_with: norikv_testing_library, dependencies: norikv_dep)

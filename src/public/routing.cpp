@@ -7,6 +7,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "platform/compiler.hpp"
+
 #if defined(__FAST_MATH__)
 #error "The shard of a key depends on exact IEEE arithmetic: build without -ffast-math"
 #endif
@@ -41,7 +43,7 @@ std::uint32_t jump_hash(std::uint64_t hash, std::uint32_t buckets) noexcept {
     // The server's quotient in fixed point, truncated to units of 2^-31.
     const auto quotient = static_cast<std::int64_t>(4611686018427387904.0 / divisor);
     std::int64_t product = 0;
-    if (__builtin_mul_overflow(bucket + 1, quotient, &product)) break;  // beyond 2^32 buckets
+    if (platform::multiply_overflows(bucket + 1, quotient, product)) break;  // beyond 2^32 buckets
     next = product >> 31;
     // Truncation makes the product too small by less than bucket + 1 units, and the server's rounding adds at most
     // 2^10. In the rare case that this could reach the next bucket, use the server's floating-point formula.

@@ -5,12 +5,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "util/system.hpp"
+#include "platform/posix/descriptors.hpp"
 
 namespace norikv::testing {
 
 std::optional<ReservedPort> ReservedPort::take(std::uint16_t port) {
-  int socket = util::open_socket(AF_INET);
+  int socket = platform::open_socket(AF_INET);
   if (socket < 0) return std::nullopt;
   // SO_REUSEADDR lets the server's socket bind to the same port, as long as only one of the two listens.
   const int on = 1;
@@ -26,7 +26,7 @@ std::optional<ReservedPort> ReservedPort::take(std::uint16_t port) {
     ::close(socket);
     return std::nullopt;
   }
-  if (!util::can_share_bound_port) ::close(std::exchange(socket, -1));
+  if (!platform::can_share_bound_port) ::close(std::exchange(socket, -1));
   return ReservedPort(socket, ntohs(address.sin_port));
 }
 

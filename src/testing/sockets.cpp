@@ -15,7 +15,7 @@
 
 #include <uv.h>
 
-#include "util/system.hpp"
+#include "platform/posix/descriptors.hpp"
 
 namespace norikv::testing::sockets {
 namespace {
@@ -32,13 +32,13 @@ sockaddr_in loopback(std::uint16_t port) {
 void prepare(int socket) {
   const int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  util::avoid_sigpipe(socket);
+  platform::avoid_sigpipe(socket);
 }
 
 }  // namespace
 
 int listen(std::uint16_t port) {
-  const int created = util::open_socket(AF_INET);
+  const int created = platform::open_socket(AF_INET);
   if (created < 0) return -1;
   const int on = 1;
   ::setsockopt(created, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -54,13 +54,13 @@ int listen(std::uint16_t port) {
 int accept(int listening) {
   const int accepted = ::accept(listening, nullptr, nullptr);
   if (accepted < 0) return -1;
-  util::prepare_descriptor(accepted);
+  platform::prepare_descriptor(accepted);
   prepare(accepted);
   return accepted;
 }
 
 int connect(std::uint16_t port) {
-  const int created = util::open_socket(AF_INET);
+  const int created = platform::open_socket(AF_INET);
   if (created < 0) return -1;
   prepare(created);
   const sockaddr_in address = loopback(port);
@@ -102,7 +102,7 @@ void drain(int pipe) {
 }
 
 void close_with_reset(int socket) {
-  util::reset_on_close(socket);
+  platform::reset_on_close(socket);
   ::close(socket);
 }
 

@@ -1,23 +1,16 @@
 #include <norikv/token_file.hpp>
 
-#include <fcntl.h>
-#include <poll.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <filesystem>
-#include <limits>
 #include <memory>
 #include <mutex>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "client/requests/validation.hpp"
 #include "loop/thread.hpp"
+#include "platform/errors.hpp"
+#include "platform/files.hpp"
 #include "url/token_lines.hpp"
 #include "util/make_error.hpp"
 #include "util/text.hpp"
@@ -35,28 +28,12 @@ bool has_line(std::string_view text) {
          text.find('\n', static_cast<std::size_t>(rest.data() - text.data())) != std::string_view::npos;
 }
 
-int milliseconds_until(TimePoint end) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - TimePoint::clock::now()).count();
-  return static_cast<int>(std::clamp<std::int64_t>(left, 0, std::numeric_limits<int>::max()));
-}
-
 /// An open token file.
 class TokenFile {
  public:
-  // Without O_NONBLOCK, opening a named pipe would wait for a writer with no timeout.
-  explicit TokenFile(const std::string& path)
-      : descriptor_(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)), open_error_(errno) {}
-  TokenFile(const TokenFile&) = delete;
-  TokenFile& operator=(const TokenFile&) = delete;
-  ~TokenFile() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
+  explicit TokenFile(const std::string& path) : file_(path, platform::InputFile::Opening::at_once) {}
 
-  /// Unlike a pipe or a terminal, a regular file can be read again.
-  [[nodiscard]] bool is_regular() const {
-    struct stat status {};
-    return ::fstat(descriptor_, &status) == 0 && S_ISREG(status.st_mode);
-  }
+  [[nodiscard]] bool is_regular() const { return file_.is_regular(); }
 
   [[nodiscard]] Result<url::TokenLines> read(Duration wait) const {
     const Result<std::string> text = read_line(wait);
@@ -66,34 +43,27 @@ class TokenFile {
 
  private:
   static tl::unexpected<Error> unreadable(int error) {
-    return tl::make_unexpected(client::invalid("can't read the file: " + std::generic_category().message(error)));
+    return tl::make_unexpected(client::invalid("can't read the file: " + platform::error_text(error)));
   }
 
   [[nodiscard]] Result<std::string> read_line(Duration wait) const {
-    if (descriptor_ < 0) return unreadable(open_error_);
     const TimePoint end = TimePoint::clock::now() + std::clamp<Duration>(wait, Duration{0}, max_duration);
     std::string text;
     std::array<char, 4096> chunk{};
     while (!has_line(text) && text.size() < most_bytes) {
-      pollfd watched{descriptor_, POLLIN, 0};
-      const int ready = ::poll(&watched, 1, milliseconds_until(end));
-      if (ready == 0) {
+      const std::optional<std::ptrdiff_t> count = file_.read(chunk, end);
+      if (!count) {
         return tl::make_unexpected(
             util::make_error(ErrorCode::deadline_exceeded, "no token was written within " + util::to_text(wait)));
       }
-      const ssize_t count = ready < 0 ? -1 : ::read(descriptor_, chunk.data(), chunk.size());
-      if (count == 0) break;
-      if (count > 0) {
-        text.append(chunk.data(), static_cast<std::size_t>(count));
-      } else if (errno != EAGAIN && errno != EINTR) {
-        return unreadable(errno);
-      }
+      if (*count == 0) break;
+      if (*count < 0) return unreadable(static_cast<int>(*count));
+      text.append(chunk.data(), static_cast<std::size_t>(*count));
     }
     return text;
   }
 
-  const int descriptor_;
-  const int open_error_;
+  const platform::InputFile file_;
 };
 
 /// Answers requests for tokens from a regular file. Shared by the copies of one source. [any thread]
@@ -134,9 +104,7 @@ Result<TokenSource> token_from_file(const std::string& path, const TokenFileOpti
     return [token = std::move(lines->token)](TokenReason, const TokenReply& reply) { reply.succeed({token}); };
 
   // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
-  std::error_code error;
-  const std::string absolute = std::filesystem::absolute(path, error).string();
-  const auto renewed = std::make_shared<RenewedToken>(error ? path : absolute, options.name);
+  const auto renewed = std::make_shared<RenewedToken>(platform::absolute_path(path), options.name);
   return [renewed](TokenReason reason, const TokenReply& reply) {
     // A file system can block, and the loop must not.
     auto thread = loop::start_thread([renewed, reason, reply] { renewed->answer(reason, reply); });

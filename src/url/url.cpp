@@ -3,17 +3,14 @@
 #include <norikv/token_file.hpp>
 #include <norikv/url.hpp>
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <array>
-#include <cerrno>
-#include <system_error>
 #include <utility>
 
 #include "client/client_core.hpp"
 #include "client/connections/transports.hpp"
 #include "client/requests/validation.hpp"
+#include "platform/errors.hpp"
+#include "platform/files.hpp"
 #include "url/parse.hpp"
 
 // The public functions that take a URL: they add what depends on files and on this build.
@@ -33,9 +30,9 @@ constexpr std::array pem_parameters{PemParameter{"tls_ca", &TlsOptions::ca},
 std::optional<Error> check_readable(const TlsOptions& tls) {
   for (const PemParameter& parameter : pem_parameters) {
     const std::string& path = (tls.*parameter.pem).file;
-    if (path.empty() || ::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) == 0) continue;
-    const std::string why = std::generic_category().message(errno);
-    return client::invalid(url::about(parameter.name) + ": can't read the file: " + why);
+    const int error = path.empty() ? 0 : platform::check_readable(path);
+    if (error == 0) continue;
+    return client::invalid(url::about(parameter.name) + ": can't read the file: " + platform::error_text(error));
   }
   return std::nullopt;
 }

@@ -1,26 +1,20 @@
 #include "util/address.hpp"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <charconv>
 
-#include "util/system.hpp"
+#include "platform/endpoints.hpp"
 
 namespace norikv::util {
 namespace {
 
+using platform::Family;
+using platform::parse_ip;
 using Parsed = tl::expected<Address, std::string>;
 
 constexpr std::string_view unix_prefix = "unix:";
 
 constexpr std::size_t max_host_name = 253;  // RFC 1035
-
-template <class T>
-bool reads_as(int family, const std::string& host) {
-  T binary{};
-  return host.find('\0') == std::string::npos && inet_pton(family, host.c_str(), &binary) == 1;
-}
 
 bool is_in_names(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
@@ -46,7 +40,7 @@ Parsed parse_bracketed(std::string_view text) {
   const std::size_t close = text.find(']');
   if (close == std::string_view::npos) return wrong("the ] after the IPv6 address is missing");
   Address address{Address::Kind::ipv6, std::string{text.substr(1, close - 1)}, 0};
-  if (!reads_as<in6_addr>(AF_INET6, address.host)) return wrong("not an IPv6 address between [ and ]");
+  if (!parse_ip(Family::ipv6, address.host)) return wrong("not an IPv6 address between [ and ]");
   const std::string_view rest = text.substr(close + 1);
   if (rest.empty() || rest.front() != ':') return wrong("no port; write [address]:port");
   return with_port(std::move(address), rest.substr(1));
@@ -56,11 +50,12 @@ Parsed parse_bracketed(std::string_view text) {
 
 Parsed parse_address(std::string_view text) {
   if (text.starts_with(unix_prefix)) {
+    if (!platform::has_unix_sockets) return wrong("Unix sockets are not supported on Windows; write host:port");
     const std::string_view path = text.substr(unix_prefix.size());
     if (path.empty()) return wrong("no path; write unix:/path");
     if (path.front() != '/') return wrong("the path is not absolute; write unix:/path");
-    if (path.size() > max_unix_path)
-      return wrong("the path is longer than " + std::to_string(max_unix_path) + " bytes");
+    if (path.size() > platform::max_unix_path())
+      return wrong("the path is longer than " + std::to_string(platform::max_unix_path()) + " bytes");
     if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
       return wrong("character " + std::to_string(zero + 1) + " is a zero byte, which is not allowed in a path");
     return Address{Address::Kind::unix_socket, std::string{path}, 0};
@@ -80,12 +75,12 @@ Parsed parse_address(std::string_view text) {
   if (address.host.empty()) return wrong("no host; write host:port");
   if (address.host.find(':') != std::string::npos) return wrong("an IPv6 address needs brackets; write [address]:port");
   if (!is_host_name(address.host)) return wrong("not a host name");
-  if (reads_as<in_addr>(AF_INET, address.host)) address.kind = Address::Kind::ipv4;
+  if (parse_ip(Family::ipv4, address.host)) address.kind = Address::Kind::ipv4;
   return with_port(std::move(address), text.substr(colon + 1));
 }
 
 bool is_host(std::string_view text) {
-  return !text.empty() && (is_host_name(text) || reads_as<in6_addr>(AF_INET6, std::string{text}));
+  return !text.empty() && (is_host_name(text) || parse_ip(Family::ipv6, std::string{text}).has_value());
 }
 
 }  // namespace norikv::util

@@ -1,8 +1,8 @@
 #include "util/fork.hpp"
 
-#include <pthread.h>
-
 #include <atomic>
+
+#include "platform/process.hpp"
 
 namespace norikv::util {
 namespace {
@@ -14,7 +14,7 @@ void count_fork() { generation.fetch_add(1, std::memory_order_relaxed); }
 }  // namespace
 
 std::uint32_t fork_generation() noexcept {
-  static const int registered = pthread_atfork(nullptr, nullptr, count_fork);
+  static const bool registered = (platform::on_fork(count_fork), true);
   static_cast<void>(registered);
   return generation.load(std::memory_order_relaxed);
 }

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <bit>
 #include <random>
+#include <span>
 
 #include <fmt/format.h>
-#include <sys/random.h>
-#include <unistd.h>
+
+#include "platform/process.hpp"
 
 namespace norikv::util {
 namespace {
@@ -21,8 +22,7 @@ std::uint64_t split_mix(std::uint64_t& state) noexcept {
 
 std::array<std::uint64_t, 2> system_bits() noexcept {
   std::array<std::uint64_t, 2> bits{};
-  if (::getentropy(bits.data(), sizeof bits) == 0) return bits;
-  // Fallback if the kernel lacks getentropy or a sandbox forbids it.
+  if (platform::fill_randomly(std::as_writable_bytes(std::span{bits}))) return bits;
   std::random_device device;
   for (std::uint64_t& word : bits) word = std::uint64_t{device()} << 32 | device();
   return bits;

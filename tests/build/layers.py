@@ -14,36 +14,45 @@ import report  # noqa: E402
 LAYERS = {
     "include/norikv": ([], []),
     "include/norikv/testing": ([], []),
-    "src/util": ([], ["fmt/", "crt_externs.h"]),
-    "src/public": (["src/util"], ["xxhash.h", "fmt/"]),
+    "src/platform": ([], ["uv.h"]),
+    "src/platform/posix": (["src/platform"], ["crt_externs.h", "dlfcn.h", "linux/tcp.h"]),
+    "src/platform/windows": (["src/platform"], ["uv.h", "mstcpip.h", "process.h", "wincrypt.h", "windows.h"]),
+    "src/util": (["src/platform"], ["fmt/", "sanitizer/"]),
+    "src/public": (["src/util"], ["xxhash.h", "fmt/", "platform/compiler.hpp"]),
     "src/wire": (["src/util"], ["google/protobuf/", "norikv.pb.h"]),
     "src/core": (["src/util", "src/wire"], []),
     "src/flow": (["src/util", "src/wire", "src/core"], []),
     "src/watch": (["src/util"], []),
-    "src/loop": (["src/util"], ["uv.h"]),
-    "src/transport/tls": (["src/util"], ["openssl/"]),
-    "src/transport/tcp": (["src/util"], ["linux/tcp.h"]),
-    "src/transport/grpc": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"], ["grpc/", "grpcpp/"]),
-    "src/transport/h2": (["src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"],
-                         ["nghttp2/", "openssl/", "uv.h", "zlib.h", "dlfcn.h"]),
-    "src/client": (["src/util", "src/wire", "src/core", "src/flow", "src/watch",
+    "src/loop": (["src/platform", "src/util"], ["uv.h"]),
+    "src/transport/tls": (["src/platform", "src/util"], ["openssl/"]),
+    "src/transport/tcp": (["src/platform", "src/util"], []),
+    "src/transport/grpc": (["src/platform", "src/platform/posix", "src/core", "src/wire", "src/loop", "src/util", "src/transport/tls",
+                            "src/transport/tcp"], ["grpc/", "grpcpp/"]),
+    "src/transport/h2": (["src/platform", "src/core", "src/wire", "src/loop", "src/util", "src/transport/tls", "src/transport/tcp"],
+                         ["nghttp2/", "openssl/", "uv.h", "zlib.h"]),
+    "src/client": (["src/platform", "src/util", "src/wire", "src/core", "src/flow", "src/watch",
                     "src/loop", "src/transport/tls", "src/transport/grpc", "src/transport/h2"], []),
-    "src/connect": (["src/util", "src/core", "src/client"], ["uv.h"]),
-    "src/url": (["src/util", "src/loop", "src/client"], []),
-    "src/testing": (["src/util", "src/wire", "src/transport/tls"],
+    "src/connect": (["src/platform", "src/util", "src/core", "src/client"], ["uv.h"]),
+    "src/url": (["src/platform", "src/util", "src/loop", "src/client"], []),
+    "src/testing": (["src/platform/posix", "src/util", "src/wire", "src/transport/tls"],
                     ["grpc/", "grpcpp/", "norikv.pb.h", "norikv.grpc.pb.h", "uv.h", "google/protobuf/", "linux/filter.h"]),
     "src/prometheus": ([], ["prometheus/"]),
-    "src/cli": (["src/util"], ["CLI/", "fmt/", "nlohmann/", "uv.h"]),
+    "src/cli": (["src/platform/posix", "src/util"], ["CLI/", "fmt/", "nlohmann/", "uv.h"]),
 }
-# The only public headers that use a third-party library.
-FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"], "include/norikv/format.hpp": ["fmt/"]}
+# The only public headers that use a third-party library, and the only file for MSVC.
+FOREIGN_BY_FILE = {"include/norikv/prometheus.hpp": ["prometheus/"], "include/norikv/format.hpp": ["fmt/"],
+                   "src/platform/compiler.hpp": ["intrin.h"]}
 # Only these may include the headers of norikv-testing.
 USES_TESTING = {"include/norikv/testing", "src/testing", "src/cli"}
-# What the standard library does not offer: fork, signals, terminals, addresses. Not for the pure layers.
-POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "sanitizer/", "signal.h", "spawn.h", "sys/",
-         "termios.h", "unistd.h"}
-PURE = {"src/public", "src/wire", "src/core", "src/flow", "src/watch"}
+# What the standard library does not offer: fork, signals, terminals, addresses.
+POSIX = {"arpa/", "fcntl.h", "net/", "netdb.h", "netinet/", "poll.h", "pthread.h", "signal.h", "spawn.h", "sys/", "termios.h",
+         "unistd.h"}
+# The parts that are not built for Windows, and the one file that src/platform has for all systems.
+NEEDS_POSIX = ("src/platform/posix/", "src/platform/endpoints.cpp", "src/transport/grpc/", "src/testing/", "src/cli/")
+# Only these may ask which system or compiler they are built for.
+MAY_TEST_SYSTEM = (*NEEDS_POSIX, "src/platform/", "include/norikv/export.hpp")
 
+SYSTEM_MACRO = re.compile(r"\b(_WIN32|_WIN64|_MSC_VER|__MINGW\d+__|__linux__|__APPLE__|__unix__|is_windows)\b")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 
 
@@ -66,7 +75,7 @@ def refusal(layer, kind, name, also=()):
     if matches(name, foreign):
         return None
     if matches(name, POSIX):
-        return f"{layer} is pure and may not include {name}" if layer in PURE else None
+        return f"{layer} is portable and may not include {name}: use src/platform"
     if kind == "<" and "/" not in name and not name.endswith((".h", ".hpp")):
         return None  # the standard library
     target = layer_of("src/" + name)
@@ -80,6 +89,10 @@ def complaints(layer, text, also=()):
     return [reason for reason in found if reason]
 
 
+def extra_headers(name):
+    return [*FOREIGN_BY_FILE.get(name, ()), *(POSIX if name.startswith(NEEDS_POSIX) else ())]
+
+
 def sources():
     for folder in ("include", "src"):
         for path in sorted((ROOT / folder).rglob("*")):
@@ -91,7 +104,7 @@ class Layers(unittest.TestCase):
     def test_dependencies(self):
         """every include is permitted by the table"""
         bad = [f"{name}: {reason}" for path, name in sources() if (layer := layer_of(name))
-               for reason in complaints(layer, path.read_text(encoding="utf-8"), FOREIGN_BY_FILE.get(name, ()))]
+               for reason in complaints(layer, path.read_text(encoding="utf-8"), extra_headers(name))]
         self.assertEqual(bad, [])
 
     def test_every_file_has_a_layer(self):
@@ -109,6 +122,18 @@ class Layers(unittest.TestCase):
         for header in ("uv.h", "grpcpp/grpcpp.h", "google/protobuf/message_lite.h", "nghttp2/nghttp2.h", "xxhash.h", "fmt/core.h"):
             self.assertEqual(len(complaints("src/core", f"  # include <{header}>\n")), 1, header)
             self.assertEqual(len(complaints("include/norikv", f"#include <{header}>\n")), 1, header)
+
+    def test_system_header_is_found(self):
+        """a header of the system in a portable part is found"""
+        for name in ("src/util/random.cpp", "src/transport/h2/socket.cpp", "src/platform/sockets.hpp"):
+            for header in ("<unistd.h>", "<sys/socket.h>", "<windows.h>", '"platform/posix/descriptors.hpp"'):
+                self.assertEqual(len(complaints(layer_of(name), f"#include {header}\n", extra_headers(name))), 1, (name, header))
+        self.assertEqual(complaints("src/testing", "#include <unistd.h>\n", extra_headers("src/testing/port.cpp")), [])
+
+    def test_system_macros(self):
+        """no portable part asks which system it is built for"""
+        self.assertEqual([f"{name}: {macro}" for path, name in sources() if not name.startswith(MAY_TEST_SYSTEM)
+                          for macro in SYSTEM_MACRO.findall(path.read_text(encoding="utf-8"))], [])
 
     def test_testing_is_not_for_the_library(self):
         """the library does not use norikv-testing"""

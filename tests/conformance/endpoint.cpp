@@ -1,9 +1,9 @@
 #include "conformance/endpoint.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
+#include <uv.h>
+#ifndef _WIN32
 #include <unistd.h>
+#endif
 
 #include <cstdlib>
 #include <iterator>
@@ -195,10 +195,11 @@ void skip_without(Feature feature, const std::string& reason) {
 
 std::string unique_text() { return random_hex(); }
 
-DeadPeer::DeadPeer(Kind kind) : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
+DeadPeer::DeadPeer(Kind kind) {
+  static_cast<void>(uv_hrtime());  // makes libuv initialise Winsock
+  fd_ = static_cast<int>(socket(AF_INET, SOCK_STREAM, 0));
   sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  uv_ip4_addr("127.0.0.1", 0, &address);
   socklen_t size = sizeof address;
   auto* const generic = reinterpret_cast<sockaddr*>(&address);
   if (fd_ < 0 || bind(fd_, generic, size) != 0 || getsockname(fd_, generic, &size) != 0 ||
@@ -208,6 +209,10 @@ DeadPeer::DeadPeer(Kind kind) : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
   address_ = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
 }
 
+#ifdef _WIN32
+DeadPeer::~DeadPeer() { closesocket(fd_); }
+#else
 DeadPeer::~DeadPeer() { close(fd_); }
+#endif
 
 }  // namespace norikv::test

@@ -1,5 +1,7 @@
+#ifndef _WIN32
 #include <sys/wait.h>
 #include <unistd.h>
+#endif
 
 #include "event_loop_fixture.hpp"
 
@@ -111,6 +113,7 @@ TEST_CASE("Closing holds the loop until it is done", "[keep-alive]") {
   CHECK(events.closed());
 }
 
+#ifndef _WIN32
 TEST_CASE("A forked child's loop ends although the parent's timer was due", "[keep-alive]") {
   LoopFixture host;
   EventLoopFixture events(host);
@@ -124,5 +127,6 @@ TEST_CASE("A forked child's loop ends although the parent's timer was due", "[ke
   CHECK(status == 0);
   events->hold(false);
 }
+#endif
 
 }  // namespace norikv::keep_alive_test

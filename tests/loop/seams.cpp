@@ -5,8 +5,11 @@
 #include <new>
 
 #include <malloc.h>
-#include <pthread.h>
 #include <uv.h>
+
+#ifdef _WIN32
+#define malloc_usable_size _msize
+#endif
 
 using namespace norikv::test;
 
@@ -14,8 +17,6 @@ using namespace norikv::test;
 extern "C" {
 int __real_uv_async_send(uv_async_t* async);
 int __real_uv_timer_start(uv_timer_t* timer, uv_timer_cb callback, std::uint64_t timeout, std::uint64_t repeat);
-int __real_pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*), void* argument);
-int __real_pthread_join(pthread_t thread, void** result);
 
 int __wrap_uv_async_send(uv_async_t* async) {
   ++seams::async_sends;
@@ -27,6 +28,10 @@ int __wrap_uv_timer_start(uv_timer_t* timer, uv_timer_cb callback, std::uint64_t
   return __real_uv_timer_start(timer, callback, timeout, repeat);
 }
 
+#ifndef _WIN32
+int __real_pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*), void* argument);
+int __real_pthread_join(pthread_t thread, void** result);
+
 int __wrap_pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*), void* argument) {
   if (seams::refuse_threads) return EAGAIN;
   return __real_pthread_create(thread, attributes, body, argument);
@@ -36,6 +41,7 @@ int __wrap_pthread_join(pthread_t thread, void** result) {
   ++seams::joins;
   return __real_pthread_join(thread, result);
 }
+#endif
 }
 
 void* operator new(std::size_t size, const std::nothrow_t&) noexcept {

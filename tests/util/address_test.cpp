@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "platform/endpoints.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::address_test {
@@ -20,8 +21,15 @@ TEST_CASE("An invalid character in an address is reported with its position") {
 }
 
 TEST_CASE("The path of a socket may hold anything but a zero byte") {
+  if (!platform::has_unix_sockets) return test::skip("this system has no Unix sockets");
   CHECK(parse_address("unix:/a b\n,c")->host == "/a b\n,c");
   CHECK(parse_address(std::string("unix:/a\0b", 9)).error().starts_with("character 8 is a zero byte"));
+}
+
+TEST_CASE("A Unix socket is refused where the system has none") {
+  const auto address = parse_address("unix:/a");
+  REQUIRE(address.has_value() == platform::has_unix_sockets);
+  if (!address) CHECK(address.error().ends_with("write host:port"));
 }
 
 TEST_CASE("Text after a zero byte is not ignored") {

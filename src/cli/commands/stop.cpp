@@ -13,7 +13,7 @@
 #include <ctime>
 #include <initializer_list>
 
-#include "util/system.hpp"
+#include "platform/posix/descriptors.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -76,7 +76,7 @@ Stop::Stop(Hangup hangup) {
       hangup == Hangup::stops && sigaction(SIGHUP, nullptr, &inherited) == 0 && inherited.sa_handler != SIG_IGN;
   mask_stop_signals(SIG_BLOCK);
   if (::pipe(wake_pipe.data()) == 0) {
-    for (const int end : wake_pipe) util::prepare_descriptor(end);
+    for (const int end : wake_pipe) platform::prepare_descriptor(end);
   }
   struct sigaction action {};
   action.sa_handler = on_stop_signal;  // no SA_RESTART: the signal must interrupt a blocked write
@@ -109,7 +109,7 @@ void Stop::wait_until(TimePoint end) { (void)wait_for(false, end); }
 bool Stop::wait_for(bool reader, TimePoint end) {
   // No events are requested for stdout: POLLERR (closed pipe) and POLLHUP (closed terminal) are always reported.
   std::array<pollfd, 2> watched{pollfd{wake_pipe[0], POLLIN, 0}, pollfd{reader ? STDOUT_FILENO : -1, 0, 0}};
-  if (util::poll_until(watched, end) < 0) return true;  // interrupted: the handler has run
+  if (platform::poll_until(watched, end) < 0) return true;  // interrupted: the handler has run
   std::array<char, 64> bytes{};
   while (::read(wake_pipe[0], bytes.data(), bytes.size()) > 0) {
   }

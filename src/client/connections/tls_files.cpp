@@ -10,6 +10,7 @@
 #include "client/connections/tls.hpp"
 #include "client/requests/validation.hpp"
 #include "loop/thread.hpp"
+#include "platform/files.hpp"
 #include "transport/tls/lifetime.hpp"
 #include "util/make_error.hpp"
 
@@ -26,7 +27,7 @@ constexpr std::array fields{"ca", "certificate", "key"};
 // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
 std::string path_to_watch(const Pem& pem) {
   std::error_code error;
-  return std::filesystem::is_regular_file(pem.file, error) ? std::filesystem::absolute(pem.file, error).string() : "";
+  return std::filesystem::is_regular_file(platform::to_path(pem.file), error) ? platform::absolute_path(pem.file) : "";
 }
 
 }  // namespace

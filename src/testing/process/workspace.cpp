@@ -16,7 +16,7 @@
 
 #include <uv.h>
 
-#include "util/system.hpp"
+#include "platform/posix/descriptors.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -59,7 +59,7 @@ tl::expected<pid_t, std::error_code> spawn(std::vector<std::string> command, std
   for (std::size_t i = 0; i < command.size(); ++i) arguments[i] = command[i].data();
   pid_t process = 0;
   const int error =
-      posix_spawnp(&process, command[0].c_str(), &files, &attributes, arguments.data(), util::environment());
+      posix_spawnp(&process, command[0].c_str(), &files, &attributes, arguments.data(), platform::environment());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
   if (error != 0) return tl::unexpected(std::error_code(error, std::generic_category()));
@@ -99,7 +99,7 @@ std::error_code Workspace::open() {
   int ends[2];
   if (const int failure = uv_socketpair(SOCK_STREAM, 0, ends, 0, 0)) return {-failure, std::generic_category()};
   to_cleaner_ = ends[0];
-  util::avoid_sigpipe(to_cleaner_);
+  platform::avoid_sigpipe(to_cleaner_);
   const auto cleaner = spawn({"/bin/sh", "-c", cleaner_script, "norikv-cleaner", folder_}, ends[1], "/dev/null");
   ::close(ends[1]);
   if (!cleaner) return cleaner.error();
@@ -137,7 +137,7 @@ void Workspace::kill() {
 void Workspace::set_child(std::optional<pid_t> child) {
   child_ = child;
   const std::string line = (child ? std::to_string(*child) : "") + "\n";
-  ::send(to_cleaner_, line.data(), line.size(), util::send_flags);
+  ::send(to_cleaner_, line.data(), line.size(), platform::send_flags);
 }
 
 }  // namespace norikv::testing

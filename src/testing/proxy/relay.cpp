@@ -8,9 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "platform/posix/descriptors.hpp"
 #include "testing/proxy/proxy_http2.hpp"
 #include "testing/sockets.hpp"
-#include "util/system.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -284,7 +284,7 @@ bool Relay::write(Connection& connection, Direction direction, TimePoint now) {
       ready = ready.substr(0, std::min<std::uint64_t>(ready.size(), cut.left));
     }
     if (ready.empty()) return true;
-    const ssize_t sent = ::send(to.socket, ready.data(), ready.size(), util::send_flags);
+    const ssize_t sent = ::send(to.socket, ready.data(), ready.size(), platform::send_flags);
     if (sent < 0) return to.blocked = would_block();
     const auto count = static_cast<std::uint64_t>(sent);
     flow.passed_on(count);

@@ -7,8 +7,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "platform/posix/descriptors.hpp"
 #include "testing/sockets.hpp"
-#include "util/system.hpp"
 
 namespace norikv::testing {
 
@@ -52,13 +52,13 @@ void Listener::close() {
 void Listener::cut(std::uint16_t peer_port) {
   const std::lock_guard lock(mutex_);
   for (const Connection& connection : connections_) {
-    if (connection.peer_port == peer_port) util::reset_connection(connection.socket);
+    if (connection.peer_port == peer_port) platform::reset_connection(connection.socket);
   }
 }
 
 void Listener::cut_all() {
   const std::lock_guard lock(mutex_);
-  for (const Connection& connection : connections_) util::reset_connection(connection.socket);
+  for (const Connection& connection : connections_) platform::reset_connection(connection.socket);
 }
 
 bool Listener::silence() {

@@ -18,8 +18,9 @@
 #include <thread>
 #include <vector>
 
+#include "platform/errors.hpp"
+#include "platform/process.hpp"
 #include "transport/grpc/tsan.hpp"
-#include "util/descriptors.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -113,8 +114,8 @@ void keep_grpc() { Keeper::instance(); }
 std::string start_grpc() {
   static std::atomic<bool> started{false};
   if (!started) {
-    if (const int error = util::try_descriptors(needed_descriptors); error != 0)
-      return "gRPC can't start: " + std::generic_category().message(error) + " (it needs five file descriptors)";
+    if (const int error = platform::try_descriptors(needed_descriptors); error != 0)
+      return "gRPC can't start: " + platform::error_text(error) + " (it needs five file descriptors)";
     if (!try_threads(needed_threads())) {
       return "gRPC can't start: it needs " + std::to_string(needed_threads()) +
              " threads (check ulimit -u and the container's process limit); TransportKind::h2 needs none";

@@ -11,9 +11,10 @@
 #include <chrono>
 #include <climits>
 
+#include "platform/posix/descriptors.hpp"
+#include "platform/posix/socket_identity.hpp"
 #include "transport/grpc/tls_exit.hpp"
 #include "transport/grpc/tsan.hpp"
-#include "util/system.hpp"
 
 // gRPC offers `ChannelArguments::SetSocketMutator`, but not the type that it takes. These are its members, as they are
 // from gRPC 1.36 on. Any release may change them. Before the limit is raised, here and in meson.build, compare them
@@ -93,10 +94,10 @@ void ChannelSockets::limit(Duration time) {
 }
 
 bool ChannelSockets::add(int descriptor) {
-  tcp::ensure_identity(descriptor);
+  platform::ensure_identity(descriptor);
   if (tls_ && !try_add_tls_socket(descriptor)) return false;
   const TimePoint now = std::chrono::steady_clock::now();
-  const std::uint64_t identity = tcp::identity_of(descriptor);
+  const std::uint64_t identity = platform::identity_of(descriptor);
   const std::lock_guard lock(mutex_);
   if (!first_) first_ = now;
   if (now - *first_ > limit_) return false;
@@ -111,7 +112,7 @@ std::optional<tcp::Traffic> ChannelSockets::traffic() const {
   const std::lock_guard lock(mutex_);
   for (auto socket = sockets_.rbegin(); socket != sockets_.rend(); ++socket) {
     const std::optional<tcp::Traffic> traffic = tcp::traffic_of(socket->descriptor);
-    if (traffic && tcp::identity_of(socket->descriptor) == socket->identity) return traffic;
+    if (traffic && platform::identity_of(socket->descriptor) == socket->identity) return traffic;
   }
   return std::nullopt;
 }
@@ -128,8 +129,8 @@ bool ChannelSockets::reset() {
     // gRPC may close the descriptor at any time, and its number may be reused. A duplicate keeps its socket.
     const int duplicate = fcntl(socket.descriptor, F_DUPFD_CLOEXEC, 0);
     if (duplicate < 0) continue;
-    if (tcp::identity_of(duplicate) == socket.identity) {
-      util::reset_connection(duplicate);
+    if (platform::identity_of(duplicate) == socket.identity) {
+      platform::reset_connection(duplicate);
       found = true;
     }
     close(duplicate);

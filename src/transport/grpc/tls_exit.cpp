@@ -10,7 +10,7 @@
 #include <mutex>
 #include <thread>
 
-#include "transport/tcp/traffic.hpp"
+#include "platform/posix/socket_identity.hpp"
 #include "transport/tls/lifetime.hpp"
 #include "util/fork.hpp"
 
@@ -32,7 +32,7 @@ TlsSockets& tls_sockets() {
 bool try_shut_down(int descriptor, std::uint64_t identity) {
   const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);  // the number may be reused at any time
   if (duplicate < 0) return false;
-  const bool same = tcp::identity_of(duplicate) == identity;
+  const bool same = platform::identity_of(duplicate) == identity;
   if (same) shutdown(duplicate, SHUT_RDWR);
   close(duplicate);
   return same;
@@ -56,7 +56,7 @@ bool try_record(int descriptor) {
   if (!openssl.allows_others()) return false;
   TlsSockets& sockets = tls_sockets();
   const std::lock_guard lock(sockets.mutex);
-  if (const std::uint64_t identity = tcp::identity_of(descriptor); identity != 0)
+  if (const std::uint64_t identity = platform::identity_of(descriptor); identity != 0)
     sockets.identities[descriptor] = identity;
   return true;
 }

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <system_error>
 #include <utility>
 
+#include "platform/errors.hpp"
 #include "util/earlier.hpp"
 #include "util/text.hpp"
 
@@ -16,8 +15,9 @@ namespace {
 // iteration, so that it does not starve other work.
 constexpr std::size_t output_at_once = 256 * 1024;
 constexpr std::size_t bytes_per_turn = 2 * 1024 * 1024;
-// Payloads that are written without a copy need two iovecs for each HTTP/2 frame of the usual 16 KiB.
+// Payloads that are written without a copy need two parts for each HTTP/2 frame of the usual 16 KiB.
 constexpr std::size_t parts_at_once = 2 * output_at_once / (16 * 1024) + 2;
+static_assert(parts_at_once <= platform::most_parts);
 
 std::string authority_of(const util::Address& address, const Security& security) {
   if (const std::string& name = security.server_name(); !name.empty())
@@ -25,7 +25,7 @@ std::string authority_of(const util::Address& address, const Security& security)
   return address.kind == util::Address::Kind::unix_socket ? "localhost" : host_and_port(address);
 }
 
-std::string error_text(int error) { return std::generic_category().message(error); }
+using platform::error_text;
 
 }  // namespace
 
@@ -51,7 +51,7 @@ std::string Connection::start(const Endpoint& endpoint, TimePoint now) {
   const bool alive_is_checked = keepalive_ > Duration::zero();
   const int error = socket_.connect(endpoint, alive_is_checked ? shared_.options.keepalive_timeout : Duration::zero());
   if (error == 0) return {};
-  if (error == ECONNREFUSED) dialled_ = Dialled::refused;
+  if (error == UV_ECONNREFUSED) dialled_ = Dialled::refused;
   state_ = State::dead;
   return error_text(error);
 }
@@ -77,14 +77,14 @@ void Connection::begin_handshake() {
 }
 
 void Connection::on_socket_error(int error) {
-  if (connecting() && error == ECONNREFUSED) dialled_ = Dialled::refused;
+  if (connecting() && error == UV_ECONNREFUSED) dialled_ = Dialled::refused;
   lose(error_text(error));
 }
 
 void Connection::on_broken() {
   broken_ = true;
   on_readable();
-  if (state_ != State::dead) lose_on_close(error_text(ECONNRESET));
+  if (state_ != State::dead) lose_on_close(error_text(UV_ECONNRESET));
 }
 
 void Connection::on_greeting() {
@@ -101,9 +101,9 @@ void Connection::on_readable() {
   bool heard = false;
   while (state_ != State::dead && budget > 0) {
     const std::ptrdiff_t count = socket_.read(shared_.input.data(), shared_.input.size());
-    if (count == -EAGAIN) break;
+    if (count == UV_EAGAIN) break;
     if (count == 0) return lose_on_close("Socket closed");
-    if (count < 0) return lose_on_close(error_text(static_cast<int>(-count)));
+    if (count < 0) return lose_on_close(error_text(static_cast<int>(count)));
     heard = true;
     take(std::string_view(shared_.input).substr(0, static_cast<std::size_t>(count)));
     // A short read means that the socket is empty. Later data is read in the next iteration.
@@ -212,7 +212,7 @@ void Connection::make_output() {
 }
 
 std::ptrdiff_t Connection::write_some() {
-  std::array<iovec, parts_at_once> parts;
+  std::array<platform::Bytes, parts_at_once> parts;
   const std::size_t count = out_.parts(parts);
   return socket_.write({parts.data(), count});
 }
@@ -225,14 +225,14 @@ void Connection::flush() {
   while (!blocked_) {
     if (out_.empty()) make_output();
     if (state_ == State::dead || out_.empty()) break;
-    const std::ptrdiff_t count = budget > 0 ? write_some() : -EAGAIN;
-    if (count == -EAGAIN) {
+    const std::ptrdiff_t count = budget > 0 ? write_some() : std::ptrdiff_t{UV_EAGAIN};
+    if (count == UV_EAGAIN) {
       blocked_ = true;
       socket_.want_write(true);
       break;
     }
     // Reads the received data first: a server that is shutting down may have answered some requests.
-    if (count < 0) return broken_ ? lose_on_close(error_text(static_cast<int>(-count))) : on_broken();
+    if (count < 0) return broken_ ? lose_on_close(error_text(static_cast<int>(count))) : on_broken();
     out_.take(static_cast<std::size_t>(count));
     budget -= std::min(budget, static_cast<std::size_t>(count));
   }

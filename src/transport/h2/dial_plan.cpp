@@ -10,10 +10,9 @@ void DialPlan::assign(std::vector<Endpoint> found) {
   next_ = 0;
   // Interleaves the address families, and keeps the order within each.
   for (std::size_t at = 1; at < endpoints_.size(); ++at) {
-    const auto before = endpoints_[at - 1].storage.ss_family;
+    const auto before = endpoints_[at - 1].family;
     const auto place = endpoints_.begin() + static_cast<std::ptrdiff_t>(at);
-    const auto other =
-        std::find_if(place, endpoints_.end(), [&](const Endpoint& one) { return one.storage.ss_family != before; });
+    const auto other = std::find_if(place, endpoints_.end(), [&](const Endpoint& one) { return one.family != before; });
     if (other != endpoints_.end()) std::rotate(place, other, other + 1);
   }
 }

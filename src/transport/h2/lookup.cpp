@@ -1,11 +1,7 @@
 #include "transport/h2/lookup.hpp"
 
-#include <netdb.h>
-
 #include <atomic>
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <functional>
 #include <mutex>
 #include <system_error>
@@ -24,18 +20,6 @@ constexpr Duration combined_limit = std::chrono::milliseconds{300};
 constexpr int most_threads = 64;
 std::atomic<int> threads{0};
 
-std::vector<Endpoint> endpoints_in(const addrinfo* found) {
-  std::vector<Endpoint> endpoints;
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    Endpoint endpoint;
-    if (one->ai_addrlen > sizeof endpoint.storage) continue;
-    std::memcpy(&endpoint.storage, one->ai_addr, one->ai_addrlen);
-    endpoint.size = one->ai_addrlen;
-    endpoints.push_back(endpoint);
-  }
-  return endpoints;
-}
-
 }  // namespace
 
 /// Passes results from the resolver threads to the look-up, which it can outlive.
@@ -52,31 +36,20 @@ namespace {
 struct Query {
   std::string host;
   std::string port;
-  int family;
+  std::optional<platform::Family> only;
   std::function<void(std::vector<Endpoint> found, std::string error)> answer;
 
   void run() const {
-    addrinfo hints{};
-    hints.ai_family = family;
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &found);
-    const int system_error = errno;
-    std::vector<Endpoint> endpoints;
-    if (error == 0) {
-      endpoints = endpoints_in(found);
-      freeaddrinfo(found);
-    }
-    answer(std::move(endpoints), error == EAI_SYSTEM ? std::generic_category().message(system_error)
-                                                     : std::string(error == 0 ? "" : gai_strerror(error)));
+    auto found = platform::resolve(host, port, only);
+    if (!found) return answer({}, std::move(found.error()));
+    answer(std::move(*found), "");
   }
 };
 
-/// Returns an error number, or 0.
-int start_query(Query query) {
+std::error_code start_query(Query query) {
   if (++threads > most_threads) {
     --threads;
-    return EAGAIN;
+    return std::make_error_code(std::errc::resource_unavailable_try_again);
   }
   auto thread = loop::start_thread([query = std::move(query)] {
     query.run();
@@ -84,10 +57,10 @@ int start_query(Query query) {
   });
   if (!thread) {
     --threads;
-    return thread.error().value();
+    return thread.error();
   }
   thread->detach();
-  return 0;
+  return {};
 }
 
 }  // namespace
@@ -98,7 +71,7 @@ Lookup::Lookup(loop::EventLoop& loop, const util::Address& address, LookupOwner&
       owner_(owner),
       mailbox_(std::make_shared<Mailbox>(loop, *this)),
       ask_again_(now + combined_limit) {
-  ask(AF_UNSPEC);
+  ask(std::nullopt);
 }
 
 Lookup::~Lookup() {
@@ -110,11 +83,11 @@ Lookup::~Lookup() {
 void Lookup::advance_to(TimePoint now) {
   if (!ask_again_ || now < *ask_again_) return;
   ask_again_.reset();
-  ask(AF_INET6);
-  ask(AF_INET);
+  ask(platform::Family::ipv6);
+  ask(platform::Family::ipv4);
 }
 
-void Lookup::ask(int family) {
+void Lookup::ask(std::optional<platform::Family> only) {
   const auto answer = [mailbox = mailbox_](std::vector<Endpoint> found, std::string error) {
     const std::lock_guard lock(mailbox->mutex);
     if (mailbox->loop == nullptr) return;
@@ -123,8 +96,8 @@ void Lookup::ask(int family) {
     });
   };
   ++pending_;
-  const int error = start_query({host_, port_, family, answer});
-  if (error != 0) answer({}, "can't start a resolver thread (" + std::generic_category().message(error) + ")");
+  if (const std::error_code error = start_query({host_, port_, only, answer}))
+    answer({}, "can't start a resolver thread (" + error.message() + ")");
 }
 
 void Lookup::on_answer(std::vector<Endpoint> found, std::string error) {

@@ -41,7 +41,7 @@ class Lookup {
 
  private:
   struct Mailbox;
-  void ask(int family);
+  void ask(std::optional<platform::Family> only);
   void on_answer(std::vector<Endpoint> found, std::string error);
 
   const std::string host_;

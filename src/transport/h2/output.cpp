@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::size_t kept_memory = 512 * 1024;
 
-iovec part_of(std::string_view bytes) noexcept { return {const_cast<char*>(bytes.data()), bytes.size()}; }
+platform::Bytes part_of(std::string_view bytes) noexcept { return {bytes.data(), bytes.size()}; }
 
 }  // namespace
 
@@ -17,7 +17,7 @@ void Output::append(const wire::Payload& payload, std::string_view part) {
   shared_size_ += part.size();
 }
 
-std::size_t Output::parts(std::span<iovec> to) const {
+std::size_t Output::parts(std::span<platform::Bytes> to) const {
   std::size_t count = 0;
   std::size_t from = bytes_taken_;
   const auto own = [&](std::size_t end) {

@@ -1,13 +1,12 @@
 #pragma once
 
-#include <sys/uio.h>
-
 #include <cstddef>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "platform/sockets.hpp"
 #include "wire/wire.hpp"
 
 namespace norikv::transport::h2 {
@@ -16,7 +15,7 @@ namespace norikv::transport::h2 {
 /// alive until then. Pure.
 class Output {
  public:
-  // Up to this size a copy is cheaper than a reference and an extra iovec.
+  // Up to this size a copy is cheaper than a reference and an extra part.
   static constexpr std::size_t cheap_copy = 4096;
 
   explicit Output(std::size_t largest_copied = cheap_copy) noexcept : largest_copied_(largest_copied) {}
@@ -31,7 +30,7 @@ class Output {
   [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
   /// Fills `to` with the next parts and returns their number. They are valid until the next `append` or `take`.
-  [[nodiscard]] std::size_t parts(std::span<iovec> to) const;
+  [[nodiscard]] std::size_t parts(std::span<platform::Bytes> to) const;
   /// Consumes `count` bytes that have been written.
   void take(std::size_t count);
   /// Discards the content, and frees the buffer if a burst has made it large.

@@ -1,6 +1,7 @@
 #include "transport/h2/session.hpp"
 
-#include <dlfcn.h>
+#include <uv.h>
+// With MSVC it needs the `ssize_t` of libuv.
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 
 #include <norikv/version.hpp>
 
+#include "platform/process.hpp"
 #include "util/text.hpp"
 #include "wire/timeout.hpp"
 
@@ -45,8 +47,8 @@ void allow_glitches(nghttp2_option* option) {
   const Setter set =
       limits_glitches || loaded_version() == NGHTTP2_VERSION_NUM ? nghttp2_option_set_glitch_rate_limit : nullptr;
 #else
-  const auto set =
-      reinterpret_cast<Setter>(limits_glitches ? dlsym(RTLD_DEFAULT, "nghttp2_option_set_glitch_rate_limit") : nullptr);
+  void* const found = limits_glitches ? platform::loaded_function("nghttp2_option_set_glitch_rate_limit") : nullptr;
+  const auto set = reinterpret_cast<Setter>(found);
 #endif
   if (set != nullptr) set(option, 1'000'000, 100'000);
 }

@@ -1,8 +1,5 @@
 #pragma once
 
-#include <sys/socket.h>
-#include <sys/uio.h>
-
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -16,17 +13,14 @@
 #include <norikv/types.hpp>
 
 #include "loop/event_loop.hpp"
+#include "platform/sockets.hpp"
 #include "transport/tcp/traffic.hpp"
 #include "util/address.hpp"
 #include "util/fork.hpp"
 
 namespace norikv::transport::h2 {
 
-/// A resolved socket address.
-struct Endpoint {
-  sockaddr_storage storage{};
-  socklen_t size = 0;
-};
+using platform::Endpoint;
 
 /// The endpoint of an IP address or a unix socket. Empty for a name, which needs a look-up.
 [[nodiscard]] std::vector<Endpoint> endpoints_of(const util::Address& address);
@@ -37,7 +31,7 @@ class SocketOwner {
   virtual void on_connected() = 0;
   virtual void on_readable() = 0;
   virtual void on_writable() = 0;
-  /// The connection attempt has failed.
+  /// The connection attempt has failed with a libuv error.
   virtual void on_socket_error(int error) = 0;
   /// The connection has failed. Data that has already arrived can still be read.
   virtual void on_broken() = 0;
@@ -59,12 +53,12 @@ class Socket {
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
-  /// Starts connecting, and reports the result to the owner. Returns an error number on immediate failure, or 0.
+  /// Starts connecting, and reports the result to the owner. Returns a libuv error on immediate failure, or 0.
   [[nodiscard]] int connect(const Endpoint& endpoint, Duration user_timeout);
 
-  /// Both return the bytes transferred or a negated error number (-EAGAIN: would block). `read` returns 0 at EOF.
+  /// Both return the bytes transferred or a libuv error (UV_EAGAIN: would block). `read` returns 0 at EOF.
   [[nodiscard]] std::ptrdiff_t read(char* to, std::size_t room) noexcept;
-  [[nodiscard]] std::ptrdiff_t write(std::span<iovec> parts) noexcept;
+  [[nodiscard]] std::ptrdiff_t write(std::span<const platform::Bytes> parts) noexcept;
   /// Enables or disables `on_writable`.
   void want_write(bool wanted);
 
@@ -86,7 +80,7 @@ class Socket {
   SocketOwner& owner_;
   LostHandles& lost_;
   const util::ProcessMark process_{};  // a forked child does no I/O: the connection belongs to the parent
-  int fd_ = -1;
+  platform::Socket socket_ = platform::no_socket;
   int events_ = 0;
   bool connected_ = false;
   bool is_tcp_ = false;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "platform/authorities.hpp"
 #include "transport/tls/pem.hpp"
 
 namespace norikv::transport::h2 {
@@ -18,8 +19,19 @@ namespace {
 constexpr std::array<unsigned char, 3> alpn{2, 'h', '2'};
 constexpr std::string_view chosen = "h2";
 
+bool add_system_authorities(SSL_CTX* context) {
+  if (!platform::has_authority_store) return SSL_CTX_set_default_verify_paths(context) == 1;
+  for (const std::string& der : platform::stored_authorities()) {
+    const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
+    const pem::Certificate authority{d2i_X509(nullptr, &bytes, static_cast<long>(der.size()))};
+    if (authority != nullptr) X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+  }
+  ERR_clear_error();  // a certificate that OpenSSL can't read is left out
+  return true;
+}
+
 bool add_authorities(SSL_CTX* context, const std::string& text) {
-  if (text.empty()) return SSL_CTX_set_default_verify_paths(context) == 1;
+  if (text.empty()) return add_system_authorities(context);
   bool added = false;
   for (const pem::Certificate& authority : pem::read_certificates(text).read)
     added |= X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get()) == 1;

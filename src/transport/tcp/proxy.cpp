@@ -1,14 +1,13 @@
 #include "transport/tcp/proxy.hpp"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <charconv>
-#include <cstdlib>
 #include <initializer_list>
 #include <utility>
+
+#include "platform/endpoints.hpp"
+#include "platform/process.hpp"
 
 namespace norikv::transport::tcp {
 namespace {
@@ -21,9 +20,9 @@ std::string lower(std::string_view text) {
   return result;
 }
 
-std::string_view first_set(std::initializer_list<const char*> variables) {
+std::string first_set(std::initializer_list<const char*> variables) {
   for (const char* const variable : variables) {
-    if (const char* const value = std::getenv(variable); value != nullptr) return value;
+    if (std::optional<std::string> value = platform::variable(variable)) return std::move(*value);
   }
   return {};
 }
@@ -34,16 +33,16 @@ bool in_block(std::string_view block, const util::Address& node) {
   if (slash == std::string_view::npos) return false;
   const bool ipv4 = node.kind == util::Address::Kind::ipv4;
   if (!ipv4 && node.kind != util::Address::Kind::ipv6) return false;
-  const int family = ipv4 ? AF_INET : AF_INET6;
-  std::array<unsigned char, 16> first{}, address{};
-  if (inet_pton(family, std::string(block.substr(0, slash)).c_str(), first.data()) != 1) return false;
-  if (inet_pton(family, node.host.c_str(), address.data()) != 1) return false;
+  const auto family = ipv4 ? platform::Family::ipv4 : platform::Family::ipv6;
+  const auto first = platform::parse_ip(family, std::string(block.substr(0, slash)));
+  const auto address = platform::parse_ip(family, node.host);
+  if (!first || !address) return false;
   const std::string_view digits = block.substr(slash + 1);
   unsigned bits = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), bits);
   if (error != std::errc{} || end != digits.data() + digits.size() || bits > (ipv4 ? 32U : 128U)) return false;
   for (unsigned bit = 0; bit < bits; ++bit) {
-    if (((first[bit / 8] ^ address[bit / 8]) >> (7 - bit % 8) & 1) != 0) return false;
+    if ((((*first)[bit / 8] ^ (*address)[bit / 8]) >> (7 - bit % 8) & 1) != 0) return false;
   }
   return true;
 }

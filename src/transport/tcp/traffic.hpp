@@ -6,6 +6,8 @@
 
 #include <norikv/types.hpp>
 
+#include "platform/sockets.hpp"
+
 // The statistics of an open TCP connection: the kernel's, which only Linux provides, or else the transport's own.
 namespace norikv::transport::tcp {
 
@@ -46,12 +48,7 @@ class TrafficEstimate {
   bool blocked_ = false;
 };
 
-/// Returns nullopt if the descriptor is not an established TCP connection, or statistics are unavailable.
-[[nodiscard]] std::optional<Traffic> traffic_of(int descriptor) noexcept;
-
-/// Gives a non-blocking socket an id, unless the kernel has one.
-void ensure_identity(int descriptor) noexcept;
-/// Tells a socket that had `ensure_identity` from others that get its descriptor later; 0 = unknown.
-[[nodiscard]] std::uint64_t identity_of(int descriptor) noexcept;
+/// Returns nullopt if the socket is not an established TCP connection, or statistics are unavailable.
+[[nodiscard]] std::optional<Traffic> traffic_of(platform::Socket socket) noexcept;
 
 }  // namespace norikv::transport::tcp

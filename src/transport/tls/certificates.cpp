@@ -4,14 +4,15 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
-#include <cerrno>
-#include <cstdio>
+#include <array>
+#include <chrono>
 #include <ctime>
 #include <memory>
-#include <system_error>
 #include <utility>
 #include <vector>
 
+#include "platform/errors.hpp"
+#include "platform/files.hpp"
 #include "transport/tls/pem.hpp"
 #include "util/text.hpp"
 
@@ -20,10 +21,6 @@ namespace {
 
 // A bundle of all public CAs is 200 KiB. The limit guards against a wrong file, including an endless one.
 constexpr std::size_t largest_pem = 4 * 1024 * 1024;
-
-struct CloseFile {
-  void operator()(std::FILE* file) const noexcept { std::fclose(file); }
-};
 
 using Context = std::unique_ptr<SSL_CTX, pem::Free<SSL_CTX_free>>;
 
@@ -46,24 +43,26 @@ Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
   if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return refused("has an invalid expiry date");
   // "Never" is written as the year 9999 (RFC 5280, section 4.1.2.5), and the clock ends in 2262.
   using Clock = std::chrono::system_clock;
-  constexpr int last_year = sizeof(std::time_t) > 4 ? 2261 : 2037;
-  return 1900 + parts.tm_year > last_year ? Clock::time_point::max() : Clock::from_time_t(timegm(&parts));
+  using namespace std::chrono;
+  if (1900 + parts.tm_year > 2261) return Clock::time_point::max();
+  const sys_days day = year{1900 + parts.tm_year} / (parts.tm_mon + 1) / parts.tm_mday;
+  return Clock::time_point{day + hours{parts.tm_hour} + minutes{parts.tm_min} + seconds{parts.tm_sec}};
 }
 
 }  // namespace
 
 Checked<std::string> read_pem_file(const std::string& path) {
   const auto named = [&] { return "\"" + util::one_line(path) + "\""; };
-  const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rbe"));
+  const platform::InputFile file{path, platform::InputFile::Opening::waits};
   std::string bytes;
-  while (file != nullptr && bytes.size() <= largest_pem) {
-    char block[4096];
-    const std::size_t got = std::fread(block, 1, sizeof block, file.get());
+  std::array<char, 4096> block{};
+  while (bytes.size() <= largest_pem) {
+    const std::ptrdiff_t got = file.read(block).value_or(0);
     if (got == 0) break;
-    bytes.append(block, got);
+    if (got < 0)
+      return tl::unexpected("can't read the file " + named() + ": " + platform::error_text(static_cast<int>(got)));
+    bytes.append(block.data(), static_cast<std::size_t>(got));
   }
-  if (file == nullptr || std::ferror(file.get()) != 0)
-    return tl::unexpected("can't read the file " + named() + ": " + std::generic_category().message(errno));
   if (bytes.size() > largest_pem) return tl::unexpected("takes a file of at most 4 MiB; " + named() + " is larger");
   return bytes;
 }

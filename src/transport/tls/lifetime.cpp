@@ -1,12 +1,14 @@
 #include "transport/tls/lifetime.hpp"
 
 #include <openssl/crypto.h>
-#include <pthread.h>
 
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <thread>
+
+#include "platform/compiler.hpp"
+#include "platform/process.hpp"
 
 // Other TLS libraries have no exit handler.
 #if defined(OPENSSL_INIT_NO_ATEXIT) && !defined(OPENSSL_IS_BORINGSSL) && !defined(LIBRESSL_VERSION_NUMBER) && \
@@ -44,13 +46,13 @@ void on_cleanup() {
 }
 
 // Only the first initialisation in a process can omit the handler, so this runs before ordinary static constructors.
-[[gnu::constructor(101)]] void keep_openssl_at_exit() {
+NORIKV_BEFORE_STATIC_OBJECTS(keep_openssl_at_exit) {
   // This call changes nothing, and fails if OpenSSL has already allocated memory.
   const bool was_initialised = CRYPTO_set_mem_functions(nullptr, nullptr, nullptr) == 0;
   if (was_initialised) static_cast<void>(std::atexit(before_cleanup));
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   OPENSSL_atexit(on_cleanup);  // not `atexit`: h2's TLS works in static destructors for as long as OpenSSL does
-  pthread_atfork(nullptr, nullptr, [] { uses = 0; });  // a child lacks the threads
+  platform::on_fork([] { uses = 0; });  // a child lacks the threads
 }
 #endif
 

@@ -18,8 +18,8 @@ std::vector<Endpoint> endpoints(std::string_view names) {
   std::vector<Endpoint> made;
   for (std::size_t at = 0; at < names.size(); at += 3) {
     Endpoint endpoint;
-    endpoint.storage.ss_family = names[at] == '6' ? AF_INET6 : AF_INET;
-    endpoint.size = static_cast<socklen_t>(names[at + 1]);
+    endpoint.family = names[at] == '6' ? platform::Family::ipv6 : platform::Family::ipv4;
+    endpoint.size = static_cast<std::size_t>(names[at + 1]);
     made.push_back(endpoint);
   }
   return made;
@@ -32,7 +32,7 @@ std::string order_of(std::string_view found) {
   while (plan.has_next()) {
     const Endpoint& next = plan.take(start);
     order += order.empty() ? "" : " ";
-    order += {next.storage.ss_family == AF_INET6 ? '6' : '4', static_cast<char>(next.size)};
+    order += {next.family == platform::Family::ipv6 ? '6' : '4', static_cast<char>(next.size)};
   }
   return order;
 }

@@ -12,11 +12,10 @@ namespace norikv::test {
 inline std::string written(transport::h2::Output& output, std::size_t at_once = std::string::npos,
                            std::size_t parts = 8) {
   std::string all;
-  std::vector<iovec> list(parts);
+  std::vector<platform::Bytes> list(parts);
   while (!output.empty()) {
     std::string next;
-    for (std::size_t i = 0, count = output.parts(list); i < count; ++i)
-      next.append(static_cast<const char*>(list[i].iov_base), list[i].iov_len);
+    for (std::size_t i = 0, count = output.parts(list); i < count; ++i) next.append(list[i].data, list[i].size);
     next.resize(std::min(next.size(), at_once));
     output.take(next.size());
     all += next;

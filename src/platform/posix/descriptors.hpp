@@ -2,15 +2,11 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
-#include <cstdlib>
 #include <span>
 
 #include <norikv/types.hpp>
@@ -20,11 +16,8 @@
 #endif
 
 // The system calls that differ between Linux and macOS, and that libuv 1.44 lacks or has only for its own handles.
-// Inline, because the command uses them too. What only Linux can do is with its one user, as in tcp/traffic.cpp.
-namespace norikv::util {
-
-/// The longest path of a Unix socket, without its terminating zero.
-inline constexpr std::size_t max_unix_path = sizeof(sockaddr_un::sun_path) - 1;
+// They are for the parts that need POSIX anyway, and inline because the command is one of them.
+namespace norikv::platform {
 
 /// The flags of `send` that, with `avoid_sigpipe`, make a closed connection an error instead of a signal.
 #ifdef SO_NOSIGPIPE
@@ -96,18 +89,11 @@ inline int poll_until(std::span<pollfd> watched, TimePoint end) noexcept {
 #endif
 }
 
-#ifdef __APPLE__
-inline void name_this_thread(const char* name) noexcept { pthread_setname_np(name); }
 /// `environ`, which a shared library can't link to on macOS.
+#ifdef __APPLE__
 [[nodiscard]] inline char** environment() noexcept { return *_NSGetEnviron(); }
-/// `getenv`, but null in a setuid program.
-[[nodiscard]] inline const char* trusted_variable(const char* name) noexcept {
-  return issetugid() == 0 ? std::getenv(name) : nullptr;
-}
 #else
-inline void name_this_thread(const char* name) noexcept { pthread_setname_np(pthread_self(), name); }
 [[nodiscard]] inline char** environment() noexcept { return environ; }
-[[nodiscard]] inline const char* trusted_variable(const char* name) noexcept { return secure_getenv(name); }
 #endif
 
-}  // namespace norikv::util
+}  // namespace norikv::platform
