@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The notices of the Debian packages that are linked into the add-on or the command.
 
-usage: notices.py FILE: writes those of the add-on. The first line of such a file names its licences, for package.py.
+usage: notices.py FILE [--windows]: writes those of the add-ons for Linux, or of that for Windows. FILE is in the folder
+of their libraries. Its first line names the licences, for package.py.
 """
 
 from __future__ import annotations
@@ -17,12 +18,15 @@ HERE = Path(__file__).resolve().parent
 COMMON_LICENSES = Path("/usr/share/common-licenses")
 SPDX = "SPDX-License-Identifier: "
 ADDON_PACKAGES = ["libexpected-dev", "libfmt-dev", "libnghttp2-dev", "libprotobuf-dev", "libssl-dev", "libxxhash-dev", "zlib1g-dev"]
+# GCC's runtime is linked too, but its licence has an exception under which it needs no notice.
+WINDOWS_PACKAGES = [*(package for package in ADDON_PACKAGES if package != "zlib1g-dev"), "libz-mingw-w64-dev", "mingw-w64-common"]
 # By source package: the licences of the code that is linked. Debian's files also list those of tests and build scripts.
 LICENSES = {
     "abseil": ["Apache-2.0"], "c-ares": ["MIT", "ISC"], "cli11": ["BSD-3-Clause"],
     "fmtlib": ["MIT"], "grpc": ["Apache-2.0", "BSD-3-Clause", "MIT"], "libuv1": ["MIT", "ISC", "BSD-2-Clause"], "nghttp2": ["MIT"],
     "nlohmann-json3": ["MIT"], "openssl": ["Apache-2.0"], "protobuf": ["BSD-3-Clause"], "re2": ["BSD-3-Clause", "dtoa"],
-    "tl-expected": ["CC0-1.0"], "xxhash": ["BSD-2-Clause"], "zlib": ["Zlib"],
+    "tl-expected": ["CC0-1.0"], "xxhash": ["BSD-2-Clause"], "zlib": ["Zlib"], "libz-mingw-w64": ["Zlib"],
+    "mingw-w64": ["ZPL-2.1", "MIT", "BSD-3-Clause"],
 }
 # Debian's binary packages lack these. The Apache licence requires NOTICE files; Abseil and OpenSSL have none.
 UPSTREAM_FILES = {"grpc": ["NOTICE.txt", "third_party/upb/third_party/utf8_range/LICENSE"]}
@@ -54,6 +58,9 @@ def notices(subject: str, packages: Iterable[str], libraries: Path) -> str:
     """Fails for a package whose licences are not listed above. `libraries` is the folder of static_libraries.sh."""
     fields = "--showformat=${Package} ${source:Package} ${source:Version}\n"
     rows = [line.split() for line in subprocess.check_output(["dpkg-query", "--show", fields, *sorted(packages)], text=True).splitlines()]
+    for row in rows:  # windows_libraries.sh records the versions that it has compiled, which can be newer
+        if (compiled := libraries / f"{row[1]}.version").exists():
+            row[2] = compiled.read_text().strip()
     if unknown := sorted({source for _, source, _ in rows} - LICENSES.keys()):
         sys.exit(f"node/notices.py does not know the licences of {', '.join(unknown)}")
     texts: dict[str, str] = {}  # packages of one source have the same text
@@ -76,6 +83,7 @@ def licenses_in(files: Iterable[Path]) -> list[str]:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
+    if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["--windows"]):
         sys.exit(__doc__)
-    Path(sys.argv[1]).write_text(notices("Each add-on (*.node)", ADDON_PACKAGES, Path(sys.argv[1]).parent))
+    covered = ("The add-on for Windows", WINDOWS_PACKAGES) if sys.argv[2:] else ("Each add-on for Linux (*.node)", ADDON_PACKAGES)
+    Path(sys.argv[1]).write_text(notices(*covered, Path(sys.argv[1]).parent))

@@ -22,6 +22,11 @@ import packed_documents
 SOURCE = Path(__file__).resolve().parent
 # By the field e_machine of ELF: the architecture's name in Node and in GNU's tools.
 MACHINES = {62: ("x64", "x86_64"), 183: ("arm64", "aarch64")}
+# On Windows a package manager starts a command by pasting its first line into a batch file, followed by the path of the
+# script, and there is no /bin/sh. With this line Linux runs the script in sh as before, for which the rest is a comment.
+# cmd.exe knows neither # nor single quotes: it discards the error about /bin/sh, and goes on to run norikv.bin.js.
+# Older kernels read only 127 characters of it. macOS can't parse it, but gets no package with an add-on for Windows.
+WINDOWS_FIRST_LINE = """#!/usr/bin/env -S /bin/sh -c '. "$0" # 2>NUL & node -e "require(process.argv[2]+`.js`)" '"""
 
 
 def output(*command: str, cwd: Path) -> str:
@@ -38,8 +43,10 @@ class Addon:
 
 
 def describe(file: Path, host: str) -> Addon:
-    """Only add-ons for Linux on one of MACHINES may be for another platform than `host`."""
+    """Only add-ons for Windows x64, or for Linux on one of MACHINES, may be for another platform than `host`."""
     content = file.read_bytes()
+    if content.startswith(b"MZ"):
+        return Addon(file, "win32-x64", None, shutil.which("x86_64-w64-mingw32-strip"))
     machine = MACHINES.get(int.from_bytes(content[18:20], "little")) if content.startswith(b"\x7fELF") else None
     if machine is None:
         return Addon(file, host, None, None)
@@ -70,9 +77,11 @@ def manifest(addons: list[Addon], documents: list[str], licenses: Sequence[str] 
     fields["files"] += documents
     for part, name in enumerate(["os", "cpu"]):
         fields[name] = sorted({addon.platform.split("-")[part] for addon in addons})
-    if all(addon.glibc for addon in addons):
+    glibc = [int(addon.glibc[2:]) for addon in addons if addon.glibc]
+    if glibc:
+        fields["engines"]["glibc"] = f">=2.{max(glibc)}"
+    if len(glibc) == len(addons):  # with this field npm refuses every system but Linux
         fields["libc"] = ["glibc"]
-        fields["engines"]["glibc"] = f">=2.{max(int(str(addon.glibc)[2:]) for addon in addons)}"
     return json.dumps(fields, indent=2) + "\n"
 
 
@@ -81,6 +90,11 @@ def readme(addons: list[Addon]) -> str:
     platforms = [addon.platform + (f" (glibc {addon.glibc} or later)" if addon.glibc else "") for addon in addons]
     text = packed_documents.packed_text(packed_documents.README)
     return text.replace("## Installation\n", f"## Installation\n\nThis package runs on {' and '.join(platforms)}.\n")
+
+
+def adapt_command(addons: list[Addon], script: Path) -> None:
+    if any(addon.platform.startswith("win32") for addon in addons):
+        script.write_text(WINDOWS_FIRST_LINE + "\n" + script.read_text().partition("\n")[2])
 
 
 def install_tools(folder: Path) -> None:
@@ -107,6 +121,7 @@ def assemble(folder: Path, *files: Path) -> None:
     install_tools(folder)
     subprocess.run(["node_modules/.bin/tsc"], cwd=folder, check=True, stdout=sys.stderr)  # it prints errors to stdout
     store(addons, folder / "dist")
+    adapt_command(addons, folder / "command" / "norikv.bin")
     (folder / "package.json").write_text(manifest(addons, packed_documents.store(folder), notices.licenses_in(files)))
     (folder / "README.md").write_text(readme(addons))
     for file in files:

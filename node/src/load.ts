@@ -3,7 +3,15 @@ import type { Addon } from './native';
 
 const bundling = 'In a bundle, mark norikv as external, or have the bundler copy .node files ' +
   '(esbuild: --loader:.node=copy, webpack: node-loader).';
-const building = 'Install it from its git address to compile an add-on for this system.';
+
+/** How to get an add-on that works on this system. Only Linux and macOS can compile one. */
+function remedy(): string {
+  if (process.platform === 'linux' || process.platform === 'darwin')
+    return 'Install it from its git address to compile an add-on for this system.';
+  if (process.platform !== 'win32') return 'Run the program in a Linux container or virtual machine.';
+  return 'On Windows it needs Node for x64, under the name node.exe, and the file that `./dev node` packs on Debian ' +
+    'without --native. Or run the program in WSL.';
+}
 
 function load(): Addon {
   // They load add-ons, but abort at the first call of libuv.
@@ -13,14 +21,14 @@ function load(): Addon {
   const platform = `${process.platform}-${process.arch}`;
   const found = addons[platform];
   if (found === undefined)
-    throw unusable(`has no add-on for ${platform}, only for ${Object.keys(addons).join(' and ')}. ${building}`);
+    throw unusable(`has no add-on for ${platform}, only for ${Object.keys(addons).join(' and ')}. ${remedy()}`);
   let loaded: Partial<Addon> | undefined;
   try {
     loaded = found.load() as Partial<Addon>;
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     const needs = found.glibc === null ? '' : `It needs glibc ${found.glibc} or later. `;
-    const advice = code === 'ERR_DLOPEN_FAILED' ? needs + building : bundling;
+    const advice = code === 'ERR_DLOPEN_FAILED' ? needs + remedy() : bundling;
     throw unusable(`can't load its add-on (${message.split('\n')[0]}). ${advice}`, { cause });
   }
   if (loaded?.NativeClient === undefined) throw unusable(`got something else in place of its add-on. ${bundling}`);

@@ -10,11 +10,17 @@ import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
 import type { ServerOptions } from './testing_options';
 import { now, setTimeout } from './timers';
+import { notOnWindows } from './windows';
 
 const host = '127.0.0.1';
 
 /** @internal */
 export const startTimeout = 60_000;
+
+/** @internal */
+export function requirePosix(): void {
+  if (process.platform === 'win32') throw new Error(notOnWindows('norikv/testing'));
+}
 
 /** @internal */
 export function urlsOf(nodes: string[], totalShards: number): { url: string; plainUrl: string } {
@@ -126,6 +132,7 @@ export class Server {
 /** Starts the real server on free ports of 127.0.0.1, and resolves once it accepts connections. */
 export async function startServer(options: ServerOptions = {}): Promise<Server> {
   checkOptions('startServer', options);
+  requirePosix();
   const { command = process.env.NORIKV_SERVER, totalShards = 4, timeout = startTimeout } = options;
   if (!command) throw new Error('no server program: set `command` or NORIKV_SERVER to the path of norikv-server');
   const server = new Server(command, timeout, await twoFreePorts(), totalShards);

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { checkOptions } from './checks';
 import { asyncDispose } from './dispose';
 import type { ClientOptions } from './options';
-import { startTimeout, urlsOf } from './server';
+import { requirePosix, startTimeout, urlsOf } from './server';
 import type { ServeOptions } from './testing_options';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 
@@ -54,6 +54,7 @@ function missingCommand(command: string, cause?: unknown): Error {
 /** Starts `norikv serve` and resolves once its nodes answer. */
 export async function serve(options: ServeOptions = {}): Promise<RunningCluster> {
   checkOptions('serve', options);
+  requirePosix();
   const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand(), timeout = startTimeout } = options;
   const behaviour = profile === 'realistic' ? ['--profile', 'norikv', '--commit-delay'] : ['--profile', profile];
   const flags = ['serve', '--port', '0', '--nodes', `${count}`, '--shards', `${totalShards}`, ...behaviour,

@@ -89,7 +89,7 @@ test('a tracer sees each call once, with its result or error', { skip: !diagnost
   assert.deepEqual(seen, [[true, 'put', 'a', version], [true, 'getMany', undefined, ['b', null]], [true, 'put', 'a', 'PRECONDITION_FAILED']]);
 });
 
-test('a bundle runs with a copy of the add-on, and says what to do without one', async (t) => {
+test('a bundle runs with a copy of the add-on, and says what to do without one', support.onHost, async (t) => {
   t.after(() => rmSync('bundles', { recursive: true }));
   for (const [name, flag] of Object.entries({ copy: '--loader:.node=copy', empty: '--loader:.node=empty', missing: '--external:*.node' }))
     execFileSync('esbuild', ['norikv', '--bundle', '--platform=node', '--log-level=error', flag, `--outfile=bundles/${name}.cjs`]);

@@ -36,11 +36,11 @@ test('a program with an idle client ends by itself', async () => {
     for await (const _ of client.members()) break;`, options);
 });
 
-test('a program that does not close its cluster ends by itself', async () => {
+test('a program that does not close its cluster ends by itself', support.onHost, async () => {
   await succeeds(`import { serve } from 'norikv/testing'; await serve();`);
 });
 
-test('a cluster ends with the program that has started it, even if that is killed', async () => {
+test('a cluster ends with the program that has started it, even if that is killed', support.onHost, async () => {
   // `run` returns only when all holders of the output pipes have exited, and the cluster inherits stderr.
   const { signal } = await support.run(`
     import { serve } from 'norikv/testing';

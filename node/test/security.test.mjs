@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 
 import * as support from './support.mjs';
 
-test('TLS needs the right authority, and takes a token along', async (t) => {
+test('TLS needs the right authority, and takes a token along', support.onHost, async (t) => {
   const certificate = support.certificate();
   t.after(certificate.remove);
   const { options } = await support.cluster({ arguments: [...certificate.arguments, '--token', 'secret'] });
@@ -30,7 +30,7 @@ test('TLS needs the right authority, and takes a token along', async (t) => {
   await assert.rejects(failing.get('key'), { code: 'UNAUTHENTICATED', message: /no key chain/ });
 });
 
-test('a token is not sent in plain text unless that is allowed', async (t) => {
+test('a token is not sent in plain text unless that is allowed', support.onHost, async (t) => {
   const { options } = await support.cluster({ arguments: ['--token', 'secret'] });
   assert.throws(() => support.client(t, { ...options, token: 'secret' }), { code: 'INVALID_ARGUMENT' });
   const client = support.client(t, { ...options, token: 'secret', allowPlaintextToken: true });

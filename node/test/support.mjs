@@ -5,12 +5,24 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
+import { fileURLToPath } from 'node:url';
 
 import { Client } from 'norikv';
 import { serve } from 'norikv/testing';
 
+// Windows can't start a cluster, so tests/platforms/windows.py starts one for each file on the host, and one with TLS.
+const given = JSON.parse(process.env.NORIKV_TEST_CLUSTERS ?? 'null');
+
+/** The options of a test that starts a cluster of its own, or another program of the host. */
+export const onHost = { skip: given !== null && 'it needs more than an address' };
+
 /** A cluster for all tests of a file. */
 export async function cluster(options) {
+  if (given !== null) {
+    const { nodes, totalShards } = given;
+    const plainUrl = `norikv://${nodes}`;
+    return { options: { nodes: nodes.split(','), totalShards }, plainUrl, url: `${plainUrl}?shards=${totalShards}` };
+  }
   const started = await serve(options);
   after(() => started.close());
   return started;
@@ -55,6 +67,10 @@ async function listen(t, accept) {
 
 /** The options for a cluster that lasts as long as the test `t`, with TLS or without. */
 export async function maybeSecure(t, secure) {
+  if (given !== null) {
+    const { options } = await cluster();
+    return secure ? { ...options, nodes: [given.secure], tls: { ca: given.ca } } : options;
+  }
   const files = secure && certificate();
   const { options, close } = await serve({ arguments: secure ? files.arguments : [] });
   t.after(async () => {
@@ -67,7 +83,7 @@ export async function maybeSecure(t, secure) {
 /** Runs module source in a new Node process, with `settings` as JSON in argv[2]. Returns exit status and output. */
 export async function run(text, settings = {}, flags = [], timeout = 60_000, environment = {}) {
   const child = spawn(process.execPath, [...flags, '--input-type=module', '-e', text, '-', JSON.stringify(settings)], {
-    cwd: import.meta.dirname ?? new URL('.', import.meta.url).pathname,
+    cwd: fileURLToPath(new URL('.', import.meta.url)),
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout,
     env: { ...process.env, ...environment },

@@ -23,7 +23,7 @@ test('a client from a URL combines its writes, unless the URL or an option says 
   assert.ok(await attempts(support.client(t, url, { combineWrites: false })) >= 20);
 });
 
-test('with writes=ordered any number of writes to a shard succeed, in their order', async (t) => {
+test('with writes=ordered any number of writes to a shard succeed, in their order', support.onHost, async (t) => {
   const single = await serve({ totalShards: 1 });
   t.after(() => single.close());
   const client = support.client(t, `${single.options.nodes[0]}?writes=ordered&shards=1`);
@@ -77,7 +77,7 @@ test('a wrong URL, and options that contradict it, are errors that name the caus
   assert.throws(() => new Client(options, { timeout: 5 }), TypeError);
 });
 
-test('norikvs:// trusts the authority of a parameter, of an option, or of Node', async (t) => {
+test('norikvs:// trusts the authority of a parameter, of an option, or of Node', support.onHost, async (t) => {
   const files = support.certificate();
   const [, file] = files.arguments;
   writeFileSync(`${file}.token`, 'secret\n');

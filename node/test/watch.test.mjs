@@ -38,7 +38,7 @@ test('a write of the client itself is seen at once, with its version', async (t)
   await watch.return();
 });
 
-test('an outage repeats the last state, and has none before the first read', async (t) => {
+test('an outage repeats the last state, and has none before the first read', support.onHost, async (t) => {
   const cluster = await serve();
   const client = support.client(t, cluster.options);
   await client.put('a', 'kept');
@@ -50,7 +50,7 @@ test('an outage repeats the last state, and has none before the first read', asy
   assert.deepEqual([change, after, error.name, error.key], ['interrupted', undefined, 'NorikvError', 'b']);
 });
 
-test('a value that is not JSON is an event that repeats the last valid state, and the loop goes on', async (t) => {
+test('a value that is not JSON is an event that repeats the last valid state, and the loop goes on', support.onHost, async (t) => {
   const cluster = await serve();
   t.after(() => cluster.close());
   const client = support.client(t, cluster.options);

@@ -114,6 +114,20 @@ class Packaging(unittest.TestCase):
         self.assertEqual((fields["os"], fields["cpu"], fields["engines"]["glibc"]), (["linux"], ["arm64", "x64"], ">=2.36"))
         self.assertIn("linux-x64 (glibc 2.34 or later) and linux-arm64 (glibc 2.36 or later)", package.readme(addons))
 
+    def test_windows(self):
+        """a package with an add-on for Windows can be installed there, and its command still runs here"""
+        (self.folder / "linux.node").write_bytes(b"\x7fELF".ljust(18) + b">\0\0GLIBC_2.34")
+        (self.folder / "windows.node").write_bytes(b"MZ")
+        addons = [package.describe(file, "linux-x64") for file in self.folder.glob("*.node")]
+        fields = json.loads(package.manifest(addons, []))
+        self.assertEqual((fields["os"], fields["engines"]["glibc"], fields.get("libc")), (["linux", "win32"], ">=2.34", None))
+        if sys.platform == "linux":
+            script = Path(shutil.copy(ROOT / "node" / "command" / "norikv.bin", self.folder))
+            package.adapt_command(addons, script)
+            self.assertLessEqual(len(script.read_text().partition("\n")[0]), 127)
+            (self.folder / "norikv").symlink_to(shutil.which("printf"))
+            self.assertEqual(subprocess.check_output([script, "%s,", "a b", "$c"], env={"PATH": self.folder}), b"a b,$c,")
+
     def test_manifests(self):
         """the package.json for git addresses agrees with that of the package"""
         root, own = (json.loads((place / "package.json").read_text()) for place in (ROOT, ROOT / "node"))
