@@ -1,5 +1,6 @@
 """What the checks of all platforms share."""
 
+import contextlib
 import os
 import subprocess
 import sys
@@ -18,6 +19,17 @@ def run(*command, cwd=ROOT, timeout=None, **variables):
     if done.returncode != 0:
         raise AssertionError(f"{' '.join(map(str, command))} ended with {done.returncode}:\n{done.stdout[-8000:]}")
     return done.stdout
+
+
+@contextlib.contextmanager
+def node_on_host(*flags, nodes=1, port="0"):
+    """Runs `norikv serve`, and yields the addresses of its nodes, with commas between them."""
+    command = [ROOT / "build" / "src" / "cli" / "norikv", "serve", "--port", port, "--shards", "16", "--nodes", str(nodes), *flags]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            yield ",".join(server.stdout.readline().strip().removeprefix("listening ") for _ in range(nodes))
+        finally:
+            server.kill()
 
 
 def write(path, text):

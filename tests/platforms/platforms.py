@@ -4,14 +4,12 @@
 usage: platforms.py arm64|musl|macos...
 """
 
-import contextlib
-import subprocess
 import sys
 import unittest
 
 import macos
 import musl
-from commands import ROOT, WORK, run
+from commands import ROOT, WORK, node_on_host, run
 
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 import report  # noqa: E402
@@ -22,16 +20,6 @@ NODE_PROGRAM = """
 const client = new (require(process.argv[1]).Client)({ nodes: process.argv[2], totalShards: 16, timeout: 60000 });
 client.put('key', process.arch).then(() => client.get('key', { encoding: 'utf8' })).then(console.log);
 """
-
-
-@contextlib.contextmanager
-def node_on_host():
-    command = [ROOT / "build" / "src" / "cli" / "norikv", "serve", "--port", "0", "--shards", "16"]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            yield server.stdout.readline().strip().removeprefix("listening ")
-        finally:
-            server.kill()
 
 
 class Suites:
