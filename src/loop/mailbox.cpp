@@ -6,6 +6,8 @@
 
 #include <uv.h>
 
+#include "platform/system.hpp"
+
 namespace norikv::loop {
 
 bool Mailbox::post(Task& task, From from) {
@@ -85,6 +87,8 @@ void Mailbox::arm() {
   if (armed_ || async_ == nullptr) return;
   armed_ = true;
   if (measured_) armed_at_ = std::chrono::steady_clock::now();
+  // The application may have closed the handle, and then the wake-up would make libuv close it a second time.
+  if (platform::closes_wait_for_operations && uv_is_closing(reinterpret_cast<uv_handle_t*>(async_)) != 0) return;
   uv_async_send(async_);
 }
 
