@@ -35,6 +35,10 @@ for (const wanted of ['stored', 'failed', 'stored']) {
   console.log(wanted);
 }
 """
+PUT = """
+import { Client } from 'norikv';
+console.log(await new Client(process.argv[2]).put('key', 'value').then(() => 'stored', (error) => error.message));
+"""
 
 
 def setUpModule():
@@ -161,8 +165,20 @@ class Node(unittest.TestCase):
             wait_for("stored\nfailed\nstored\n")
             self.assertEqual(process.wait(60), 0)
 
+    def test_authorities(self):
+        """the client trusts the authorities of Node, and not those of the system's store"""
+        address, certificate = self.enterContext(secure_node())
+        (APP / "put.mjs").write_text(PUT)
+        command = self.node, "put.mjs", f"norikvs://{address}"
+        self.assertEqual(wine.output_of(*command, cwd=APP, NODE_EXTRA_CA_CERTS=wine.path(shutil.copy(certificate, APP))), "stored\n")
+        with wine.in_store("Root", certificate):
+            self.assertIn("not signed by", wine.output_of(*command, cwd=APP))
+
     def test_command(self):
         """npx norikv says how to reach a server"""
+        # All of npm's batch files jump to a missing label, and rely on cmd.exe to finish that line. Wine's stops there.
+        batch = APP / "node_modules" / ".bin" / "norikv.cmd"
+        batch.write_bytes(batch.read_bytes().replace(b"goto #_undefined_# 2>NUL || ", b""))
         code, said = wine.ended(*self.tool("npx"), "--offline", "norikv", "serve", cwd=APP, WINEPATH=wine.path(wine.NODE))
         self.assertRegex(said, "the command does not run on Windows.* WSL .* container")
         self.assertNotEqual(code, 0)
