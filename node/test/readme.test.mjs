@@ -45,7 +45,8 @@ test('the tracing of the README reports a call', { skip: !(await import('node:di
   assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
 });
 
-test('the service of the README stores a setting and sends it', async () => {
+// Under Wine 8 Node's own `fetch` can't connect.
+test('the service of the README stores a setting and sends it', support.onHost, async () => {
   const free = createServer().listen(0, '127.0.0.1');
   await once(free, 'listening');
   const { port } = free.address();
