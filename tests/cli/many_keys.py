@@ -18,6 +18,7 @@ import tempfile
 import termios
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import end_to_end
@@ -209,13 +210,16 @@ class Import(WithServer):
     def test_collision(self) -> None:
         """if the server loses writes that the client has not confirmed, import ends with 4 and says to verify"""
         name = self.file(table(200))
-        for _ in range(10):  # the server loses writes by chance, so a load may also be complete
-            with serving("--commit-delay", shards=1) as server:
-                url = f"{server.addresses[0]}?shards=1&confirm=never&writes=pipelined"
-                code, _, stderr = run("--url", url, "import", name)
-                self.assertEqual((code, run("--url", url, "verify", name)[0]), (4, 1) if code else (0, 0), stderr)
-            if code:
-                break
+        with serving("--commit-delay", shards=1) as server, ThreadPoolExecutor() as threads:
+            url = f"{server.addresses[0]}?shards=1&confirm=never&writes=pipelined"
+            load = threads.submit(run, "--url", url, "import", name)
+            # The client spaces its writes so that they do not collide. After a pause the server reads many at once.
+            while not load.done():
+                for signal_number in (signal.SIGSTOP, signal.SIGCONT):
+                    server.process.send_signal(signal_number)
+                    time.sleep(0.1)
+            code, _, stderr = load.result()
+            self.assertEqual((code, run("--url", url, "verify", name)[0]), (4, 1), stderr)
         self.assertRegex(stderr, r"run `norikv verify`[^\n]*\n\Z")
 
     def test_no_entries(self) -> None:
