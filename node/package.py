@@ -23,10 +23,10 @@ SOURCE = Path(__file__).resolve().parent
 # By the field e_machine of ELF: the architecture's name in Node and in GNU's tools.
 MACHINES = {62: ("x64", "x86_64"), 183: ("arm64", "aarch64")}
 # On Windows a package manager starts a command by pasting its first line into a batch file, followed by the path of the
-# script, and there is no /bin/sh. With this line Linux runs the script in sh as before, for which the rest is a comment.
-# cmd.exe knows neither # nor single quotes: it discards the error about /bin/sh, and goes on to run norikv.bin.js.
-# Older kernels read only 127 characters of it. macOS can't parse it, but gets no package with an add-on for Windows.
-WINDOWS_FIRST_LINE = """#!/usr/bin/env -S /bin/sh -c '. "$0" # 2>NUL & node -e "require(process.argv[2]+`.js`)" '"""
+# script, and there is no /bin/sh. cmd.exe knows neither # nor single quotes: it discards the error about /bin/sh, and
+# goes on to run norikv.bin.js. Linux reads at most 256 bytes of the line, so it sees only /bin/sh. pnpm pastes the line
+# into a shell script on Linux too, where -c then runs the script. macOS gets no package with an add-on for Windows.
+WINDOWS_FIRST_LINE = "#!/bin/sh".ljust(257) + """-c '. "$0" # 2>NUL & node -e "require(process.argv[2]+`.js`)" '"""
 
 
 def output(*command: str, cwd: Path) -> str:
