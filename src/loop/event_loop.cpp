@@ -252,6 +252,10 @@ void EventLoop::State::on_drain_round() {
     return start_drain_round();
   handles = nullptr;
   blocks.clear();
+  {
+    const std::lock_guard lock{added_mutex};
+    added.clear();  // handles that the application has closed are freed now, and their addresses can be reused
+  }
   gone = true;
   auto last = std::move(done);
   last();
