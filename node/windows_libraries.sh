@@ -108,6 +108,8 @@ pkg_config_libdir = '$PWD/pkgconfig'
 needs_exe_wrapper = true
 [built-in options]
 cpp_link_args = ['-static']
+# A DLL would get a second copy of the static libuv, which the program's loop does not initialise.
+default_library = 'static'
 [host_machine]
 system = 'windows'
 cpu_family = 'x86_64'

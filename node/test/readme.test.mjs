@@ -45,8 +45,9 @@ test('the tracing of the README reports a call', { skip: !(await import('node:di
   assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
 });
 
-// Under Wine 8 Node's own `fetch` can't connect.
-test('the service of the README stores a setting and sends it', support.onHost, async () => {
+const needsFetch = { skip: support.onHost.skip && "Node's own fetch can't connect under Wine" };
+
+test('the service of the README stores a setting and sends it', needsFetch, async () => {
   const free = createServer().listen(0, '127.0.0.1');
   await once(free, 'listening');
   const { port } = free.address();
