@@ -126,9 +126,9 @@ std::size_t Scheduler::wanted_capacity() const {
 void Scheduler::start(ShardQueue& queue, Job& job, TimePoint now) {
   queue.last_source = job.source_id;
   dequeue(queue, job);
-  const Duration left = time_left(job, now);
+  const Duration left = time_left(queue, job, now);
   if (left <= Duration{0}) {
-    const Stall stall = stall_of_expired(job, now);
+    const Stall stall = stall_of_expired(queue, job, now);
     update(queue, now);
     return job.source->expire(job, stall, now);
   }
@@ -174,7 +174,7 @@ void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
 Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
   ShardQueue& queue = queue_of(job);
   if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
-  const bool has_stalled = silence_of(job, now) >= job.demand.timeout - margin_of(job.demand.timeout);
+  const bool has_stalled = silence_of(queue, now) >= job.demand.timeout - margin_of(job.demand.timeout);
   // A silence of all shards alone does not prove that the cluster is dead: the entries of one dead shard can fill the
   // read-ahead of a source, which leaves the other shards without work. So only this shard counts as stalled if
   // another one has answered since this shard fell silent, or since this job started.
@@ -211,12 +211,9 @@ void Scheduler::vacate(ShardQueue& queue, Job& job, TimePoint now) {
 
 // --- 4. expire ---
 
-/// For how long the job's shard or the whole cluster has been silent, whichever is longer.
-Duration Scheduler::silence_of(const Job& job, TimePoint now) const {
-  Duration silence = silence_.at(cluster_time(now));
-  if (const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect)); found != queues_.end())
-    silence = std::max(silence, found->second.silence.at(shard_time(found->second, now)));
-  return silence;
+/// For how long the queue's shard or the whole cluster has been silent, whichever is longer.
+Duration Scheduler::silence_of(const ShardQueue& queue, TimePoint now) const {
+  return std::max(silence_.at(cluster_time(now)), queue.silence.at(shard_time(queue, now)));
 }
 
 /// Whether no shard has answered for the job's timeout, and no node shows another sign of life.
@@ -225,8 +222,8 @@ bool Scheduler::is_cluster_dead(const Job& job, TimePoint now) const {
          cluster_.nodes_up() == 0;
 }
 
-Duration Scheduler::time_left(const Job& job, TimePoint now) const {
-  return job.demand.timeout - std::min(silence_of(job, now), client_time(now) - job.since_);
+Duration Scheduler::time_left(const ShardQueue& queue, const Job& job, TimePoint now) const {
+  return job.demand.timeout - std::min(silence_of(queue, now), client_time(now) - job.since_);
 }
 
 void Scheduler::check(TimePoint now) {
@@ -249,29 +246,28 @@ void Scheduler::check(TimePoint now) {
 }
 
 void Scheduler::collect_expired(ShardQueue& queue, TimePoint now) {
-  if (std::max(silence_.at(cluster_time(now)), queue.silence.at(shard_time(queue, now))) < queue.shortest) return;
+  if (silence_of(queue, now) < queue.shortest) return;
   queue.shortest = Duration::max();
   std::vector<Job*> found;
   for (const auto& [source, jobs] : queue.sources) {
     for (Job* const job : jobs) {
-      if (time_left(*job, now) <= Duration{0})
+      if (time_left(queue, *job, now) <= Duration{0})
         found.push_back(job);
       else
         queue.shortest = std::min(queue.shortest, job->demand.timeout);
     }
   }
   for (Job* const job : found) {
-    job->stall_ = stall_of_expired(*job, now);  // now, because the sources change the queues when they are told
+    job->stall_ = stall_of_expired(queue, *job, now);  // now, because the sources change the queues when they are told
     dequeue(queue, *job);
     job->list_ = &expired_;
     job->position_ = expired_.insert(expired_.end(), job);
   }
 }
 
-Stall Scheduler::stall_of_expired(const Job& job, TimePoint now) const {
-  const auto found = queues_.find(key_of(job.demand.shard, job.demand.effect));
-  if (found != queues_.end() && found->second.silence.at(shard_time(found->second, now)) >= job.demand.timeout)
-    return found->second.answers_before == answers_ || is_cluster_dead(job, now) ? Stall::cluster : Stall::shard;
+Stall Scheduler::stall_of_expired(const ShardQueue& queue, const Job& job, TimePoint now) const {
+  if (queue.silence.at(shard_time(queue, now)) >= job.demand.timeout)
+    return queue.answers_before == answers_ || is_cluster_dead(job, now) ? Stall::cluster : Stall::shard;
   return running() == 0 && !admission_.fits(job.demand.bytes, job.demand.effect) ? Stall::client : Stall::cluster;
 }
 

@@ -103,11 +103,11 @@ class Scheduler {
   void vacate(ShardQueue& queue, Job& job, TimePoint now);
   void update(ShardQueue& queue, TimePoint now);
   void update_silence(TimePoint now);
-  [[nodiscard]] Duration time_left(const Job& job, TimePoint now) const;
+  [[nodiscard]] Duration time_left(const ShardQueue& queue, const Job& job, TimePoint now) const;
   void collect_expired(ShardQueue& queue, TimePoint now);
-  [[nodiscard]] Stall stall_of_expired(const Job& job, TimePoint now) const;
+  [[nodiscard]] Stall stall_of_expired(const ShardQueue& queue, const Job& job, TimePoint now) const;
   [[nodiscard]] bool is_cluster_dead(const Job& job, TimePoint now) const;
-  [[nodiscard]] Duration silence_of(const Job& job, TimePoint now) const;
+  [[nodiscard]] Duration silence_of(const ShardQueue& queue, TimePoint now) const;
 
   [[nodiscard]] static std::uint64_t key_of(std::uint32_t shard, core::Effect effect);
   [[nodiscard]] ShardQueue& queue_of(const Job& job);
