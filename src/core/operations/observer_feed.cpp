@@ -16,8 +16,7 @@ Facts facts_of(const Operation& op) {
   return facts;
 }
 
-// None for a failure that is never retried.
-std::optional<RetryCause> cause_of(const Verdict& verdict) {
+RetryCause cause_of(const Verdict& verdict) {
   switch (verdict.failure) {
     case Failure::not_leader:
       return RetryCause::not_leader;
@@ -30,13 +29,11 @@ std::optional<RetryCause> cause_of(const Verdict& verdict) {
     case Failure::unknown_level:
       return RetryCause::consistency_level;
     case Failure::permanent:
-      if (verdict.code == ErrorCode::precondition_failed) return RetryCause::version_mismatch;
-      if (verdict.code == ErrorCode::unauthenticated) return RetryCause::unauthenticated;
-      return RetryCause::unfit;
-    case Failure::missing:
+    case Failure::missing:  // not reached: a missing key is a success
       break;
   }
-  return std::nullopt;
+  if (verdict.code == ErrorCode::precondition_failed) return RetryCause::version_mismatch;
+  return verdict.code == ErrorCode::unauthenticated ? RetryCause::unauthenticated : RetryCause::unfit;
 }
 
 }  // namespace
@@ -105,12 +102,10 @@ void ObserverFeed::on_attempt_end(const Operation& op, const CallRecord& call, s
 void ObserverFeed::on_retry(const Operation& op, const CallRecord& call, const Verdict& verdict,
                             const Decision& decision, TimePoint now) {
   if (!on_) return;
-  const std::optional<RetryCause> cause = cause_of(verdict);
-  if (!cause) return;
   auto retry = facts_of<RetryPlan>(op);
   retry.after = call.number;
   retry.node = cluster_.address(call.node);
-  retry.cause = *cause;
+  retry.cause = cause_of(verdict);
   retry.error = verdict.code;
   retry.at = now;
   if (decision.kind == Decision::Kind::wait) retry.pause = decision.until - now;
