@@ -32,15 +32,13 @@ ClusterState::Change ClusterState::set_nodes(const std::vector<std::string>& add
 std::size_t ClusterState::index_of(const std::string& address) {
   const auto [known, is_new] = indices_.try_emplace(address, nodes_.size());
   if (!is_new) return known->second;
-  if (!free_indices_.empty()) {
+  if (free_indices_.empty()) {
+    nodes_.emplace_back().claims.assign(shards_.size(), unlisted);
+  } else {
     known->second = free_indices_.front();
     free_indices_.pop_front();
-    nodes_[known->second].view.address = address;
-    return known->second;
   }
-  Node& node = nodes_.emplace_back();
-  node.view.address = address;
-  node.claims.assign(shards_.size(), unlisted);
+  nodes_[known->second].view.address = address;
   return known->second;
 }
 
