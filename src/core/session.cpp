@@ -54,7 +54,7 @@ void Session::run(TimePoint now) {
     } else if (Operation* const op = operations_.next()) {
       advance(*op, now);
     } else if (const std::optional<OpId> admitted = openings_.take_admitted()) {
-      resume_opening_waiters({*admitted});
+      resume_opening_waiter(*admitted);
     } else {
       break;
     }

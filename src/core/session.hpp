@@ -203,7 +203,7 @@ class Session {
   // openings/session_openings.cpp: requests that may be opening a shard
   void await_opening(Operation& op, TimePoint now);
   void resume_opening_waiters(std::uint32_t shard, std::set<OpId> others = {});
-  void resume_opening_waiters(const std::set<OpId>& waiters);
+  void resume_opening_waiter(OpId id);
   void review_openings(TimePoint now);
   void on_opening_timer(CallId id, TimePoint now);
   [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op) const;

@@ -25,14 +25,12 @@ void Session::resume_opening_waiters(std::uint32_t shard, std::set<OpId> others)
   operations_.for_each_of_shard(shard, [&](const Operation& op) {
     if (op.waits() == Waits::opening) others.insert(op.id());
   });
-  resume_opening_waiters(others);
+  for (const OpId id : others) resume_opening_waiter(id);
 }
 
-void Session::resume_opening_waiters(const std::set<OpId>& waiters) {
-  for (const OpId id : waiters) {
-    Operation* const op = operations_.find(id);
-    if (op != nullptr && op->waits() == Waits::opening) operations_.resume(*op);
-  }
+void Session::resume_opening_waiter(OpId id) {
+  Operation* const op = operations_.find(id);
+  if (op != nullptr && op->waits() == Waits::opening) operations_.resume(*op);
 }
 
 /// The possible numbers of shards have changed. So an opening request may stand for other shards than before, and a
@@ -49,11 +47,7 @@ void Session::review_openings(TimePoint now) {
     openings_.watch(id, now);
   }
   openings_.forget_waiters();
-  std::set<OpId> waiters;
-  operations_.for_each([&](const Operation& op) {
-    if (op.waits() == Waits::opening) waiters.insert(op.id());
-  });
-  resume_opening_waiters(waiters);
+  for (const OpId id : operations_.ids()) resume_opening_waiter(id);
 }
 
 /// An opening request has had no answer for another `attempt_timeout`.
