@@ -1,5 +1,5 @@
 # The image for compose.yaml and kubernetes.yaml. Put two programs next to this file: your norikv-server, and the
-# command norikv (dist/norikv-linux-x64 of the package for Node, which needs no further libraries).
+# command norikv (dist/norikv-linux-x64 of the package for Node, which needs only glibc and libstdc++).
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends haproxy && rm -rf /var/lib/apt/lists/* \
   && useradd --uid 1000 norikv && install -d -o norikv -g norikv /var/lib/norikv
