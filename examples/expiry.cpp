@@ -36,10 +36,10 @@ int main() {
 
   // No `ttl` in addition: when it ends, the server can return an older value of the key.
   const Time now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  const auto written = client->put("session:17", with_expiry("alice", now + 1h));
+  const auto written = client->put("cache:last-visitor", with_expiry("alice", now + 1h));
   if (!written) return std::cerr << written.error().describe() << '\n', 1;
 
-  const auto found = client->get("session:17");
+  const auto found = client->get("cache:last-visitor");
   if (!found) return std::cerr << found.error().describe() << '\n', 1;
   std::cout << "now: " << unexpired(*found, now).value_or("expired") << '\n';
   std::cout << "in an hour: " << unexpired(*found, now + 1h).value_or("expired") << '\n';
