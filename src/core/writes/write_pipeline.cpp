@@ -46,9 +46,9 @@ void WritePipeline::enter_queued(const Write& write) {
   changed_.push_back(write.place.lane);
 }
 
-void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
+bool WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
   const auto found = lanes_.find(place.lane);
-  if (found == lanes_.end()) return;
+  if (found == lanes_.end()) return false;
   Lane& lane = found->second;
   changed_.push_back(place.lane);  // its timer may no longer be needed
   bool was_queued = holds_places({write, place}) && erase_waiter(lane.ready, write, &Write::id);
@@ -62,6 +62,7 @@ void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
   });
   if (was_queued) dequeue(lane, place);
   drop_if_idle(place.lane, now);
+  return was_queued;
 }
 
 void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {

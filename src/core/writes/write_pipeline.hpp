@@ -70,8 +70,8 @@ class WritePipeline {
   /// Starts, queues or rejects a write. `misses_deadline`: it would time out in the queue.
   Entry enter(const Write& write, TimePoint now, Limits limits = Limits::apply);
 
-  /// Removes a queued write.
-  void abandon(const Place& place, OpId write, TimePoint now);
+  /// Removes a queued write. False if it was not queued.
+  bool abandon(const Place& place, OpId write, TimePoint now);
 
   /// When `leave` frees the place: at once, or after `lane_settle`.
   enum class Leave : std::uint8_t { at_once, settle };

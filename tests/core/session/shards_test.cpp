@@ -63,6 +63,17 @@ class OneShard {
     settle();
     return core::OpId{last_id_};
   }
+  void snapshot(std::uint32_t shard) {
+    core::Request request;
+    request.id = core::OpId{++last_id_};
+    request.method = wire::Method::snapshot_shard;
+    request.shard = shard;
+    request.payload = std::make_shared<const std::string>();
+    request.submitted = now_;
+    request.deadline = now_ + 1min;
+    session_.submit(std::move(request), ShardInfoCallback{[](const Result<ShardInfo>&) {}}, now_);
+    settle();
+  }
   void cancel(core::OpId id) {
     session_.cancel(id, now_);
     settle();
@@ -98,6 +109,7 @@ class OneShard {
 
   std::vector<std::string> succeeded;
   std::vector<WarningEvent> warnings;
+  int snapshots = 0;  // that the server has received
 
  private:
   void show_view() {
@@ -126,6 +138,7 @@ class OneShard {
       in_flight_.emplace(wire::stored_by(*call->payload).value, call->id);
       return;
     }
+    if (call->method == wire::Method::snapshot_shard) ++snapshots;
     core::Reply reply = test::missing();
     reply.id = call->id;
     session_.on_reply(std::move(reply), now_);
@@ -244,6 +257,22 @@ TEST_CASE("Writes of a key keep their order when the topology stream is refused,
     REQUIRE(script.in_flight() == value);
     script.acknowledge(value);
   }
+}
+
+TEST_CASE("A snapshot that waits for the number of shards enters its lane once when the topology stream is refused") {
+  OneShard script{OneShard::WithoutView{}};
+  std::string key = "key";
+  for (int i = 0; shard_of(key, 1024) != 5; ++i) key = "key " + std::to_string(i);
+  script.put(key, "1");
+  script.snapshot(5);
+  script.refuse_stream();
+  script.wait(200ms);
+  REQUIRE(script.session().held().keys > 0);
+  CHECK(script.snapshots == 0);
+  script.acknowledge("1");
+  script.wait(1s);
+  CHECK(script.snapshots == 1);
+  CHECK(script.session().held().keys == 0);
 }
 
 }  // namespace norikv::shards_test
