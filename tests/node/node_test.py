@@ -124,9 +124,11 @@ class Packaging(unittest.TestCase):
         if sys.platform == "linux":
             script = Path(shutil.copy(ROOT / "node" / "command" / "norikv.bin", self.folder))
             package.adapt_command(addons, script)
-            self.assertLessEqual(len(script.read_text().partition("\n")[0]), 127)
+            self.assertEqual(script.read_text()[:256].split(), ["#!/bin/sh"])  # all that the kernel reads
             (self.folder / "norikv").symlink_to(shutil.which("printf"))
             self.assertEqual(subprocess.check_output([script, "%s,", "a b", "$c"], env={"PATH": self.folder}), b"a b,$c,")
+            pasted = f'exec {script.read_text().splitlines()[0][2:]} "{script}" "$@"'  # as in the script that pnpm writes
+            self.assertEqual(subprocess.check_output(["/bin/sh", "-c", pasted, "sh", "%s,", "a b"], env={"PATH": self.folder}), b"a b,")
 
     def test_manifests(self):
         """the package.json for git addresses agrees with that of the package"""
