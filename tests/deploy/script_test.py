@@ -170,4 +170,5 @@ class Script(Case):
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # under nohup the script would inherit an ignored signal, which it can't trap
     main()
