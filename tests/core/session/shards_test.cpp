@@ -267,12 +267,13 @@ TEST_CASE("A snapshot that waits for the number of shards enters its lane once w
   script.snapshot(5);
   script.refuse_stream();
   script.wait(200ms);
-  REQUIRE(script.session().held().keys > 0);
   CHECK(script.snapshots == 0);
   script.acknowledge("1");
   script.wait(1s);
   CHECK(script.snapshots == 1);
-  CHECK(script.session().held().keys == 0);
+  script.put(key, "2");
+  script.wait(1s);
+  CHECK(script.in_flight() == "2");
 }
 
 }  // namespace norikv::shards_test
