@@ -28,7 +28,7 @@ void Session::await_leader(Operation& op, TimePoint now) {
 void Session::update_search(std::uint32_t shard, TimePoint now) {
   LeaderSearch::Search* const search = search_.find(shard);
   if (search == nullptr) return;
-  if (topology_.cluster().leader_is_confirmed(shard)) return end_search(*search_.end(shard), now);
+  if (topology_.cluster().leader_is_confirmed(shard)) return end_search(search_.end(shard), now);
   if (!search->waiters.empty()) {
     if (!search->searcher) start_search(*search, shard, now);
   } else if (!search->searcher) {

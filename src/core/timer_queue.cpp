@@ -25,12 +25,11 @@ void TimerQueue::cancel(TimerId& id) {
   id = {};
 }
 
-bool TimerQueue::bring_forward(TimerId id, TimePoint at) {
-  if (!pending(id)) return false;
+void TimerQueue::bring_forward(TimerId id, TimePoint at) {
+  if (!pending(id)) return;
   Slot& entry = slots_[id.slot];
   entry.at = std::min(entry.at, at);
   sift_up(entry.position);
-  return true;
 }
 
 std::optional<TimePoint> TimerQueue::next_deadline() const {

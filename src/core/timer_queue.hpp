@@ -48,8 +48,8 @@ class TimerQueue {
   [[nodiscard]] bool pending(TimerId id) const {
     return id.version != 0 && id.slot < slots_.size() && slots_[id.slot].version == id.version;
   }
-  /// Makes a timer due at an earlier time. False if it is not pending.
-  bool bring_forward(TimerId id, TimePoint at);
+  /// Makes a timer due at an earlier time, if it is pending.
+  void bring_forward(TimerId id, TimePoint at);
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
   /// Takes one timer that is due, the earliest first.
   [[nodiscard]] std::optional<TimerToken> take_due(TimePoint now);

@@ -55,12 +55,13 @@ TEST_CASE("A timer that is brought forward is due earlier, never later") {
   queue.schedule(start + 2ms, token(2));
   const TimerId late = queue.schedule(start + 9ms, token(9));
   TimerId early = queue.schedule(start + 1ms, token(1));
-  CHECK(queue.bring_forward(late, start));
-  CHECK(queue.bring_forward(early, start + 5ms));
+  queue.bring_forward(late, start);
+  queue.bring_forward(early, start + 5ms);
   CHECK(take_all(queue, start + 2ms) == std::vector<std::uint64_t>{9, 1, 2});
   CHECK_FALSE(queue.pending(late));
-  CHECK_FALSE(queue.bring_forward(late, start));
-  CHECK_FALSE(queue.bring_forward({}, start));
+  queue.bring_forward(late, start);
+  queue.bring_forward({}, start);
+  CHECK_FALSE(queue.next_deadline());
 }
 
 TEST_CASE("A cancelled timer is never due, and its id is cleared") {

@@ -57,11 +57,7 @@ LeaderSearch::Search* LeaderSearch::find(std::uint32_t shard) {
   return found == searches_.end() ? nullptr : &found->second;
 }
 
-std::optional<LeaderSearch::Search> LeaderSearch::end(std::uint32_t shard) {
-  auto ended = searches_.extract(shard);
-  if (ended.empty()) return std::nullopt;
-  return std::move(ended.mapped());
-}
+LeaderSearch::Search LeaderSearch::end(std::uint32_t shard) { return std::move(searches_.extract(shard).mapped()); }
 
 void LeaderSearch::suspend(std::uint32_t shard) {
   const auto found = searches_.find(shard);

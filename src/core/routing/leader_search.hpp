@@ -48,8 +48,8 @@ class LeaderSearch {
 
   /// The search of a shard; null = none.
   [[nodiscard]] Search* find(std::uint32_t shard);
-  /// Removes and returns the search, once the leader is known.
-  [[nodiscard]] std::optional<Search> end(std::uint32_t shard);
+  /// Removes and returns the shard's search, which must exist, once the leader is known.
+  [[nodiscard]] Search end(std::uint32_t shard);
   /// Keeps only the round count and pause of a search that has neither searcher nor waiters.
   void suspend(std::uint32_t shard);
   /// Removes and returns the newest waiter that may search, as it has the most time left. None: a probe is needed.

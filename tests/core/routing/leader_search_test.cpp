@@ -26,7 +26,7 @@ TEST_CASE_METHOD(Part, "After 16 rounds a search pauses for long, until its shar
   for (int round = 0; round < 16; ++round) CHECK(search.end_round(0, start, start, 1) == start);
   search.suspend(0);
   CHECK(search.end_round(0, start, start, 1) == start + 2s);
-  CHECK(search.end(0));
+  CHECK(search.end(0).rounds == 17);
   CHECK(search.end_round(0, start, start, 1) == start);
 }
 
