@@ -71,6 +71,10 @@ void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
   if (lane.in_flight > 0) --lane.in_flight;
   // A write that was in flight when the lanes changed can share its new lane with an exclusive operation.
   const bool exclusive = lane.in_flight == 0 && std::exchange(lane.exclusive, false);
+  if (exclusive && all_closed_until_ == TimePoint::max()) {
+    all_closed_until_ = how == Leave::settle ? now + options_.lane_settle : now;
+    for (const auto& [id, other] : lanes_) changed_.push_back(id);
+  }
   if (how == Leave::settle) {
     lane.quiet = now + options_.lane_settle;
     if (exclusive) lane.closed_until = lane.quiet;
@@ -265,11 +269,11 @@ void WritePipeline::pass_on(Lane& lane, const Place& held) {
 }
 
 std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& write) const {
-  if (lane.exclusive) return std::nullopt;
+  if (lane.exclusive || all_closed_until_ == TimePoint::max()) return std::nullopt;
   if (write.exclusive)
     return lane.in_flight > 0 ? std::nullopt : std::optional{std::max(lane.quiet, lane.closed_until)};
   if (!unlimited() && lane.in_flight >= most_in_flight(write.place)) return std::nullopt;
-  return std::max(lane.closed_until, lane.next_start);
+  return std::max({all_closed_until_, lane.closed_until, lane.next_start});
 }
 
 bool WritePipeline::may_start(const Lane& lane, const Write& write, TimePoint now) const {

@@ -70,6 +70,9 @@ class WritePipeline {
   /// Starts, queues or rejects a write. `misses_deadline`: it would time out in the queue.
   Entry enter(const Write& write, TimePoint now, Limits limits = Limits::apply);
 
+  /// No write of any lane starts until the exclusive operation that has just started has left, and has settled.
+  void close_all_lanes() { all_closed_until_ = TimePoint::max(); }
+
   /// Removes a queued write. False if it was not queued.
   bool abandon(const Place& place, OpId write, TimePoint now);
 
@@ -197,6 +200,7 @@ class WritePipeline {
   TimerQueue& timers_;
   Capacity& capacity_;
   WritePace pace_;
+  TimePoint all_closed_until_{};
   std::uint32_t slowest_ = 0;  // of the lanes that are in use, the one whose writes take longest
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;
   const Lane idle_lane_{};  // stands for the lanes that are not in `lanes_`

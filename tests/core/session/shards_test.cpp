@@ -99,7 +99,7 @@ class OneShard {
     REQUIRE(session_.cluster()->total_shards == 1);
   }
 
-  /// The values of the puts that the server has not answered.
+  /// The values of the puts that the server has not answered, and "snapshot" for one of those.
   [[nodiscard]] std::string in_flight() const {
     std::string values;
     for (const auto& [value, id] : in_flight_) values += (values.empty() ? "" : " ") + value;
@@ -109,7 +109,6 @@ class OneShard {
 
   std::vector<std::string> succeeded;
   std::vector<WarningEvent> warnings;
-  int snapshots = 0;  // that the server has received
 
  private:
   void show_view() {
@@ -138,7 +137,10 @@ class OneShard {
       in_flight_.emplace(wire::stored_by(*call->payload).value, call->id);
       return;
     }
-    if (call->method == wire::Method::snapshot_shard) ++snapshots;
+    if (call->method == wire::Method::snapshot_shard) {
+      in_flight_.emplace("snapshot", call->id);
+      return;
+    }
     core::Reply reply = test::missing();
     reply.id = call->id;
     session_.on_reply(std::move(reply), now_);
@@ -267,13 +269,25 @@ TEST_CASE("A snapshot that waits for the number of shards enters its lane once w
   script.snapshot(5);
   script.refuse_stream();
   script.wait(200ms);
-  CHECK(script.snapshots == 0);
+  CHECK(script.in_flight() == "1");
   script.acknowledge("1");
   script.wait(1s);
-  CHECK(script.snapshots == 1);
+  REQUIRE(script.in_flight() == "snapshot");
+  script.answer("snapshot", test::missing());
   script.put(key, "2");
   script.wait(1s);
   CHECK(script.in_flight() == "2");
+}
+
+TEST_CASE("In doubt, no write starts beside the snapshot of a shard that no view lists") {
+  OneShard script{OneShard::WithoutView{}};
+  script.snapshot(5);
+  script.put("key", "1");
+  script.wait(1s);
+  REQUIRE(script.in_flight() == "snapshot");
+  script.answer("snapshot", test::missing());
+  script.wait(1s);
+  CHECK(script.in_flight() == "1");
 }
 
 }  // namespace norikv::shards_test
