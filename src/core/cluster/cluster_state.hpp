@@ -29,7 +29,7 @@ enum class Evidence : std::uint8_t { proven, presumed };
 ///
 /// Each node sends views on its own stream, and epochs are comparable only within one stream. An address in a view is
 /// dialled only if the user's translator maps it. A claim, the leader that a view names for a shard, counts only when
-/// it differs from the stream's previous view (but see `has_returned_to`). The latest of changed claim, hint and answer
+/// it differs from the stream's previous view (but see `apply_claim`). The latest of changed claim, hint and answer
 /// wins. A refusal invalidates the node's claim until that changes again.
 ///
 /// Nodes are identified by index. A removed node is marked absent and gets the same index if it returns. To bound
@@ -230,6 +230,7 @@ class ClusterState {
   void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);
   [[nodiscard]] std::int32_t claim_of(std::size_t index, PendingView& pending, std::uint32_t leader) const;
   [[nodiscard]] bool claims_to_lead(std::size_t node, std::uint32_t shard) const;
+  [[nodiscard]] bool has_stopped_leading(std::size_t node, std::uint32_t shard) const;
   [[nodiscard]] bool has_returned_to(std::size_t node, std::uint32_t shard) const;
   void check_rival(std::size_t index, Change& change);
   void apply_claim(std::size_t node, std::uint32_t shard, std::int32_t claim, TimePoint arrived, Change& change);

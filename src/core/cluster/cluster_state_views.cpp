@@ -196,15 +196,23 @@ void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32
                                Change& change) {
   std::int32_t& last = nodes_[node].claims[shard];
   const std::int32_t before = std::exchange(last, claim);
-  if (before == claim && (claim != static_cast<std::int32_t>(node) || !has_returned_to(node, shard))) return;
+  const bool is_deposed = claim == nobody && has_stopped_leading(node, shard);
+  if (before == claim && !is_deposed && (claim != static_cast<std::int32_t>(node) || !has_returned_to(node, shard)))
+    return;
   if (!std::exchange(shards_[shard].view.listed, true)) snapshots_.set_shard(shard, shards_[shard].view);
   if (shards_[shard].changed > arrived) return;  // newer information came while this slice was pending
   if (claim >= 0) {
     set_leader(shard, claim, LeaderSource::view, arrived, change);
-  } else if (before >= 0 && before == leader(shard)) {
+  } else if (is_deposed || (before >= 0 && before == leader(shard))) {
     // The node has withdrawn its claim. A first view without a leader withdraws nothing.
     set_leader(shard, -1, LeaderSource::view, arrived, change);
   }
+}
+
+/// A leadership that begins and ends between two views changes no claim. It has ended if the node has sent a view since
+/// its last answer as the leader, and the next one still does not claim the shard.
+bool ClusterState::has_stopped_leading(std::size_t node, std::uint32_t shard) const {
+  return node_count() > 1 && has_led(node, shard) && shards_[shard].changed < nodes_[node].pending->previous_view;
 }
 
 /// A leadership that moves away and back between two views changes no claim. The believed leader is then outdated if

@@ -77,6 +77,17 @@ TEST_CASE("A leadership that moves away and back between two views is corrected 
   CHECK(cluster.leader(1) == (stays ? 1 : 0));
 }
 
+TEST_CASE("A leadership that begins and ends between two views is forgotten") {
+  Cluster cluster;
+  const bool stays = GENERATE(false, true);
+  cluster.show(1, {{0, ""}});
+  cluster.answer(1, 1, cluster.tick());
+  cluster.show(1, {{0, ""}, {1, ""}});  // it may have been in transit
+  REQUIRE(cluster.leader(1) == 1);
+  cluster.show(1, {{0, ""}, {1, stays ? "node1" : ""}});
+  CHECK(cluster.leader(1) == (stays ? 1 : -1));
+}
+
 TEST_CASE("A view makes its node known and its claims believed") {
   Cluster cluster;
   const auto change = cluster.show(0, {{1, "node0"}, {2, ""}});
