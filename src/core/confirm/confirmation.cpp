@@ -90,7 +90,9 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
       return {Kind::success, finding.version};
     case Fate::replaced:
       // The first read of a new leader can be stale, so an entry from before this write need not be a concurrent one.
-      if (context.cluster.node_count() > 1 && found_->index < history_.version.index) break;
+      // Under the user's idempotency key the acknowledged version may be that of an earlier write, and shows nothing.
+      if (context.cluster.node_count() > 1 && (request_.user_idempotency_key || found_->index < history_.version.index))
+        break;
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(read, context.now), cost_of_loss());
       replaced_ = finding.version;
       // The server would skip a repetition under the user's idempotency key.
