@@ -53,6 +53,7 @@ void Session::follow_shard_number(TimePoint now) {
       if (is_of_key(call.method)) call.shard = jump_hash(call.key, total_shards_);
     });
   }
+  confirmer_.judge_suspects();
   if (topology_.publish_queueing_range() || has_new_total) move_operations(now);
   review_openings(now);
 }

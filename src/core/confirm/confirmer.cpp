@@ -46,7 +46,6 @@ void Confirmer::forget_shards() {
   offsets_.clear();
   collisions_ = {};
   losses_.clear();
-  judge_suspects();
 }
 
 bool Confirmer::trusts(std::optional<std::size_t> leader) const {
@@ -226,7 +225,7 @@ void Confirmer::detect_collision(const Request& request, const CallRecord& call,
     const CollisionDetector::Write write{
         static_cast<std::uint64_t>(request.id), call.node, version, call.started, now, request.key};
     const std::optional<CollisionDetector::Write> other = collisions_.find(lane, write);
-    if (other && !request.lane && shards_.is_certain(request.key) && shards_.is_certain(other->key))
+    if (other && !request.lane && !shards_.is_disproved())
       on_collision(lane, {*other, write, node});
     else if (other && suspects_.size() < most_suspects)
       suspects_.push_back({*other, write, node});

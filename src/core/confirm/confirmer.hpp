@@ -102,6 +102,8 @@ class Confirmer {
   /// including this one.
   void detect_collision(const Request& request, const CallRecord& call, const std::string& node, Version version,
                         std::size_t writes_in_lane, TimePoint now);
+  /// Decides which equal versions were collisions, as far as the possible numbers of shards now show it.
+  void judge_suspects();
   [[nodiscard]] std::size_t remembered_writes() const { return collisions_.size(); }
 
  private:
@@ -129,7 +131,6 @@ class Confirmer {
     bool warned = false;
   };
 
-  void judge_suspects();
   void on_collision(std::uint32_t shard, const Suspect& writes);
 
   Environment& env_;

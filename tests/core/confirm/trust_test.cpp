@@ -101,7 +101,7 @@ TEST_CASE("In doubt, equal versions suspend the trust until the number of shards
   CHECK(env.counters.writes.write_collisions.value() == 0);
 
   number.emplace(4, ShardCount::pinned);
-  confirmer.forget_shards();
+  confirmer.judge_suspects();
   CHECK(confirmer.trusts(0) == !are_together);
   CHECK(env.counters.writes.write_collisions.value() == (are_together ? 1 : 0));
 }
