@@ -129,10 +129,12 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   // In doubt, another key of the routed shard may be in another real shard, so the node must have led the lane too.
   // Not if it is the only node, because `role_of` then can't tell a deposed leader by the time of its refusal.
   const ClusterState& cluster = topology_.cluster();
-  const std::uint32_t lane = request.lane && cluster.node_count() > 1 ? *request.lane : request.shard;
+  record.had_peers = cluster.node_count() > 1;
+  const std::uint32_t lane = request.lane && record.had_peers ? *request.lane : request.shard;
   if (cluster.has_led(node, request.shard) && cluster.has_led(node, std::min(lane, request.shard)))
     record.role = Role::leader;
   record.key = request.key;
+  record.has_level_text = static_cast<bool>(request.consistency_text);
   Openings::Shards closed;
   if (is_of_key(call.method)) closed = shard_number().may_open(node, request.shard, request.key);
   record.opens = !closed.empty();

@@ -195,7 +195,7 @@ class Session {
   void record_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
   void learn_from_failure(const Operation& op, const CallRecord& call, const Verdict& verdict,
                           std::optional<std::size_t> hint, bool is_final, TimePoint now);
-  void learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now);
+  void learn_about_node(const CallRecord& call, const Verdict& verdict, TimePoint now);
   void retry_at(Operation& op, TimePoint wanted, TimePoint now);
   void on_node_answer(std::size_t node, TimePoint now);
   void on_request_timeout(const CallRecord& call, TimePoint now);

@@ -17,7 +17,8 @@ Success nothing(wire::Method method) {
 
 // A follower refuses at once. A node that took the time of a commit may have led without this client's knowledge.
 Role role_of(const CallRecord& call, const ClusterState& cluster, TimePoint now) {
-  return cluster.node_count() > 1 && now - call.started >= server::fastest_commit ? Role::leader : call.role;
+  const bool has_peers = call.had_peers || cluster.node_count() > 1;
+  return has_peers && now - call.started >= server::fastest_commit ? Role::leader : call.role;
 }
 
 // Whether the node has looked at the shard before it failed the request.
@@ -38,7 +39,7 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
     calls_.on_dropped(call);
   }
   if (reply.status != 0)
-    learn_about_shard(call, verdict, now);
+    learn_about_node(call, verdict, now);
   else if (is_of_key(call.method))
     topology_.shard_number().on_answer(call.node, call.shard, call.key, call.started);
   if (effect_of(call.method) == Effect::read) return;
@@ -106,7 +107,6 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
     op.set_reason(decision.reason);
     observer_.on_retry(op, call, verdict, decision, now);
   }
-  if (verdict.failure == Failure::unknown_level && !op.request().consistency_text) calls_.on_dialect_refused(call);
 
   learn_from_failure(op, call, verdict, hint, decision.kind == Kind::finish, now);
   // A node that has tried to serve the shard is its leader, so the search is complete.
@@ -148,7 +148,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
                                  std::optional<std::size_t> hint, bool is_final, TimePoint now) {
   const std::uint32_t shard = op.shard();
   if (verdict.reconnecting) return calls_.on_dropped(call);
-  learn_about_shard(call, verdict, now);
+  learn_about_node(call, verdict, now);
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) {
       tokens_.on_accepted(call.token);
@@ -189,8 +189,9 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   if (op.route.searching()) topology_.on_leader_answer(shard, call.node, call.started, now, evidence);
 }
 
-/// Updates whether the shard is open on the node after a failed request.
-void Session::learn_about_shard(const CallRecord& call, const Verdict& verdict, TimePoint now) {
+/// Updates the node's dialect, and whether the shard is open there, after a request that may have been abandoned.
+void Session::learn_about_node(const CallRecord& call, const Verdict& verdict, TimePoint now) {
+  if (verdict.failure == Failure::unknown_level && !call.has_level_text) calls_.on_dialect_refused(call);
   if (is_of_key(call.method) && comes_from_shard(verdict)) {
     topology_.shard_number().on_answer(call.node, call.shard, call.key, call.started);
     if (verdict.code == ErrorCode::not_leader)

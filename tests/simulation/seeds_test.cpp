@@ -89,6 +89,28 @@ TEST_CASE("Seed 96685: a bulk call stops when all shards and all topology stream
   check_flow_seed(96685);
 }
 
+// In doubt the writes of a shard are in another lane than its snapshot, and started beside it.
+TEST_CASE("Seeds 8853, 47971 and 71268: a snapshot of an unlisted shard overlaps with no write") {
+  for (const std::uint64_t seed : {8853U, 47971U, 71268U}) check_seed(seed);
+}
+
+// The warning waited for a view to list the shard, and then for another write.
+TEST_CASE("Seeds 12836 and 78070: with a configured number a collision is reported at once") {
+  for (const std::uint64_t seed : {12836U, 78070U}) check_seed(seed);
+}
+
+// The client sent the same name of the consistency level again.
+TEST_CASE("Seed 57906: the refusal of an abandoned read shows the node's dialect") { check_seed(57906); }
+
+// The first read of a new leader was stale, so an older entry looked like one that had replaced the write.
+TEST_CASE("Seed 23079: the version under a reused idempotency key proves no replacement") { check_seed(23079); }
+
+// The node had led the shard for less than the time between two views.
+TEST_CASE("Seed 65310: a leader whose views never claim the shard is forgotten") { check_seed(65310); }
+
+// `set_nodes` left one node while the write was in flight, and the slow refusal then counted as a follower's.
+TEST_CASE("Seed 86201: a write that a former leader refuses slowly may have been applied") { check_seed(86201); }
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.

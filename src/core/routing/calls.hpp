@@ -42,6 +42,8 @@ struct CallRecord {
   TimePoint latest{};            ///< As in its `Call`.
   Duration clock_stopped{};      ///< How long its link's `StallClock` had been stopped when `deadline` was computed.
   std::uint64_t key = 0;         ///< The hash of its key.
+  bool had_peers = false;        ///< The client had several nodes when the request was sent.
+  bool has_level_text = false;   ///< The user has given the name of its consistency level.
 
   /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.
   [[nodiscard]] bool runs_on() const { return opens && effect_of(method) == Effect::read; }
