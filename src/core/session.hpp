@@ -217,7 +217,7 @@ class Session {
   void follow_shard_number(TimePoint now);
   void move_operations(TimePoint now);
   void move_to_new_shard(Operation& op, TimePoint now);
-  [[nodiscard]] bool leave_former_lane(Operation& op, const Place& former, TimePoint now);
+  void leave_former_lane(Operation& op, const Place& former, TimePoint now);
   void resume_requeued(Operation& op);
 
   // session_writes.cpp: the lanes of writes, and the steps that their `WriteFsm` returns

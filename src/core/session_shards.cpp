@@ -74,7 +74,7 @@ void Session::move_operations(TimePoint now) {
   const std::uint32_t lanes = range ? range->least : total_shards_;
   // Without views the doubt does not end, so all queued writes queue again, in the order that the options give them.
   const bool relies_on_options = !range && shard_number().in_doubt();
-  writes_.move_settling(lanes);
+  writes_.set_lane_count(lanes);
   calls_.for_each([&](CallRecord& call) {
     if (!call.place || !is_of_key(call.method) || call.place->lane == jump_hash(call.key, lanes)) return;
     writes_.leave(*call.place, WritePipeline::Leave::at_once, now);
@@ -96,7 +96,8 @@ void Session::move_operations(TimePoint now) {
     const bool queues_again = relies_on_options && !op.has_place();
     if (queues_again) op.request().has_uncertain_lane = false;
     if (!op.writes() || (op.request().place() == former && !queues_again)) continue;
-    if (leave_former_lane(op, former, now)) queued.push_back(&op);
+    leave_former_lane(op, former, now);
+    if (!op.has_place()) queued.push_back(&op);
   }
   for (const Operation* const op : queued) writes_.enter_queued(op->request().as_queued());
 }
@@ -109,18 +110,16 @@ void Session::move_to_new_shard(Operation& op, TimePoint now) {
   operations_.change_shard(op, [&] { locate(op.request(), now); });
 }
 
-/// True if the write must queue in its new lane. One that may be at the server takes its new place at once, and a
-/// snapshot that has not entered a lane yet will do so by itself.
-bool Session::leave_former_lane(Operation& op, const Place& former, TimePoint now) {
+/// A write that may be at the server takes its new place at once. Any other is left without a place.
+void Session::leave_former_lane(Operation& op, const Place& former, TimePoint now) {
   if (!op.has_place()) return writes_.abandon(former, op.id(), now);
   writes_.leave(former, WritePipeline::Leave::at_once, now);
   const bool is_sent = op.in_flight.any() && op.stage_effect() == Effect::write;
   op.is_requeued = !is_sent && !op.write.summary().may_be_applied;
-  if (op.is_requeued) return true;
+  if (op.is_requeued) return;
   // Several such writes can meet in one lane, so none of them can have the place of the whole shard.
   op.request().ordered_by_key = true;
   writes_.enter_started(op.request().place(), op.id());
-  return false;
 }
 
 /// A write that had started in its former lane has its new place. It continues at the stage that it has reached, unless

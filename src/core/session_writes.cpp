@@ -21,15 +21,10 @@ step::Fail too_late(const Operation& op) {
 // --- lanes ---
 
 void Session::enter_lane(Operation& op, TimePoint now) {
-  // A snapshot must not overlap with writes of its shard. Until a view lists the shard, those can be in any lane.
-  const std::optional<ShardRange> range = leader_table().queueing_range();
-  const bool needs_all_lanes = op.request().is_exclusive() && range && op.shard() >= range->least;
-  if (needs_all_lanes && writes_.places() > 0) return pause(op, now + server::commit_interval, Waits::lane);
   // While the number of shards is in doubt the next view can divide a lane, so its length says little about the wait.
   const auto limits = op.request().lane ? WritePipeline::Limits::waived : WritePipeline::Limits::apply;
   switch (writes_.enter(op.request().as_queued(), now, limits)) {
     case WritePipeline::Entry::started:
-      if (needs_all_lanes) writes_.close_all_lanes();
       return execute(op, op.write.start(write_context(now)), now);
     case WritePipeline::Entry::queued:
       return;
@@ -67,10 +62,6 @@ void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint no
 
 /// The part of `advance` for a write. True if its next request may be routed now; otherwise it waits, or has ended.
 bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint now) {
-  if (!op.write.has_place()) {  // see `enter_lane`
-    enter_lane(op, now);
-    return false;
-  }
   const WriteContext context = write_context(now);
   if (std::optional<WriteStep> instead = op.write.on_resumed(context)) {
     execute(op, std::move(*instead), now);

@@ -90,8 +90,8 @@ TEST_CASE("Seed 96685: a bulk call stops when all shards and all topology stream
 }
 
 // In doubt the writes of a shard are in another lane than its snapshot, and started beside it.
-TEST_CASE("Seeds 8853, 47971 and 71268: a snapshot of an unlisted shard overlaps with no write") {
-  for (const std::uint64_t seed : {8853U, 47971U, 71268U}) check_seed(seed);
+TEST_CASE("Seeds 8853, 21220 and 69847: a snapshot of an unlisted shard overlaps with no write") {
+  for (const std::uint64_t seed : {8853U, 21220U, 69847U}) check_seed(seed);
 }
 
 // The warning waited for a view to list the shard, and then for another write.

@@ -12,6 +12,7 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now, Lim
   const Place& place = write.place;
   Lane& lane = lanes_[place.lane];
   lane.pipelined = lane.pipelined || place.by_key;
+  if (write.exclusive) exclusive_lanes_.insert(place.lane);
   settle(lane, now);
   const bool is_free = !places_.contains(key_place(place)) && !places_.contains(widest_place(place));
   const bool starts = is_free && lane.ready.empty() && may_start(lane, write, now);
@@ -39,6 +40,7 @@ void WritePipeline::take_or_await_places(const Write& write) {
 void WritePipeline::enter_queued(const Write& write) {
   Lane& lane = lanes_[write.place.lane];
   lane.pipelined = lane.pipelined || write.place.by_key;
+  if (write.exclusive) exclusive_lanes_.insert(write.place.lane);
   take_or_await_places(write);
   if (holds_places(write)) lane.ready.push_back(write);
   ++lane.queued;
@@ -46,9 +48,9 @@ void WritePipeline::enter_queued(const Write& write) {
   changed_.push_back(write.place.lane);
 }
 
-bool WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
+void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
   const auto found = lanes_.find(place.lane);
-  if (found == lanes_.end()) return false;
+  if (found == lanes_.end()) return;
   Lane& lane = found->second;
   changed_.push_back(place.lane);  // its timer may no longer be needed
   bool was_queued = holds_places({write, place}) && erase_waiter(lane.ready, write, &Write::id);
@@ -62,7 +64,6 @@ bool WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
   });
   if (was_queued) dequeue(lane, place);
   drop_if_idle(place.lane, now);
-  return was_queued;
 }
 
 void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
@@ -71,8 +72,7 @@ void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
   if (lane.in_flight > 0) --lane.in_flight;
   // A write that was in flight when the lanes changed can share its new lane with an exclusive operation.
   const bool exclusive = lane.in_flight == 0 && std::exchange(lane.exclusive, false);
-  if (exclusive && all_closed_until_ == TimePoint::max()) {
-    all_closed_until_ = how == Leave::settle ? now + options_.lane_settle : now;
+  if (exclusive_lanes_.lower_bound(lane_count_) != exclusive_lanes_.end()) {  // then the lanes wait for each other
     for (const auto& [id, other] : lanes_) changed_.push_back(id);
   }
   if (how == Leave::settle) {
@@ -269,11 +269,22 @@ void WritePipeline::pass_on(Lane& lane, const Place& held) {
 }
 
 std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& write) const {
-  if (lane.exclusive || all_closed_until_ == TimePoint::max()) return std::nullopt;
-  if (write.exclusive)
-    return lane.in_flight > 0 ? std::nullopt : std::optional{std::max(lane.quiet, lane.closed_until)};
+  if (lane.exclusive) return std::nullopt;
+  TimePoint at = lane.closed_until;
+  if (write.exclusive) {
+    for (const auto& [id, other] : lanes_) {
+      if (id != write.place.lane && (write.place.lane < lane_count_ || id >= lane_count_)) continue;
+      if (other.in_flight > 0) return std::nullopt;
+      at = std::max(at, other.quiet);
+    }
+    return at;
+  }
+  for (auto beyond = exclusive_lanes_.lower_bound(lane_count_); beyond != exclusive_lanes_.end(); ++beyond) {
+    if (lane_at(*beyond).exclusive) return std::nullopt;
+    at = std::max(at, lane_at(*beyond).closed_until);
+  }
   if (!unlimited() && lane.in_flight >= most_in_flight(write.place)) return std::nullopt;
-  return std::max({all_closed_until_, lane.closed_until, lane.next_start});
+  return std::max(at, lane.next_start);
 }
 
 bool WritePipeline::may_start(const Lane& lane, const Write& write, TimePoint now) const {
@@ -316,9 +327,10 @@ Duration WritePipeline::distance(std::uint32_t lane) const {
 
 void WritePipeline::drop_if_idle(std::uint32_t id, TimePoint now) {
   const Lane& lane = lane_at(id);
-  if (lane.in_flight == 0 && lane.queued == 0 && lane.settling.empty() &&
-      std::max({lane.quiet, lane.closed_until, lane.next_start, lane.next_send}) <= now)
-    lanes_.erase(id);
+  if (lane.in_flight > 0 || lane.queued > 0 || !lane.settling.empty()) return;
+  if (std::max({lane.quiet, lane.closed_until, lane.next_start, lane.next_send}) > now) return;
+  lanes_.erase(id);
+  exclusive_lanes_.erase(id);
 }
 
 }  // namespace norikv::core

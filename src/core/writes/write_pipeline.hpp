@@ -5,6 +5,7 @@
 #include <list>
 #include <memory_resource>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -44,7 +45,8 @@ namespace norikv::core {
 ///
 /// Writes of a shard start at least `spacing` apart. With several in flight, `WritePace` may lengthen the interval.
 ///
-/// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard.
+/// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard. In doubt its shard
+/// can lie beyond the lanes of the keys. That shard's writes can be in any lane, so it then excludes them all.
 ///
 /// Four checks keep queues from growing too long. All but `is_full` use `Capacity::write_duration`.
 ///
@@ -70,19 +72,16 @@ class WritePipeline {
   /// Starts, queues or rejects a write. `misses_deadline`: it would time out in the queue.
   Entry enter(const Write& write, TimePoint now, Limits limits = Limits::apply);
 
-  /// No write of any lane starts until the exclusive operation that has just started has left, and has settled.
-  void close_all_lanes() { all_closed_until_ = TimePoint::max(); }
-
-  /// Removes a queued write. False if it was not queued.
-  bool abandon(const Place& place, OpId write, TimePoint now);
+  /// Removes a queued write.
+  void abandon(const Place& place, OpId write, TimePoint now);
 
   /// When `leave` frees the place: at once, or after `lane_settle`.
   enum class Leave : std::uint8_t { at_once, settle };
   void leave(const Place& place, Leave how, TimePoint now);
 
   // After a change of the number of lanes, for writes that have left their former places. None is rejected.
-  /// Moves the places that are settling to their new lanes.
-  void move_settling(std::uint32_t lanes);
+  /// Also moves the places that are settling to their new lanes.
+  void set_lane_count(std::uint32_t lanes);
   /// For a write that may be at the server. Its place must be ordered by key, and free.
   void enter_started(const Place& place, OpId write);
   void enter_queued(const Write& write);
@@ -200,8 +199,9 @@ class WritePipeline {
   TimerQueue& timers_;
   Capacity& capacity_;
   WritePace pace_;
-  TimePoint all_closed_until_{};
-  std::uint32_t slowest_ = 0;  // of the lanes that are in use, the one whose writes take longest
+  std::uint32_t lane_count_ = vector_lane;   // of the lanes among which the keys are divided
+  std::set<std::uint32_t> exclusive_lanes_;  // those of `lanes_` that have had an exclusive operation
+  std::uint32_t slowest_ = 0;                // of the lanes that are in use, the one whose writes take longest
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;
   const Lane idle_lane_{};  // stands for the lanes that are not in `lanes_`
   std::pmr::unordered_map<Place, Taken, PlaceHash> places_;

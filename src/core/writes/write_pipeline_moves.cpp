@@ -8,9 +8,11 @@
 // How writes enter their new lanes after a change of the number of lanes.
 namespace norikv::core {
 
-void WritePipeline::move_settling(std::uint32_t lanes) {
+void WritePipeline::set_lane_count(std::uint32_t lanes) {
+  lane_count_ = lanes;
   std::vector<std::pair<Place, TimePoint>> moved;
   for (auto& [id, lane] : lanes_) {
+    changed_.push_back(id);
     for (auto place = lane.settling.begin(); place != lane.settling.end();) {
       const std::uint32_t shard = jump_hash(place->key, lanes);
       if (id == vector_lane || place->key == 0 || shard == id) {  // administration has no key
@@ -20,7 +22,6 @@ void WritePipeline::move_settling(std::uint32_t lanes) {
       moved.emplace_back(Place{shard, place->key, true}, *places_.at(key_place(*place)).settles);
       free(lane, *place);
       place = lane.settling.erase(place);
-      changed_.push_back(id);
     }
   }
   for (const auto& [place, settles] : moved) {

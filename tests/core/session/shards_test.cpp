@@ -261,7 +261,7 @@ TEST_CASE("Writes of a key keep their order when the topology stream is refused,
   }
 }
 
-TEST_CASE("A snapshot that waits for the number of shards enters its lane once when the topology stream is refused") {
+TEST_CASE("A snapshot that waits in doubt is sent once when the topology stream is refused") {
   OneShard script{OneShard::WithoutView{}};
   std::string key = "key";
   for (int i = 0; shard_of(key, 1024) != 5; ++i) key = "key " + std::to_string(i);
