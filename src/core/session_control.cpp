@@ -22,7 +22,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       budget_(options.retry.budget) {
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t node = 0; node < cluster.index_count(); ++node) streams_.add(node, cluster.address(node), {});
-  if (const std::optional<ShardRange> range = leader_table().queueing_range()) writes_.set_lane_count(range->least);
+  if (const auto range = leader_table().queueing_range()) writes_.set_shards_with_lane(range->least);
 }
 
 void Session::start(TimePoint now) {

@@ -74,7 +74,9 @@ void Session::move_operations(TimePoint now) {
   const std::uint32_t lanes = range ? range->least : total_shards_;
   // Without views the doubt does not end, so all queued writes queue again, in the order that the options give them.
   const bool relies_on_options = !range && shard_number().in_doubt();
-  writes_.set_lane_count(lanes);
+  // A number that the user has not configured is then only a guess, under which no shard has a lane of its own.
+  writes_.set_shards_with_lane(relies_on_options && env_.options.shard_count == ShardCount::unknown ? 0 : lanes);
+  writes_.move_settling(lanes);
   calls_.for_each([&](CallRecord& call) {
     if (!call.place || !is_of_key(call.method) || call.place->lane == jump_hash(call.key, lanes)) return;
     writes_.leave(*call.place, WritePipeline::Leave::at_once, now);
@@ -93,8 +95,9 @@ void Session::move_operations(TimePoint now) {
       move_to_new_shard(op, now);
     }
     leader_table().locate(op.request());
-    const bool queues_again = relies_on_options && !op.has_place();
-    if (queues_again) op.request().has_uncertain_lane = false;
+    if (relies_on_options && !op.has_place()) op.request().has_uncertain_lane = false;
+    // A snapshot keeps its lane, but must stay behind the earlier writes that move there.
+    const bool queues_again = (relies_on_options || op.request().is_exclusive()) && !op.has_place();
     if (!op.writes() || (op.request().place() == former && !queues_again)) continue;
     leave_former_lane(op, former, now);
     if (!op.has_place()) queued.push_back(&op);

@@ -94,6 +94,16 @@ TEST_CASE("Seeds 8853, 21220 and 69847: a snapshot of an unlisted shard overlaps
   for (const std::uint64_t seed : {8853U, 21220U, 69847U}) check_seed(seed);
 }
 
+// The stream was refused, so the client queued its writes by a guessed number of shards.
+TEST_CASE("Seeds 39144 and 84127: without views, a URL client's snapshot overlaps with no write") {
+  for (const std::uint64_t seed : {39144U, 84127U}) check_seed(seed);
+}
+
+// The snapshot overtook the write that was opening its shard.
+TEST_CASE("Seeds 18565 and 47059: a snapshot stays behind an earlier write of its shard in another lane") {
+  for (const std::uint64_t seed : {18565U, 47059U}) check_seed(seed);
+}
+
 // The warning waited for a view to list the shard, and then for another write.
 TEST_CASE("Seeds 12836 and 78070: with a configured number a collision is reported at once") {
   for (const std::uint64_t seed : {12836U, 78070U}) check_seed(seed);

@@ -49,10 +49,10 @@ void WritePipeline::enter_queued(const Write& write) {
 }
 
 void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
+  mark_changed(place.lane);  // its timer may no longer be needed
   const auto found = lanes_.find(place.lane);
   if (found == lanes_.end()) return;
   Lane& lane = found->second;
-  changed_.push_back(place.lane);  // its timer may no longer be needed
   bool was_queued = holds_places({write, place}) && erase_waiter(lane.ready, write, &Write::id);
   for_places(place, [&](const Place& needed) {
     const auto taken = places_.find(needed);
@@ -67,14 +67,11 @@ void WritePipeline::abandon(const Place& place, OpId write, TimePoint now) {
 }
 
 void WritePipeline::leave(const Place& place, Leave how, TimePoint now) {
-  changed_.push_back(place.lane);
+  mark_changed(place.lane);
   Lane& lane = lanes_[place.lane];
   if (lane.in_flight > 0) --lane.in_flight;
   // A write that was in flight when the lanes changed can share its new lane with an exclusive operation.
   const bool exclusive = lane.in_flight == 0 && std::exchange(lane.exclusive, false);
-  if (exclusive_lanes_.lower_bound(lane_count_) != exclusive_lanes_.end()) {  // then the lanes wait for each other
-    for (const auto& [id, other] : lanes_) changed_.push_back(id);
-  }
   if (how == Leave::settle) {
     lane.quiet = now + options_.lane_settle;
     if (exclusive) lane.closed_until = lane.quiet;
@@ -236,6 +233,13 @@ std::uint32_t WritePipeline::most_in_flight(const Place& place) const {
                                                            : configured;
 }
 
+/// Beside an exclusive operation of a shard without a lane of its own, all lanes wait for each other.
+void WritePipeline::mark_changed(std::uint32_t lane) {
+  changed_.push_back(lane);
+  if (exclusive_lanes_.lower_bound(shards_with_lane_) == exclusive_lanes_.end()) return;
+  for (const auto& [id, other] : lanes_) changed_.push_back(id);
+}
+
 void WritePipeline::dequeue(Lane& lane, const Place& place) {
   --lane.queued;
   if (place.by_key) --lane.queued_by_key;
@@ -273,15 +277,16 @@ std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& w
   TimePoint at = lane.closed_until;
   if (write.exclusive) {
     for (const auto& [id, other] : lanes_) {
-      if (id != write.place.lane && (write.place.lane < lane_count_ || id >= lane_count_)) continue;
-      if (other.in_flight > 0) return std::nullopt;
+      if (id != write.place.lane && write.place.lane < shards_with_lane_) continue;
+      const bool has_earlier = !other.ready.empty() && other.ready.front().id < write.id;
+      if ((other.in_flight > 0 && !other.exclusive) || (has_earlier && id != write.place.lane)) return std::nullopt;
       at = std::max(at, other.quiet);
     }
     return at;
   }
-  for (auto beyond = exclusive_lanes_.lower_bound(lane_count_); beyond != exclusive_lanes_.end(); ++beyond) {
-    if (lane_at(*beyond).exclusive) return std::nullopt;
-    at = std::max(at, lane_at(*beyond).closed_until);
+  for (auto id = exclusive_lanes_.lower_bound(shards_with_lane_); id != exclusive_lanes_.end(); ++id) {
+    if (lane_at(*id).exclusive) return std::nullopt;
+    at = std::max(at, lane_at(*id).closed_until);
   }
   if (!unlimited() && lane.in_flight >= most_in_flight(write.place)) return std::nullopt;
   return std::max(at, lane.next_start);

@@ -45,8 +45,8 @@ namespace norikv::core {
 ///
 /// Writes of a shard start at least `spacing` apart. With several in flight, `WritePace` may lengthen the interval.
 ///
-/// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard. In doubt its shard
-/// can lie beyond the lanes of the keys. That shard's writes can be in any lane, so it then excludes them all.
+/// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard. In doubt the writes
+/// of a shard can be in any lane, and its exclusive operation then excludes those of all lanes.
 ///
 /// Four checks keep queues from growing too long. All but `is_full` use `Capacity::write_duration`.
 ///
@@ -80,8 +80,10 @@ class WritePipeline {
   void leave(const Place& place, Leave how, TimePoint now);
 
   // After a change of the number of lanes, for writes that have left their former places. None is rejected.
-  /// Also moves the places that are settling to their new lanes.
-  void set_lane_count(std::uint32_t lanes);
+  /// Only the shards below `shards` have all their writes in their own lane.
+  void set_shards_with_lane(std::uint32_t shards) { shards_with_lane_ = shards; }
+  /// Moves the places that are settling to their new lanes.
+  void move_settling(std::uint32_t lanes);
   /// For a write that may be at the server. Its place must be ordered by key, and free.
   void enter_started(const Place& place, OpId write);
   void enter_queued(const Write& write);
@@ -179,6 +181,7 @@ class WritePipeline {
   /// 0 = unlimited.
   [[nodiscard]] std::uint32_t most_in_flight(const Place& place) const;
   void take_or_await_places(const Write& write);
+  void mark_changed(std::uint32_t lane);
   static void dequeue(Lane& lane, const Place& place);
   void pass_on(Lane& lane, const Place& held);
   void settle(Lane& lane, TimePoint now);
@@ -199,7 +202,7 @@ class WritePipeline {
   TimerQueue& timers_;
   Capacity& capacity_;
   WritePace pace_;
-  std::uint32_t lane_count_ = vector_lane;   // of the lanes among which the keys are divided
+  std::uint32_t shards_with_lane_ = vector_lane;
   std::set<std::uint32_t> exclusive_lanes_;  // those of `lanes_` that have had an exclusive operation
   std::uint32_t slowest_ = 0;                // of the lanes that are in use, the one whose writes take longest
   std::pmr::unordered_map<std::uint32_t, Lane> lanes_;

@@ -8,8 +8,7 @@
 // How writes enter their new lanes after a change of the number of lanes.
 namespace norikv::core {
 
-void WritePipeline::set_lane_count(std::uint32_t lanes) {
-  lane_count_ = lanes;
+void WritePipeline::move_settling(std::uint32_t lanes) {
   std::vector<std::pair<Place, TimePoint>> moved;
   for (auto& [id, lane] : lanes_) {
     changed_.push_back(id);
