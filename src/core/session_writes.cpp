@@ -49,8 +49,8 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
   }
 }
 
-void Session::set_awaited(OpId id, bool is_awaited) {
-  if (Operation* const op = operations_.find(id)) op->request().group.is_awaited = is_awaited;
+void Session::limit_repetitions(OpId id, TimePoint until) {
+  if (Operation* const op = operations_.find(id)) op->request().group.repeats_until = until;
 }
 
 void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {

@@ -77,7 +77,7 @@ void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint no
   deadlines_.emplace(request.deadline, id);
   key.members.push_back({std::move(request), std::move(callback), session_.hold()});
   members_.emplace(id, Position{&key, std::prev(key.members.end())});
-  if (!is_new) return session_.set_awaited(key.group.id, true);
+  if (!is_new) return session_.limit_repetitions(key.group.id, repeats_until(key));
   key.name = found->first;
   start_group(key, now);
 }
@@ -106,11 +106,20 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.submitted = first.submitted;
   request.deadline = deadline;
   request.clock_stopped = clock_stopped;
-  request.group = {first_deadline, !key.members.back().grouped};
+  request.group = {first_deadline, repeats_until(key)};
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
+}
+
+/// The members that are in no group yet are the last ones.
+TimePoint Combiner::repeats_until(const Key& key) {
+  core::RepetitionLimit limit;
+  for (auto member = key.members.rbegin(); member != key.members.rend() && !member->grouped; ++member) {
+    if (!limit.add(member->request.deadline)) break;
+  }
+  return limit.until();
 }
 
 core::Callback Combiner::callback_of(Key& key, const Request& request) {
@@ -333,7 +342,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
   session_.refuse({}, error, member.request.kind(), now);  // counts it
   finish(position, tl::make_unexpected(std::move(error)));
   const Key& key = *position.key;
-  session_.set_awaited(key.group.id, !key.members.empty() && !key.members.back().grouped);
+  session_.limit_repetitions(key.group.id, repeats_until(key));
 }
 
 }  // namespace norikv::flow

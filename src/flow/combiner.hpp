@@ -88,6 +88,7 @@ class Combiner {
   };
 
   void start_group(Key& key, TimePoint now);
+  [[nodiscard]] static TimePoint repeats_until(const Key& key);
   [[nodiscard]] core::Callback callback_of(Key& key, const core::Request& request);
   static void start_round(Key& key, const std::optional<Entry>& found);
   [[nodiscard]] static bool joins(const Member& member, const Key& key, TimePoint now);

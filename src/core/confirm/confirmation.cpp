@@ -196,10 +196,10 @@ Conclusion Confirmation::repeat_replaced(const WriteContext& context, const std:
   return {.kind = Kind::replaced, .at = sends};
 }
 
-/// The write could succeed at once instead, so it is repeated only if no other write waits for it, and only in the
-/// first half of its timeout.
+/// The write could succeed at once instead, so it is repeated only in the first half of its timeout, and only
+/// while the writes that wait for it have time to spare.
 bool Confirmation::has_time_to_repeat(const WriteContext& context, TimePoint sends) const {
-  if (request_.group.is_awaited || context.pipeline.is_awaited(request_.place())) return false;
+  if (sends > std::min(request_.group.repeats_until, context.pipeline.repeats_until(request_.place()))) return false;
   const Duration left = std::min({request_.deadline, request_.group.first_deadline, context.closes}) - sends;
   return left >= std::max(sends - request_.submitted, server::time_for_a_write);
 }

@@ -60,7 +60,7 @@ struct Request {
   /// What a group of combined writes has to consider before it repeats itself.
   struct Group {
     TimePoint first_deadline = TimePoint::max();  ///< Of its members; `deadline` is the last one.
-    bool is_awaited = false;                      ///< A later write of the key waits outside the session.
+    TimePoint repeats_until = TimePoint::max();   ///< For the later writes of the key that wait outside the session.
   } group;
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }

@@ -1,11 +1,13 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include <norikv/types.hpp>
 
 #include "core/ids.hpp"
+#include "core/server_assumptions.hpp"
 
 namespace norikv::core {
 
@@ -27,6 +29,25 @@ struct QueuedWrite {
   Place place;
   TimePoint deadline = TimePoint::max();
   bool exclusive = false;
+};
+
+/// Until when a write that could succeed at once may repeat itself instead, although other writes wait for it. Each of
+/// them keeps the time for one write, and the most urgent one also that for a few conflicts of its own.
+class RepetitionLimit {
+ public:
+  /// False once so many wait that further ones need not be added.
+  bool add(TimePoint deadline) {
+    first_deadline_ = std::min(first_deadline_, deadline);
+    return ++waiting_ <= most_waiting;
+  }
+  [[nodiscard]] TimePoint until() const {
+    return waiting_ > most_waiting ? TimePoint::min() : first_deadline_ - (waiting_ + spare) * server::time_for_a_write;
+  }
+
+ private:
+  static constexpr int most_waiting = 8, spare = 3;
+  TimePoint first_deadline_ = TimePoint::max();
+  int waiting_ = 0;
 };
 
 struct PlaceHash {

@@ -188,8 +188,16 @@ std::uint32_t WritePipeline::contention(const Place& place, TimePoint now) const
   return std::max(contention_.commits(key_place(place), now), contention_.commits(widest_place(place), now));
 }
 
-bool WritePipeline::is_awaited(const Place& place) const {
-  return !places_.at(key_place(place)).waiting.empty() || !places_.at(widest_place(place)).waiting.empty();
+TimePoint WritePipeline::repeats_until(const Place& place) const {
+  TimePoint until = TimePoint::max();
+  for (const Place& held : {key_place(place), widest_place(place)}) {
+    RepetitionLimit limit;
+    for (const Write& write : places_.at(held).waiting) {
+      if (!limit.add(write.deadline)) break;
+    }
+    until = std::min(until, limit.until());
+  }
+  return until;
 }
 
 bool WritePipeline::is_key_busy(const Place& place) const {

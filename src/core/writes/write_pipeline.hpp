@@ -134,8 +134,8 @@ class WritePipeline {
   /// The number of held places in all lanes.
   [[nodiscard]] std::size_t places() const { return places_.size(); }
 
-  /// Whether another write waits for the key of a started write, or in shard order for its shard.
-  [[nodiscard]] bool is_awaited(const Place& place) const;
+  /// The `RepetitionLimit` of the writes that wait for the key of a started write, or in shard order for its shard.
+  [[nodiscard]] TimePoint repeats_until(const Place& place) const;
   /// Whether most of the writes that are queued in the place's lane wait for its key.
   [[nodiscard]] bool is_key_busy(const Place& place) const;
   /// Whether any number of writes of a shard may be in flight.

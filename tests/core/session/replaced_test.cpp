@@ -171,9 +171,9 @@ TEST_CASE("A replaced write is repeated only in the first half of its timeout, a
 TEST_CASE("A later write of the client waits for the repetition, so that the repetition can't overwrite it") {
   Contended script{confirming(GENERATE(WriteOptions{}, pipelined, WriteOptions{.in_flight_per_shard = 0}))};
   const auto put = script.put(0, {.ordered_as = "key"});
+  const auto later = script.put(0, {.ordered_as = "key"});
   script.replace_first();
   const OnWire again = script.repetition();
-  const auto later = script.put(0, {.ordered_as = "key"});
   CHECK(again.is_about(put));
   SECTION("until it is confirmed") {
     script.acknowledge(again);
@@ -188,11 +188,11 @@ TEST_CASE("A later write of the client waits for the repetition, so that the rep
   CHECK(script.expect(a_get).is_about(later));
 }
 
-TEST_CASE("A replaced write gives way to a write that waits for its key, or in shard order") {
+TEST_CASE("A replaced write gives way to a write with little time that waits for its key, or in shard order") {
   const bool by_key = GENERATE(false, true);
   Contended script{confirming(by_key ? pipelined : WriteOptions{})};
   const auto put = script.put(0, {.ordered_as = "key"});
-  const auto submit = [&] { return script.update(0, append, {}, by_key ? "key" : "another"); };
+  const auto submit = [&] { return script.update(0, append, {.timeout = 600ms}, by_key ? "key" : "another"); };
   SECTION("which waits already") {
     submit();
     script.replace_first();
