@@ -97,6 +97,7 @@ WritePipeline::Dequeued WritePipeline::take_ready(std::uint32_t id, TimePoint no
     // A write past its deadline is ended by its own timer.
     if (now < next.deadline && is_too_late(id, next.deadline - now)) {
       dequeued.late.push_back(next.id);
+      if (next.exclusive) mark_changed(id);
       free(lane, next.place);
     } else {
       dequeued.started.push_back(next.id);
@@ -293,8 +294,10 @@ std::optional<TimePoint> WritePipeline::free_at(const Lane& lane, const Write& w
     return at;
   }
   for (auto id = exclusive_lanes_.lower_bound(shards_with_lane_); id != exclusive_lanes_.end(); ++id) {
-    if (lane_at(*id).exclusive) return std::nullopt;
-    at = std::max(at, lane_at(*id).closed_until);
+    const Lane& other = lane_at(*id);
+    const bool is_next = !other.ready.empty() && other.ready.front().exclusive && other.ready.front().id < write.id;
+    if (other.exclusive || is_next) return std::nullopt;
+    at = std::max(at, other.closed_until);
   }
   if (!unlimited() && lane.in_flight >= most_in_flight(write.place)) return std::nullopt;
   return std::max(at, lane.next_start);

@@ -63,7 +63,7 @@ class OneShard {
     settle();
     return core::OpId{last_id_};
   }
-  void snapshot(std::uint32_t shard) {
+  core::OpId snapshot(std::uint32_t shard) {
     core::Request request;
     request.id = core::OpId{++last_id_};
     request.method = wire::Method::snapshot_shard;
@@ -73,6 +73,7 @@ class OneShard {
     request.deadline = now_ + 1min;
     session_.submit(std::move(request), ShardInfoCallback{[](const Result<ShardInfo>&) {}}, now_);
     settle();
+    return core::OpId{last_id_};
   }
   void cancel(core::OpId id) {
     session_.cancel(id, now_);
@@ -288,6 +289,27 @@ TEST_CASE("In doubt, no write starts beside the snapshot of a shard that no view
   script.answer("snapshot", test::missing());
   script.wait(1s);
   CHECK(script.in_flight() == "1");
+}
+
+TEST_CASE("A snapshot that waits for a write of another lane holds back the later writes of all lanes") {
+  OneShard script{OneShard::WithoutView{}};
+  script.put("key", "1", true);
+  const core::OpId snapshot = script.snapshot(5);
+  script.put("other", "2", true);
+  script.wait(1s);
+  REQUIRE(script.in_flight() == "1");
+  SECTION("until it has ended") {
+    script.acknowledge("1");
+    script.wait(1s);
+    REQUIRE(script.in_flight() == "snapshot");
+    script.answer("snapshot", test::missing());
+  }
+  SECTION("until it is cancelled") {
+    script.cancel(snapshot);
+    script.acknowledge("1");
+  }
+  script.wait(1s);
+  CHECK(script.in_flight() == "2");
 }
 
 }  // namespace norikv::shards_test
