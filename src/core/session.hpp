@@ -232,6 +232,7 @@ class Session {
   }
 
   // session_cluster.cpp: topology streams and changes of the cluster
+  void add_stream(std::size_t node, TimePoint now);
   void open_stream(const Streams::Due& due, TimePoint now);
   void on_stream_timer(std::size_t node, TimePoint now);
   void on_no_views(std::size_t node);

@@ -7,6 +7,10 @@
 // Topology streams, and what changes of the cluster mean for operations.
 namespace norikv::core {
 
+void Session::add_stream(std::size_t node, TimePoint now) {
+  env_.options.connection.watch_topology ? streams_.add(node, cluster_state().address(node), now) : on_no_views(node);
+}
+
 void Session::open_stream(const Streams::Due& due, TimePoint now) {
   if (!tokens_.enabled()) {
     streams_.open(due.node, {}, 0);
@@ -72,7 +76,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   run(now);
 }
 
-/// The node's topology stream was refused, or has stayed silent.
+/// The node's topology stream is turned off, was refused, or has stayed silent.
 void Session::on_no_views(std::size_t node) {
   openings_.on_no_stream(node);
   topology_.shard_number().on_no_stream(node);
@@ -100,7 +104,7 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
     add(calls_.take_queue(node));
   }
   for (const std::size_t node : changes.added) {
-    streams_.add(node, cluster.address(node), now);
+    add_stream(node, now);
     calls_.reset_node(node);
     readiness_.on_accepted(node);
   }

@@ -20,9 +20,9 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       confirmer_(env_, shard_number(), topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
-  const ClusterState& cluster = topology_.cluster();
-  for (std::size_t node = 0; node < cluster.index_count(); ++node) streams_.add(node, cluster.address(node), {});
-  if (const auto range = leader_table().queueing_range()) writes_.set_shards_with_lane(range->least);
+  for (std::size_t node = 0; node < cluster_state().index_count(); ++node) add_stream(node, {});
+  topology_.publish_queueing_range();
+  move_operations({});
 }
 
 void Session::start(TimePoint now) {

@@ -74,8 +74,8 @@ void Session::move_operations(TimePoint now) {
   const std::uint32_t lanes = range ? range->least : total_shards_;
   // Without views the doubt does not end, so all queued writes queue again, in the order that the options give them.
   const bool relies_on_options = !range && shard_number().in_doubt();
-  // A number that the user has not configured is then only a guess, under which no shard has a lane of its own.
-  writes_.set_shards_with_lane(relies_on_options && env_.options.shard_count == ShardCount::unknown ? 0 : lanes);
+  // Under a guessed number, the writes of a shard can be in any lane.
+  writes_.set_shards_with_lane(!range && shard_number().is_guess() ? 0 : lanes);
   writes_.move_settling(lanes);
   calls_.for_each([&](CallRecord& call) {
     if (!call.place || !is_of_key(call.method) || call.place->lane == jump_hash(call.key, lanes)) return;

@@ -9,7 +9,6 @@
 namespace norikv::core {
 
 void Streams::add(std::size_t node, std::string address, TimePoint now) {
-  if (!env_.options.connection.watch_topology) return;
   if (node >= streams_.size()) streams_.resize(node + 1);
   streams_[node] = Stream{std::move(address), WatchOp{env_.options.connection}};
   if (started_) execute(node, streams_[node]->op.start(now));

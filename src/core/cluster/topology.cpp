@@ -12,12 +12,18 @@ constexpr std::string_view has_more_shards = "the server has more shards: operat
 constexpr std::string_view has_fewer_shards =
     "the server seems to have fewer shards, so writes to the same server shard can overlap";
 
+/// Without views a configured number can't be corrected, and an unknown one stays in doubt.
+ShardCount shard_count_of(const ClientOptions& options) {
+  const bool is_kept = options.connection.watch_topology || options.shard_count == ShardCount::unknown;
+  return is_kept ? options.shard_count : ShardCount::pinned;
+}
+
 }  // namespace
 
 Topology::Topology(Environment& environment)
     : env_(environment),
       cluster_(environment.options.nodes, environment.options.total_shards, environment.options.address_translator,
-               environment.options.connection.watch_topology ? environment.options.shard_count : ShardCount::pinned),
+               shard_count_of(environment.options)),
       slice_timers_(cluster_.index_count()) {
   if (environment.options.shard_count != ShardCount::unknown) trusted_shards_ = environment.options.total_shards;
 }

@@ -225,7 +225,7 @@ void Confirmer::detect_collision(const Request& request, const CallRecord& call,
     const CollisionDetector::Write write{
         static_cast<std::uint64_t>(request.id), call.node, version, call.started, now, request.key};
     const std::optional<CollisionDetector::Write> other = collisions_.find(lane, write);
-    if (other && !request.lane && !shards_.is_disproved())
+    if (other && !request.lane && !shards_.is_guess() && !shards_.is_disproved())
       on_collision(lane, {*other, write, node});
     else if (other && suspects_.size() < most_suspects)
       suspects_.push_back({*other, write, node});

@@ -86,7 +86,7 @@ class Openings {
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
   [[nodiscard]] bool is_full(std::size_t index) const {
     const auto found = nodes_.find(index);
-    if (found == nodes_.end() || !env_.options.connection.watch_topology) return false;
+    if (found == nodes_.end()) return false;
     const Node& node = found->second;
     return node.openings >= server::most_openings && (node.has_sent_view || !node.has_failed_stream);
   }

@@ -61,6 +61,8 @@ class ShardNumber {
   // The number of shards.
   [[nodiscard]] std::uint32_t total() const { return total_; }
   [[nodiscard]] bool in_doubt() const { return in_doubt_; }
+  /// Whether `total` comes neither from the user nor from the server.
+  [[nodiscard]] bool is_guess() const { return in_doubt_ && mode_ == ShardCount::unknown; }
   /// Whether the evidence rules `total` out. That can last, if the number may not change.
   [[nodiscard]] bool is_disproved() const { return !proven_.contains(total_); }
   /// The numbers that the server may have. For a trusted number that is only itself, unless the evidence disproves it

@@ -33,6 +33,13 @@ class OneShard {
     session_.start(now_);
     settle();
   }
+  /// A client from a URL, which gets no views.
+  enum class Stream { refused, turned_off };
+  explicit OneShard(Stream stream) : session_(from_url(stream), 1) {
+    session_.start(now_);
+    settle();
+    if (stream == Stream::refused) refuse_stream();
+  }
   void refuse_stream() {
     session_.on_stream_end({stream_, 12, "unimplemented"}, now_);
     settle();
@@ -112,6 +119,14 @@ class OneShard {
   std::vector<WarningEvent> warnings;
 
  private:
+  static ClientOptions from_url(Stream stream) {
+    ClientOptions options{.nodes = {"a:1"}, .timeout = 1min, .writes = pipelined};
+    options.shard_count = ShardCount::unknown;
+    options.writes.confirm = Confirm::never;
+    options.connection.watch_topology = stream == Stream::refused;
+    return options;
+  }
+
   void show_view() {
     session_.on_view(stream_, wire::View{++epoch_, {{"a", "a:1", "unknown"}}, {{0, {{"a", true}}}}}, now_);
     settle();
@@ -310,6 +325,39 @@ TEST_CASE("A snapshot that waits for a write of another lane holds back the late
   }
   script.wait(1s);
   CHECK(script.in_flight() == "2");
+}
+
+TEST_CASE("Under a guessed number of shards a snapshot waits for the writes of every lane") {
+  OneShard script{GENERATE(OneShard::Stream::refused, OneShard::Stream::turned_off)};
+  REQUIRE(shard_of("key", 1024) != 5);
+  script.put("key", "1");
+  script.snapshot(5);
+  script.wait(1s);
+  REQUIRE(script.in_flight() == "1");
+  script.acknowledge("1");
+  script.wait(1s);
+  CHECK(script.in_flight() == "snapshot");
+}
+
+TEST_CASE("Under a guessed number of shards, equal versions in one lane are no collision") {
+  OneShard script{GENERATE(OneShard::Stream::refused, OneShard::Stream::turned_off)};
+  // The keys share a shard of 1,024, but not one of 4.
+  std::string other;
+  for (int i = 0; shard_of(other, 1024) != shard_of("key", 1024) || shard_of(other, 4) == shard_of("key", 4); ++i)
+    other = std::to_string(i);
+  for (const std::string& key : {std::string{"key"}, other}) {  // These writes open their shards.
+    script.put(key, "0");
+    script.wait(20ms);
+    script.acknowledge("0");
+  }
+  script.put("key", "1");
+  script.put(other, "2");
+  script.wait(20ms);
+  script.wait(20ms);
+  REQUIRE(script.in_flight() == "1 2");
+  script.answer("1", test::written(9));
+  script.answer("2", test::written(9));
+  CHECK(script.warnings.empty());
 }
 
 }  // namespace norikv::shards_test
