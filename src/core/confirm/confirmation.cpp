@@ -17,7 +17,16 @@ bool Confirmation::start(const WriteContext& context, bool starts_over) {
   // relied on a wrong offset, with which every repetition would look lost too.
   const bool may_skip = !starts_over || (history_.offset && !has_found_own_bytes_);
   history_.offset = needs_before && may_skip ? context.confirmer.offset_for(request_, context.now) : std::nullopt;
-  return needs_before && !history_.offset;
+  return needs_before ? !history_.offset : should_open_by_reading(context);
+}
+
+/// In doubt most requests may open a shard, and others then wait for their answer. A read is answered at once, and a
+/// write only after its commit. The read also finds the leader, and a follower's refusal of it is harmless.
+bool Confirmation::should_open_by_reading(const WriteContext& context) const {
+  if (!request_.lane || request_.expected || is_forbidden_ || context.env.options.writes.confirm == Confirm::never)
+    return false;
+  const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
+  return !leader || !context.cluster.shard_number().may_open(*leader, request_.shard, request_.key).empty();
 }
 
 bool Confirmation::misses_first_read(const WriteContext& context) {

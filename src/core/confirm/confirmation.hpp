@@ -94,6 +94,7 @@ class Confirmation {
   [[nodiscard]] std::uint32_t losses() const { return losses_; }
 
  private:
+  [[nodiscard]] bool should_open_by_reading(const WriteContext& context) const;
   void discard_acknowledgement(const WriteContext& context);
   void count_loss(const WriteContext& context);
   [[nodiscard]] Conclusion on_lost(const WriteContext& context, const std::optional<Entry>& found);
