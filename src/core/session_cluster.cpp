@@ -97,19 +97,14 @@ void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now)
   const ClusterState& cluster = topology_.cluster();
   calls_.add_nodes(cluster.index_count());
   confirmer_.add_nodes(cluster.index_count());
-  std::vector<OpId> waited;  // queued at a removed node, or for a shard whose leader changed
-  const auto add = [&](const std::vector<OpId>& more) { waited.insert(waited.end(), more.begin(), more.end()); };
-  for (const std::size_t node : changes.removed) {
-    streams_.remove(node);
-    add(calls_.take_queue(node));
-  }
+  for (const std::size_t node : changes.removed) streams_.remove(node);
   for (const std::size_t node : changes.added) {
     add_stream(node, now);
     calls_.reset_node(node);
     readiness_.on_accepted(node);
   }
   const std::unordered_set<std::uint32_t> shards{changes.shards.begin(), changes.shards.end()};
-  if (!shards.empty()) add(calls_.take_queued(shards));
+  const std::vector<OpId> waited = calls_.take_queued(changes.removed, shards);
   const auto watch = [&](Operation& op) {
     if (router_.hangs_at_old_leader(op) && !env_.timers.pending(op.timers.second)) schedule_second(op, now);
   };

@@ -79,8 +79,7 @@ Decision RetryPolicy::after_not_leader(const FailedAttempt& attempt, Route& rout
   ++not_leader_;
   if (makes_rounds(route) ? has_nodes_left(attempt, route) : not_leader_ == 1) return reroute;
   if (!shard_exists_) {
-    const auto refused = [&](std::size_t node) { return route.refused_by(node); };
-    if (std::ranges::all_of(attempt.rounds.reachable_nodes(), refused)) return give_up;
+    if (attempt.rounds.all_reachable([&](std::size_t node) { return route.refused_by(node); })) return give_up;
     last_.code = ErrorCode::unavailable;
     last_.detail = "a node that may have the shard could not be asked";
   }

@@ -134,18 +134,13 @@ void Calls::leave_queue(std::size_t node, OpId operation) {
   mark_changed(node);  // its timer may no longer be needed
 }
 
-std::vector<OpId> Calls::take_queue(std::size_t node) {
-  std::vector<OpId> operations;
-  nodes_[node].queue.take_if([](std::uint32_t) { return true; }, operations);
-  update_queue_gauge(node);
-  return operations;
-}
-
-std::vector<OpId> Calls::take_queued(const std::unordered_set<std::uint32_t>& shards) {
+std::vector<OpId> Calls::take_queued(const std::vector<std::size_t>& nodes,
+                                     const std::unordered_set<std::uint32_t>& shards) {
   std::vector<OpId> operations;
   for (std::size_t node = 0; node < nodes_.size(); ++node) {
-    if (nodes_[node].queue.empty()) continue;
-    nodes_[node].queue.take_if([&](std::uint32_t shard) { return shards.contains(shard); }, operations);
+    const bool takes_all = std::ranges::count(nodes, node) > 0;
+    if (!takes_all && shards.empty()) continue;
+    nodes_[node].queue.take_if([&](std::uint32_t shard) { return takes_all || shards.contains(shard); }, operations);
     update_queue_gauge(node);
   }
   return operations;

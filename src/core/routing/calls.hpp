@@ -117,10 +117,9 @@ class Calls {
   void enqueue(std::size_t node, OpId operation, std::uint32_t shard,
                SlotQueue::Group group = SlotQueue::Group::others);
   void leave_queue(std::size_t node, OpId operation);
-  /// Removes and returns the operations in the node's queue, in order.
-  [[nodiscard]] std::vector<OpId> take_queue(std::size_t node);
-  /// Removes and returns the operations of these shards from all queues, in order.
-  [[nodiscard]] std::vector<OpId> take_queued(const std::unordered_set<std::uint32_t>& shards);
+  /// Removes and returns the operations that are queued at one of these nodes, or for one of these shards.
+  [[nodiscard]] std::vector<OpId> take_queued(const std::vector<std::size_t>& nodes,
+                                              const std::unordered_set<std::uint32_t>& shards);
   /// A queued operation for which a slot has become free.
   struct Grant {
     OpId operation{};

@@ -31,26 +31,30 @@ class Rounds {
   /// Whether `next` would begin a new round.
   [[nodiscard]] bool round_over(const Rotation& rotation, TimePoint now) const;
 
-  /// The nodes that a round currently includes.
-  [[nodiscard]] std::vector<std::size_t> candidates(TimePoint now) const;
-
-  /// The nodes that are not known to be unreachable, whatever their circuit breakers allow.
-  [[nodiscard]] std::vector<std::size_t> reachable_nodes() const;
-
   /// A second node for a read that any replica may answer: one that has the shard, is usable, and is not `first`.
   [[nodiscard]] std::optional<std::size_t> other_replica(std::uint32_t shard, std::size_t first, TimePoint now) const;
 
   /// Whether the node is not down and its circuit breaker allows a request, possibly as a trial.
   [[nodiscard]] bool is_usable(std::size_t node, TimePoint now) const;
 
- private:
-  [[nodiscard]] bool any_usable(TimePoint now) const;
   /// Returns a predicate for the nodes of a round: the usable ones, or all present ones if none is usable.
   [[nodiscard]] auto eligible(TimePoint now) const {
     return [this, now, skip_unusable = any_usable(now)](std::size_t node) {
       return cluster_.present(node) && (!skip_unusable || is_usable(node, now));
     };
   }
+
+  /// Whether `test` holds for each node that is not known to be unreachable, whatever its circuit breaker allows.
+  template <class Test>
+  [[nodiscard]] bool all_reachable(Test test) const {
+    for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
+      if (cluster_.present(node) && !cluster_.is_unreachable(node) && !test(node)) return false;
+    }
+    return true;
+  }
+
+ private:
+  [[nodiscard]] bool any_usable(TimePoint now) const;
 
   const ClusterState& cluster_;
   const std::vector<Breaker>& breakers_;

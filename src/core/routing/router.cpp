@@ -66,8 +66,9 @@ std::size_t Router::next_in_round(Operation& op, TimePoint now) const {
 /// waits for one of them.
 std::optional<TimePoint> Router::next_round(const Operation& op, TimePoint now) {
   std::optional<TimePoint> earliest;
-  for (const std::size_t node : rounds_.candidates(now)) {
-    if (has_request_at(op, node) || must_wait(op, node) || !calls_.has_slot(node, now)) continue;
+  const auto is_in_round = rounds_.eligible(now);
+  for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
+    if (!is_in_round(node) || has_request_at(op, node) || must_wait(op, node) || !calls_.has_slot(node, now)) continue;
     const TimePoint wanted = op.route.not_before(node);
     const TimePoint at =
         wanted > now ? wanted : now + op.retries.round_pause(env_.options.retry.not_leader, env_.random.unit());
