@@ -39,7 +39,7 @@ void Session::set_deadline_timer(Operation& op) {
 void Session::run(TimePoint now) {
   follow_shard_number(now);
   for (;;) {
-    if (const std::optional<Topology::Changes> changes = topology_.take_changes()) {
+    if (const std::optional<ClusterChanges> changes = topology_.take_changes()) {
       on_cluster_change(*changes, now);
     } else if (streams_.has_due()) {
       open_stream(streams_.take_due(), now);

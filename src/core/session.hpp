@@ -127,8 +127,6 @@ class Session {
     std::size_t operations = 0, calls = 0, searches = 0, timers = 0, remembered_writes = 0, queued = 0, keys = 0;
   };
   [[nodiscard]] Held held() const;
-  /// The size of the per-node tables, including removed nodes that may return.
-  [[nodiscard]] std::size_t nodes_kept() const { return calls_.nodes(); }
 
   [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
   [[nodiscard]] const ClusterState& cluster_state() const { return topology_.cluster(); }
@@ -237,7 +235,7 @@ class Session {
   void on_stream_timer(std::size_t node, TimePoint now);
   void on_no_views(std::size_t node);
   void after_view(TimePoint now);
-  void on_cluster_change(const Topology::Changes& changes, TimePoint now);
+  void on_cluster_change(const ClusterChanges& changes, TimePoint now);
   void forget_nodes(TimePoint now);
   void update_readiness();
   void on_ready_deadline(std::uint64_t id);

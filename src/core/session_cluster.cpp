@@ -42,7 +42,7 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
 /// A view can add and remove nodes. All parts learn that at once, because other timers may use the nodes before `run`.
 void Session::after_view(TimePoint now) {
   follow_shard_number(now);
-  if (const std::optional<Topology::Changes> changes = topology_.take_changes()) on_cluster_change(*changes, now);
+  if (const std::optional<ClusterChanges> changes = topology_.take_changes()) on_cluster_change(*changes, now);
 }
 
 void Session::on_stream_timer(std::size_t node, TimePoint now) {
@@ -93,7 +93,7 @@ void Session::reopen_streams(TimePoint now) {
   run(now);
 }
 
-void Session::on_cluster_change(const Topology::Changes& changes, TimePoint now) {
+void Session::on_cluster_change(const ClusterChanges& changes, TimePoint now) {
   const ClusterState& cluster = topology_.cluster();
   calls_.add_nodes(cluster.index_count());
   confirmer_.add_nodes(cluster.index_count());

@@ -134,8 +134,7 @@ std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
 }
 
 bool Session::busy() const {
-  return !operations_.idle_except_for_polls() || !readiness_.empty() || !env_.out.deliveries.empty() ||
-         operations_.draining();
+  return !operations_.idle_except_for_polls() || !readiness_.empty() || !env_.out.deliveries.empty();
 }
 
 Session::Held Session::held() const {

@@ -77,8 +77,7 @@ bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint n
     execute(op, too_late(op), now);
     return false;
   }
-  const auto waited = has_waited_for_slot ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
-  const step::Send next = op.write.on_ready_to_send(context, waited);
+  const step::Send next = op.write.on_ready_to_send(context, has_waited_for_slot);
   if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
   if (next.not_before) pause(op, *next.not_before, Waits::lane);
   return !next.not_before;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 
 #include <norikv/types.hpp>
 
@@ -12,17 +13,15 @@ class Silence {
   void run(TimePoint time) {
     if (!since_) since_ = time;
   }
-  void suspend(TimePoint time) { *this = {at(time), std::nullopt}; }
+  void suspend(TimePoint time) { before_ += time - std::exchange(since_, std::nullopt).value_or(time); }
   /// Starts again from zero, and keeps running if it was.
-  void reset(TimePoint time) { *this = {{}, since_ ? std::optional{time} : std::nullopt}; }
-
+  void reset(TimePoint time) {
+    before_ = {};
+    if (since_) since_ = time;
+  }
   [[nodiscard]] Duration at(TimePoint time) const { return before_ + (time - since_.value_or(time)); }
 
-  Silence() = default;
-
  private:
-  Silence(Duration before, std::optional<TimePoint> since) : before_(before), since_(since) {}
-
   Duration before_{};
   std::optional<TimePoint> since_;
 };

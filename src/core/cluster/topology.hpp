@@ -73,9 +73,8 @@ class Topology {
   }
   void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }
 
-  using Changes = ClusterChanges;
   /// Returns the changes since the last call, if any.
-  [[nodiscard]] std::optional<Changes> take_changes() { return std::exchange(changes_, std::nullopt); }
+  [[nodiscard]] std::optional<ClusterChanges> take_changes() { return std::exchange(changes_, std::nullopt); }
 
  private:
   void apply(const ClusterState::Change& change);
@@ -88,7 +87,7 @@ class Topology {
   Environment& env_;
   ClusterState cluster_;
   std::vector<TimerId> slice_timers_;  // by node, while a part of its view is unprocessed
-  std::optional<Changes> changes_;
+  std::optional<ClusterChanges> changes_;
   std::optional<std::uint32_t> trusted_shards_;  // configured or proven last; to find a first one is no correction
   std::optional<TimePoint> warning_due_;         // while the number of shards is disproved; max() once it was raised
 };

@@ -50,7 +50,6 @@ class Operations {
   void release(Hold hold) { --holds_, leave(static_cast<std::uint64_t>(hold)); }
   [[nodiscard]] bool idle() const { return operations_.empty() && holds_ == 0; }
   [[nodiscard]] bool idle_except_for_polls() const { return operations_.size() == polls_ && holds_ == 0; }
-  [[nodiscard]] bool draining() const { return generations_.size() > 1; }
 
   template <class Visit>
   void for_each(Visit visit) {

@@ -82,13 +82,6 @@ void LeaderSearch::mark_all_changed() {
   for (const auto& [shard, search] : searches_) changed_.push_back(shard);
 }
 
-std::optional<std::uint32_t> LeaderSearch::take_changed() {
-  if (changed_.empty()) return std::nullopt;
-  const std::uint32_t shard = changed_.back();
-  changed_.pop_back();
-  return shard;
-}
-
 std::size_t LeaderSearch::size() const {
   return static_cast<std::size_t>(std::ranges::count_if(
       searches_, [](const auto& each) { return each.second.searcher || !each.second.waiters.empty(); }));

@@ -60,7 +60,7 @@ class LeaderSearch {
     if (!searches_.empty()) changed_.push_back(shard);
   }
   void mark_all_changed();
-  [[nodiscard]] std::optional<std::uint32_t> take_changed();
+  [[nodiscard]] std::optional<std::uint32_t> take_changed() { return take_last(changed_); }
 
   /// The number of searches with a searcher or waiters.
   [[nodiscard]] std::size_t size() const;

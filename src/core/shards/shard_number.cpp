@@ -39,7 +39,7 @@ ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
 // --- evidence ---
 
 void ShardNumber::on_view(std::size_t index, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
-  if (in_doubt_ || has_uncertain_openings()) ++revision_;
+  if (has_uncertain_openings()) ++revision_;
   without_stream_.erase(index);
   has_peers_ = view.nodes.size() > 1;
   has_leaders_ = has_leaders_ || !view.leaders.empty();

@@ -57,14 +57,13 @@ class WriteFsm {
   [[nodiscard]] WriteStep start(const WriteContext& context);
   [[nodiscard]] WriteStep on_first_read(const WriteContext& context, std::optional<Entry> found);
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
-  enum class Waited : std::uint8_t { for_slot, otherwise };
   /// What the write does instead of its next request, if it waits for the proof of a loss, or if it was replaced and
   /// may no longer be repeated.
   [[nodiscard]] std::optional<WriteStep> on_resumed(const WriteContext& context);
   /// Whether the deadline would leave the outcome of the write request unknown. Ask before `on_ready_to_send`.
   [[nodiscard]] bool is_too_late(const WriteContext& context) const;
   /// The write request is about to be sent. The step may delay it, or go back to a read.
-  [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, Waited waited);
+  [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, bool has_waited_for_slot);
   /// No node can take the current request now.
   void on_no_node() { own_interval_ends_.reset(); }
   void on_sent(const WriteContext& context);

@@ -110,13 +110,6 @@ WritePipeline::Dequeued WritePipeline::take_ready(std::uint32_t id, TimePoint no
   return dequeued;
 }
 
-std::optional<std::uint32_t> WritePipeline::take_changed() {
-  if (changed_.empty()) return std::nullopt;
-  const std::uint32_t lane = changed_.back();
-  changed_.pop_back();
-  return lane;
-}
-
 std::optional<TimePoint> WritePipeline::next_ready(std::uint32_t id) const {
   const Lane& lane = lane_at(id);
   std::optional<TimePoint> next;

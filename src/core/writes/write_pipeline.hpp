@@ -96,7 +96,7 @@ class WritePipeline {
   };
   Dequeued take_ready(std::uint32_t lane, TimePoint now);
   /// Returns the next lane whose queue has changed, if any. Call `take_ready` for it, and when a lane's timer fires.
-  [[nodiscard]] std::optional<std::uint32_t> take_changed();
+  [[nodiscard]] std::optional<std::uint32_t> take_changed() { return take_last(changed_); }
 
   /// When a queued write can start without any further event; none = never.
   [[nodiscard]] std::optional<TimePoint> next_ready(std::uint32_t lane) const;

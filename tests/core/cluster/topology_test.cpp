@@ -20,7 +20,7 @@ TEST_CASE_METHOD(Part, "A new leader is reported once") {
 
 TEST_CASE_METHOD(Part, "A new set of nodes is one event, and reports the added and removed nodes") {
   topology.set_nodes({"a:1", "d:1"}, start);
-  const Topology::Changes changes = topology.take_changes().value();
+  const ClusterChanges changes = topology.take_changes().value();
   CHECK(changes.removed == std::vector<std::size_t>{1, 2});
   CHECK(changes.added == std::vector<std::size_t>{3});
   CHECK(env.out.deliveries.size() == 1);

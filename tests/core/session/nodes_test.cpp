@@ -705,7 +705,7 @@ TEST_CASE("Ten thousand nodes that come and go leave no more behind than a few")
     for (const core::WatchId id : cancelled) session.on_stream_end({id, 1, "CANCELLED"}, now);
     session.deliveries().clear();
   }
-  CHECK(session.nodes_kept() < 70);
+  CHECK(session.cluster_state().index_count() < 70);
   CHECK(session.held().timers == 2);  // of the two streams
   CHECK(session.node_counters().size() == 2);
 }
@@ -726,13 +726,13 @@ TEST_CASE("A removed node keeps its index while a request to it is in flight") {
     for (int number = from; number < to; ++number) session.set_nodes({"n" + std::to_string(number) + ":1"}, now += 1ms);
   };
   replace(0, 200);
-  const std::size_t kept = session.nodes_kept();
+  const std::size_t kept = session.cluster_state().index_count();
   core::Reply reply = missing();
   reply.id = call;
   session.on_reply(std::move(reply), now);
   CHECK(session.cluster()->shards[0].leader == -1);  // not a node that reuses its index
   replace(200, 400);
-  CHECK(session.nodes_kept() == kept);
+  CHECK(session.cluster_state().index_count() == kept);
   CHECK(kept < 70);
 }
 
