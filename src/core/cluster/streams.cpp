@@ -56,9 +56,7 @@ void Streams::cancel(std::size_t node) {
   env_.timers.cancel(stream.timer);
   stream.awaits_token = false;
   std::erase(due_, node);
-  if (!stream.id) return;
-  nodes_.erase(*stream.id);
-  env_.out.actions.emplace_back(CancelWatch{*std::exchange(stream.id, std::nullopt)});
+  if (stream.id) env_.out.actions.emplace_back(CancelWatch{*std::exchange(stream.id, std::nullopt)});
 }
 
 // --- opening ---
@@ -74,7 +72,6 @@ void Streams::open(std::size_t node, Metadata metadata, std::uint64_t token) {
   if (std::exchange(stream.opened_before, true)) env_.counters.cluster.stream_reconnects.add();
   stream.token = token;
   stream.id = WatchId{next_id_++};
-  nodes_.emplace(*stream.id, node);
   env_.out.actions.emplace_back(StartWatch{*stream.id, stream.address, std::move(metadata)});
 }
 
@@ -102,8 +99,8 @@ void Streams::on_no_token(const std::string& why, TimePoint now) {
 // --- open streams ---
 
 std::optional<std::size_t> Streams::node_of(WatchId id) const {
-  const auto found = nodes_.find(id);
-  return found == nodes_.end() ? std::nullopt : std::optional{found->second};
+  const auto found = std::ranges::find_if(streams_, [id](const auto& each) { return each && each->id == id; });
+  return found == streams_.end() ? std::nullopt : std::optional{static_cast<std::size_t>(found - streams_.begin())};
 }
 
 void Streams::on_view(std::size_t node, TimePoint now) {
@@ -127,7 +124,6 @@ std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth he
 std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd& end, NodeHealth health,
                                                TimePoint now) {
   Stream& stream = *streams_[node];
-  nodes_.erase(end.id);
   stream.id.reset();
   stream.incident = end.incident;
   stream.error = end.message.empty() ? "status " + std::to_string(end.status) : util::one_line(end.message);

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "core/cluster/watch_op.hpp"
@@ -102,8 +101,7 @@ class Streams {
                std::optional<Duration> retry_in = {});
 
   Environment& env_;
-  std::vector<std::optional<Stream>> streams_;      // by node
-  std::unordered_map<WatchId, std::size_t> nodes_;  // of the open streams
+  std::vector<std::optional<Stream>> streams_;  // by node
   std::vector<std::size_t> due_;
   std::uint64_t next_id_ = 1;
   bool started_ = false;

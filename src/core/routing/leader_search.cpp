@@ -60,11 +60,9 @@ LeaderSearch::Search* LeaderSearch::find(std::uint32_t shard) {
 LeaderSearch::Search LeaderSearch::end(std::uint32_t shard) { return std::move(searches_.extract(shard).mapped()); }
 
 void LeaderSearch::suspend(std::uint32_t shard) {
-  const auto found = searches_.find(shard);
-  if (found == searches_.end()) return;
-  Search& search = found->second;
+  Search& search = searches_[shard];
   if (search.rounds == 0)
-    searches_.erase(found);
+    searches_.erase(shard);
   else
     search = Search{.rounds = search.rounds, .next_round = search.next_round};
 }

@@ -26,11 +26,8 @@ void Rounds::mark_asked(std::size_t node, Rotation& rotation, TimePoint now) con
 bool Rounds::round_over(const Rotation& rotation, TimePoint now) const {
   if (rotation.asked.empty()) return true;
   const auto may_be_asked = eligible(now);
-  for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
-    const bool asked = node < rotation.asked.size() && rotation.asked[node];
-    if (!asked && may_be_asked(node)) return false;
-  }
-  return true;
+  const auto is_asked = [&](std::size_t node) { return node < rotation.asked.size() && rotation.asked[node]; };
+  return !any_node([&](std::size_t node) { return !is_asked(node) && may_be_asked(node); });
 }
 
 std::optional<std::size_t> Rounds::other_replica(std::uint32_t shard, std::size_t first, TimePoint now) const {
@@ -44,13 +41,6 @@ std::optional<std::size_t> Rounds::other_replica(std::uint32_t shard, std::size_
 
 bool Rounds::is_usable(std::size_t node, TimePoint now) const {
   return !cluster_.is_unreachable(node) && breakers_[node].allows(now);
-}
-
-bool Rounds::any_usable(TimePoint now) const {
-  for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
-    if (cluster_.present(node) && is_usable(node, now)) return true;
-  }
-  return false;
 }
 
 }  // namespace norikv::core

@@ -37,25 +37,28 @@ class Rounds {
   /// Whether the node is not down and its circuit breaker allows a request, possibly as a trial.
   [[nodiscard]] bool is_usable(std::size_t node, TimePoint now) const;
 
+  /// Whether `test` holds for any node that is present.
+  template <class Test>
+  [[nodiscard]] bool any_node(Test test) const {
+    for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
+      if (cluster_.present(node) && test(node)) return true;
+    }
+    return false;
+  }
   /// Returns a predicate for the nodes of a round: the usable ones, or all present ones if none is usable.
   [[nodiscard]] auto eligible(TimePoint now) const {
-    return [this, now, skip_unusable = any_usable(now)](std::size_t node) {
+    const bool skip_unusable = any_node([&](std::size_t node) { return is_usable(node, now); });
+    return [this, now, skip_unusable](std::size_t node) {
       return cluster_.present(node) && (!skip_unusable || is_usable(node, now));
     };
   }
-
   /// Whether `test` holds for each node that is not known to be unreachable, whatever its circuit breaker allows.
   template <class Test>
   [[nodiscard]] bool all_reachable(Test test) const {
-    for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
-      if (cluster_.present(node) && !cluster_.is_unreachable(node) && !test(node)) return false;
-    }
-    return true;
+    return !any_node([&](std::size_t node) { return !cluster_.is_unreachable(node) && !test(node); });
   }
 
  private:
-  [[nodiscard]] bool any_usable(TimePoint now) const;
-
   const ClusterState& cluster_;
   const std::vector<Breaker>& breakers_;
 };

@@ -12,7 +12,6 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now, Lim
   const Place& place = write.place;
   Lane& lane = lanes_[place.lane];
   lane.pipelined = lane.pipelined || place.by_key;
-  if (write.exclusive) exclusive_lanes_.insert(place.lane);
   settle(lane, now);
   const bool is_free = !places_.contains(key_place(place)) && !places_.contains(widest_place(place));
   const bool starts = is_free && lane.ready.empty() && may_start(lane, write, now);
@@ -31,6 +30,7 @@ WritePipeline::Entry WritePipeline::enter(const Write& write, TimePoint now, Lim
 }
 
 void WritePipeline::take_or_await_places(const Write& write) {
+  if (write.exclusive) exclusive_lanes_.insert(write.place.lane);
   for_places(write.place, [&](const Place& needed) {
     const auto [taken, was_free] = places_.try_emplace(needed, Taken{write.id});
     if (!was_free) taken->second.waiting.push_back(write);
@@ -40,7 +40,6 @@ void WritePipeline::take_or_await_places(const Write& write) {
 void WritePipeline::enter_queued(const Write& write) {
   Lane& lane = lanes_[write.place.lane];
   lane.pipelined = lane.pipelined || write.place.by_key;
-  if (write.exclusive) exclusive_lanes_.insert(write.place.lane);
   take_or_await_places(write);
   if (holds_places(write)) lane.ready.push_back(write);
   ++lane.queued;
