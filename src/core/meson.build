@@ -1,6 +1,5 @@
 norikv_core_sources = files(
     'cluster/cluster_state.cpp',
-    'cluster/cluster_state_shards.cpp',
     'cluster/cluster_state_views.cpp',
     'cluster/members.cpp',
     'cluster/readiness.cpp',
@@ -21,7 +20,6 @@ norikv_core_sources = files(
     'operations/request.cpp',
     'operations/retry_policy.cpp',
     'operations/status_policy.cpp',
-    'operations/success.cpp',
     'routing/calls.cpp',
     'routing/leader_search.cpp',
     'routing/rounds.cpp',

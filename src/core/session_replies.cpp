@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/operations/success.hpp"
 #include "core/session.hpp"
 #include "util/text.hpp"
 

@@ -103,6 +103,9 @@ using Success = std::variant<Version, std::optional<Entry>, Updated, IndexCreate
                              VectorRemoved, VectorMatches, std::optional<std::vector<float>>, ShardInfo>;
 using Outcome = Result<Success>;
 
+/// Decodes the body of an OK reply.
+[[nodiscard]] wire::Decoded<Success> decode_success(wire::Method method, std::uint32_t shard, std::string&& body);
+
 /// Calls the callback with the outcome converted to its result type. Does nothing if the callback is empty.
 void invoke_callback(Callback& callback, Outcome&& outcome);
 
