@@ -136,6 +136,7 @@ class Client {
   /// A put or remove that another client's write has replaced within its commit is sent again, up to 8 times, because
   /// that write may be an update of the older value. It gives up and succeeds (`Stats::replaced_writes_given_up`) if it
   /// or the writes behind it lack the time, if it was read back late, or if it has an idempotency key of your own.
+  /// With such a key and several nodes it ends with `aborted` and `Error::maybe_applied` instead.
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutOptions options, PutCallback callback);
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutCallback callback);
 

@@ -92,6 +92,16 @@ TEST_CASE("A replaced write under the user's idempotency key gives up at once") 
   CHECK(script.given_up() == 1);
 }
 
+TEST_CASE("With several nodes, a write under the user's idempotency key that looks replaced is not confirmed") {
+  // The key may be reused, and the version that of an earlier write, so the entry may be a stale one of a new leader.
+  Contended script{confirming({}, 3)};
+  const auto put = script.put(0, {.users_idempotency = true});
+  script.replace_first();
+  REQUIRE(put.failed_with(ErrorCode::aborted));
+  CHECK(put.error().maybe_applied);
+  CHECK(script.given_up() == 0);
+}
+
 TEST_CASE("A replaced write is not repeated if somebody can have built on its value") {
   Contended script;
   const auto put = script.put(0, {.repeatable = GENERATE(false, true)});
@@ -206,6 +216,25 @@ TEST_CASE("A replaced write gives way to a write with little time that waits for
   CHECK_FALSE(script.expect(a_get).is_about(put));
   CHECK(script.repeated() == 0);
   CHECK(script.given_up() == 1);
+}
+
+TEST_CASE("A repetition leaves one waiting write 1.6 s, which is its own time and that of three conflicts") {
+  const bool has_time = GENERATE(false, true);
+  Contended script;
+  const auto put = script.put(0);
+  // The repetition would be sent between 190 and 270 ms from now.
+  const auto later = script.put(0, {.timeout = has_time ? 1880ms : 1780ms});
+  script.replace_first();
+  if (has_time) {
+    script.acknowledge(script.repetition());
+    script.read(found("value", script.index));
+  }
+  CHECK(put.succeeded());
+  CHECK(script.given_up() == (has_time ? 0 : 1));
+  script.read(found("old", script.index));
+  script.acknowledge(script.expect(a_put));
+  script.read(found("value", script.index));
+  CHECK(later.succeeded());
 }
 
 TEST_CASE("A replaced write is repeated although writes of other keys wait for room in its shard") {
