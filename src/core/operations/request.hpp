@@ -80,6 +80,9 @@ struct Request {
   [[nodiscard]] Place place() const {
     return {wire::is_vector(method) ? vector_lane : lane.value_or(shard), key, ordered_by_key || has_uncertain_lane};
   }
+  [[nodiscard]] std::optional<std::uint32_t> assumed_shard() const {
+    return lane ? std::optional{shard} : std::nullopt;
+  }
   [[nodiscard]] QueuedWrite as_queued() const { return {id, place(), deadline, is_exclusive()}; }
   /// Whether the option `repeatable` can apply.
   [[nodiscard]] bool is_plain_write() const {

@@ -78,7 +78,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, bool has_wait
   // The write requests of a shard are sent an interval apart. A write that has spent its interval on reading the key
   // again (below) does not wait for a second one. If another write was sent meanwhile, the two may collide, which is
   // acceptable only if read-backs detect the loss.
-  const TimePoint earliest = context.pipeline.next_send(lane);
+  const TimePoint earliest = context.pipeline.next_send(lane, request_.assumed_shard());
   const bool is_next =
       own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || earliest == own_interval_ends_);
   if (context.now < earliest && !is_next) {
@@ -94,8 +94,9 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, bool has_wait
   const bool would_wait_again = has_waited_for_slot || (own_interval_ends_ && !is_next);
   if (!is_stale || would_wait_again) return {};                          // send it now
   if (unknown_outcome_ && !confirmation_.is_needed(context)) return {};  // the server knows the idempotency key
-  context.pipeline.sent(lane, context.now);
-  if (const TimePoint ends = context.pipeline.next_send(lane); ends != TimePoint{}) own_interval_ends_ = ends;
+  context.pipeline.sent(lane, context.now, request_.assumed_shard());
+  if (const TimePoint ends = context.pipeline.next_send(lane, request_.assumed_shard()); ends != TimePoint{})
+    own_interval_ends_ = ends;
   return enter(unknown_outcome_ ? Stage::read_back : Stage::first_read);
 }
 
@@ -114,7 +115,7 @@ bool WriteFsm::is_too_late(const WriteContext& context) const {
 
 void WriteFsm::on_sent(const WriteContext& context) {
   own_interval_ends_.reset();
-  context.pipeline.sent(request_.place().lane, context.now);
+  context.pipeline.sent(request_.place().lane, context.now, request_.assumed_shard());
   confirmation_.on_sent(context);
 }
 

@@ -150,8 +150,12 @@ WriteBacklog::Depth WritePipeline::depth(Duration timeout) const {
   return {of_shard, of_key, std::min({paced, spaced, of_key * pipelined.in_flight_per_shard}), options_.combine};
 }
 
-void WritePipeline::sent(std::uint32_t lane, TimePoint now) {
-  if (const Duration apart = distance(lane); apart > Duration{0}) lanes_[lane].next_send = now + apart;
+void WritePipeline::sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard) {
+  const Duration apart = distance(lane);
+  if (apart == Duration{0}) return;
+  lanes_[lane].next_send = now + apart;
+  // Few writes share an assumed shard, so the initial interval, at which they do not collide, costs little.
+  if (shard) lanes_[*shard].next_send = now + std::max(apart, WritePace{}.distance());
 }
 
 void WritePipeline::on_send_delayed(std::uint32_t id, Duration waited) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -111,8 +112,12 @@ class WritePipeline {
 
   /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
   /// blocked loop, several started writes would be sent together.
-  [[nodiscard]] TimePoint next_send(std::uint32_t lane) const { return lane_at(lane).next_send; }
-  void sent(std::uint32_t lane, TimePoint now);
+  /// `shard`: in doubt, the write's shard under the assumed number. If that is right, it has the keys of other lanes
+  /// too.
+  [[nodiscard]] TimePoint next_send(std::uint32_t lane, std::optional<std::uint32_t> shard = {}) const {
+    return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
+  }
+  void sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard = {});
   /// A started write has `waited` for `next_send`. No more start while such writes accumulate.
   void on_send_delayed(std::uint32_t lane, Duration waited);
 

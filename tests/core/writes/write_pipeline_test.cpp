@@ -501,4 +501,16 @@ TEST_CASE("Repeatable writes keep a high rate while one in 6 is lost, and slow d
   CHECK(rate_with(2) < 125);
 }
 
+TEST_CASE("In doubt, the requests of two lanes are spaced if the assumed number gives them one shard") {
+  Writes writes{Writes::Paced{pipelined}};
+  writes.pipeline.sent(1, start, 700);
+  CHECK(writes.pipeline.next_send(2, 700) == start + 10ms);
+  CHECK(writes.pipeline.next_send(1, 701) == start + 10ms);
+  CHECK(writes.pipeline.next_send(2, 701) <= start);
+  for (int i = 0; i < 500; ++i) writes.pipeline.on_kept({1, 1}, false);
+  writes.pipeline.sent(1, start + 1s, 700);
+  CHECK(writes.pipeline.next_send(1, 701) < start + 1s + 3ms);
+  CHECK(writes.pipeline.next_send(2, 700) == start + 1s + 10ms);
+}
+
 }  // namespace norikv::core_write_pipeline_test
