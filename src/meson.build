@@ -4,8 +4,9 @@ layer_args = cpp.get_supported_arguments('-fvisibility=hidden', '-fvisibility-in
 if for_windows and get_option('default_library') != 'static'
   layer_args += '-DNORIKV_BUILDING_DLL'
 endif
-# A subproject does not get its default options for unity builds.
-layer_options = meson.is_subproject() ? ['unity=on', 'unity_size=16'] : []
+# A subproject does not get its default options for unity builds. Meson 1.0 can't put a layer into a static library if its
+# number of sources is a multiple of unity_size.
+layer_options = ['unity_size=24'] + (meson.is_subproject() ? ['unity=on'] : [])
 # gRPC's headers put whatever status code a server sends into an enum.
 foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')
 

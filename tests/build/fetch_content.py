@@ -72,7 +72,7 @@ class Configured(Project):
         self.assertIn("-DLIBRARY=src/package/libnorikv-testing.a", test)
         self.assertIn("grpc++", test)
         self.assertNotRegex(run("ninja", "-C", self.meson, "-n", "src/package/libnorikv.a"), "testing|prometheus|cli/|transport/grpc")
-        run("ninja", "-C", self.meson, "-n")  # see unity_size in src/transport/h2/meson.build
+        run("ninja", "-C", self.meson, "-n")  # see unity_size in src/meson.build
 
     def test_again(self):
         """configuring again with the same settings keeps what was built"""

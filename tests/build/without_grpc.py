@@ -110,7 +110,7 @@ class Options(unittest.TestCase):
             self.assertNotIn("grpc", text)
 
     def test_static(self):
-        """Ninja has a rule for each part of the static libraries (see unity_size in src/transport/h2/meson.build)"""
+        """Ninja has a rule for each part of the static libraries (see unity_size in src/meson.build)"""
         run("meson", "setup", self.folder, ROOT, "-Ddefault_library=static", "-Dtests=disabled")
         run("ninja", "-C", self.folder, "-n")
 
