@@ -85,7 +85,7 @@ Outcome<void> fill(Client& client, const Bench& bench, Stop& stop) {
       client_failure(result.failed.empty() ? result.error() : result.failed.front().error, bench.target));
 }
 
-std::string progress_of(const Load& load, Clock::duration passed, const Bench& bench, double rate) {
+std::string load_status(const Load& load, Clock::duration passed, const Bench& bench, double rate) {
   const auto seconds = [](Duration duration) { return std::chrono::duration<double>(duration).count(); };
   return fmt::format("{:.1f} of {:.1f} s: {} per second, {} failed", seconds(passed), seconds(bench.time),
                      grouped(static_cast<std::uint64_t>(rate)), grouped(load.failed()));
@@ -112,7 +112,7 @@ Outcome<void> run(const Bench& bench, Format format) {
     const std::uint64_t count = load.succeeded();
     const double passed = std::chrono::duration<double>(now - std::exchange(last_time, now)).count();
     const double since = static_cast<double>(count - std::exchange(last_count, count));
-    return progress_of(load, now - began, bench, passed > 0 ? since / passed : 0);
+    return load_status(load, now - began, bench, passed > 0 ? since / passed : 0);
   });
   if (load.succeeded() == 0 && load.first_error()) {
     return tl::unexpected(client_failure(*load.first_error(), bench.target));
