@@ -5,20 +5,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
-#include <chrono>
-#include <limits>
+
+#include "platform/posix/descriptors.hpp"
 
 namespace norikv::platform {
-namespace {
-
-int milliseconds_until(TimePoint end) noexcept {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - TimePoint::clock::now()).count();
-  return static_cast<int>(std::clamp<std::int64_t>(left, 0, std::numeric_limits<int>::max()));
-}
-
-}  // namespace
 
 std::filesystem::path to_path(const std::string& text) { return text; }
 
@@ -45,7 +36,7 @@ std::optional<std::ptrdiff_t> InputFile::read(std::span<char> to, TimePoint end)
   if (open_error_ != 0) return open_error_;
   for (;;) {
     pollfd watched{handle_, POLLIN, 0};
-    const int ready = end == TimePoint::max() ? 1 : ::poll(&watched, 1, milliseconds_until(end));
+    const int ready = end == TimePoint::max() ? 1 : poll_until({&watched, 1}, end);
     if (ready == 0) return std::nullopt;
     const ssize_t count = ready < 0 ? -1 : ::read(handle_, to.data(), to.size());
     if (count >= 0) return count;
