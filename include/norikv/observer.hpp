@@ -50,7 +50,8 @@ enum class AttemptReason : std::uint8_t {
   joined,  ///< Sent in parallel with an unanswered leader probe (RetryOptions::join_probe_after).
   hedge,   ///< Sent in parallel with an unanswered stale or bounded read (RetryOptions::hedge_after).
   moved,   ///< The leader moved while an attempt was in flight to the old one (RetryOptions::moved_patience).
-  /// A read before or after a write, to confirm that write (WriteOptions::confirm).
+  /// A read before or after a write, to confirm that write (WriteOptions::confirm), or to open its shard while the
+  /// number of shards is in doubt.
   confirm,
 };
 

@@ -95,7 +95,7 @@ struct Stats {
   std::uint64_t moved_attempts = 0;          ///< Requests sent again because the leader had changed.
   std::uint64_t shard_count_mismatches = 0;  ///< See WarningKind::shard_count_mismatch.
   std::vector<NodeStats> nodes;              ///< One per node of `cluster()`, in the same order.
-  std::uint64_t confirmations = 0;           ///< Part of `attempts`: confirmation reads (AttemptReason::confirm).
+  std::uint64_t confirmations = 0;           ///< Part of `attempts`: the reads of writes (AttemptReason::confirm).
   std::uint64_t lost_writes_repeated = 0;    ///< Times an acknowledged write was found missing and rewritten.
   /// Times a put or remove was sent again because another write had replaced it within its commit.
   std::uint64_t replaced_writes_repeated = 0;

@@ -21,10 +21,9 @@ bool Confirmation::start(const WriteContext& context, bool starts_over) {
 }
 
 /// In doubt most requests may open a shard, and others then wait for their answer. A read is answered at once, and a
-/// write only after its commit. The read also finds the leader, and a follower's refusal of it is harmless.
+/// write only after its commit. A follower's refusal of the read is harmless too.
 bool Confirmation::should_open_by_reading(const WriteContext& context) const {
-  if (!request_.lane || request_.expected || is_forbidden_ || context.env.options.writes.confirm == Confirm::never)
-    return false;
+  if (!request_.lane || request_.expected || !context.confirmer.may_read()) return false;
   const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
   return !leader || !context.cluster.shard_number().may_open(*leader, request_.shard, request_.key).empty();
 }

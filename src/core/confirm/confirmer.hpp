@@ -50,6 +50,8 @@ class Confirmer {
   [[nodiscard]] bool confirms(std::optional<std::size_t> leader) const {
     return env_.options.writes.confirm != Confirm::never && !trusts(leader);
   }
+  /// Whether the user and the token let a write read its key.
+  [[nodiscard]] bool may_read() const { return env_.options.writes.confirm != Confirm::never && !warned_; }
   /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
   /// window from its past conflicts.
   [[nodiscard]] std::uint32_t commits_to_spread(const Request& request, std::optional<std::size_t> leader,
@@ -98,8 +100,8 @@ class Confirmer {
   // Writes that are not read back.
   /// Warns once that a node forbids reading.
   void warn_unconfirmed(std::uint32_t shard, const std::string& node);
-  /// Ends the trust and warns if another write of this client got the same version. `writes_in_lane`: in flight,
-  /// including this one.
+  /// Ends the trust and warns if another write of this client got the same version, certainly in the same shard.
+  /// `writes_in_lane`: in flight, including this one.
   void detect_collision(const Request& request, const CallRecord& call, const std::string& node, Version version,
                         std::size_t writes_in_lane, TimePoint now);
   /// Decides which equal versions were collisions, as far as the possible numbers of shards now show it.
@@ -145,7 +147,7 @@ class Confirmer {
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
   TimerId loop_check_;
   std::unordered_map<std::uint32_t, Losses> losses_;  // by shard
-  bool warned_ = false;
+  bool warned_ = false;                               // that a node forbids reading
 };
 
 }  // namespace norikv::core

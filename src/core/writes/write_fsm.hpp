@@ -16,7 +16,7 @@ namespace norikv::core {
 
 /// The request that a write sends next. A read has only `request`.
 enum class Stage : std::uint8_t {
-  first_read,  ///< Reads the key, to check a condition or to compare with the read-back.
+  first_read,  ///< Reads the key, to check a condition, to compare with the read-back, or to open the shard.
   request,     ///< Sends the request itself.
   read_back,   ///< Reads the key again, to see whether the write took effect.
 };
@@ -86,7 +86,7 @@ class WriteFsm {
 
   [[nodiscard]] bool has_place() const { return has_place_; }
   [[nodiscard]] Stage stage() const { return stage_; }
-  /// Whether the stage is a read that serves only to confirm the write.
+  /// Whether the stage is a read that serves only to confirm the write, or to open its shard.
   [[nodiscard]] bool confirms() const {
     return stage_ == Stage::read_back || (stage_ == Stage::first_read && !request_.conditional);
   }

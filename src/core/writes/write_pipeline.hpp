@@ -28,10 +28,10 @@ namespace norikv::core {
 ///  2. Writes are combined, and an earlier group of its key has not ended (`flow::Combiner`).
 ///  3. It is in its lane (this class): an earlier write holds its place or is settling, the lane has all the writes in
 ///     flight that it may have, or the last one has started less than an interval ago (`spacing`, `WritePace`).
-///     It waits here once more if the number of lanes changes before it is sent (`Session::move_operations`).
+///     It also waits for a snapshot, and once more if the number of lanes changes (`Session::move_operations`).
 ///  4. It backs off for some commits, because other clients write there too (`WriteFsm::start`).
 ///  5. It reads its key, or the function of an update runs (`WriteFsm::on_first_read`).
-///  6. The lane's last write request was sent less than an interval ago (`WriteFsm::on_ready_to_send`).
+///  6. The last write request of its lane or assumed shard is less than an interval old (`WriteFsm::on_ready_to_send`).
 ///  7. Like any request, and like the read of step 5, it lacks a token, a leader, an open shard or a slot at the node,
 ///     or it pauses before a retry (`Session::advance`, `Session::send`).
 ///

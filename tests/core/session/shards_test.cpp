@@ -26,6 +26,15 @@ class OneShard {
     show_view();
   }
 
+  /// A client from a URL, whose only view has not ended its doubt.
+  struct InDoubt {};
+  explicit OneShard(InDoubt /*tag*/)
+      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = pipelined, .shard_count = ShardCount::unknown}, 1) {
+    session_.start(now_);
+    settle();
+    show_view();
+  }
+
   /// A client with the default number of shards, which has not received a view.
   struct WithoutView {};
   explicit OneShard(WithoutView /*tag*/)
@@ -115,6 +124,7 @@ class OneShard {
   }
   [[nodiscard]] const core::Session& session() const { return session_; }
 
+  core::Reply answer_to_reads = test::missing();
   std::vector<std::string> succeeded;
   std::vector<WarningEvent> warnings;
 
@@ -157,7 +167,7 @@ class OneShard {
       in_flight_.emplace("snapshot", call->id);
       return;
     }
-    core::Reply reply = test::missing();
+    core::Reply reply = answer_to_reads;
     reply.id = call->id;
     session_.on_reply(std::move(reply), now_);
   }
@@ -358,6 +368,24 @@ TEST_CASE("Under a guessed number of shards, equal versions in one lane are no c
   script.answer("1", test::written(9));
   script.answer("2", test::written(9));
   CHECK(script.warnings.empty());
+}
+
+TEST_CASE("In doubt, a write to a trusted server opens its shard by a read, if the token permits one") {
+  const bool may_read = GENERATE(true, false);
+  OneShard script{OneShard::InDoubt{}};
+  if (!may_read) script.answer_to_reads = test::status(7, "this token only writes");
+  std::uint64_t index = 0;
+  const auto reads_for = [&](const std::string& key) {
+    const std::uint64_t before = script.session().counters().writes.confirmations.value();
+    script.put(key, "1");
+    script.wait(20ms);
+    script.answer("1", test::written(++index, 1));
+    return script.session().counters().writes.confirmations.value() - before;
+  };
+  CHECK(reads_for("first") == 1);  // the server's term is not known yet
+  CHECK(reads_for("second") == (may_read ? 1 : 0));
+  CHECK(reads_for("second") == 0);
+  CHECK(script.succeeded.size() == 3);
 }
 
 }  // namespace norikv::shards_test
