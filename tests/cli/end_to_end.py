@@ -784,7 +784,8 @@ class Bench(Case):
                                            stdout=subprocess.PIPE, stderr=terminal, env=environment({}))
                 try:
                     shown = b""
-                    while b" per second" not in shown:  # it measures
+                    # It measures. The thread sanitizer can lose a signal during the first sleep, which follows the first line.
+                    while shown.count(b" per second") < 2:
                         self.assertTrue(select.select([controller], [], [], LIMIT)[0], shown)
                         shown += os.read(controller, 10000)
                     process.send_signal(stop)
