@@ -70,7 +70,7 @@ class Release(Tree):
     def make(self, target: str) -> Path:
         if not (self.build / "build.ninja").exists():
             note(f"building {self.version}, which takes minutes the first time")
-            as_today = (TODAY.build / ".dev-arguments").read_text().split()
+            as_today = re.findall(r"-Dcpp_args=\S+", (TODAY.build / ".dev-arguments").read_text())
             unused = [f"-D{name}=disabled" for name in ("testing", "tests", "examples", "benchmarks", "prometheus", "node")]
             output("meson", "setup", "build", *as_today, *unused, cwd=self.source)
         return super().make(target)
