@@ -18,7 +18,7 @@
 namespace norikv {
 namespace {
 
-// Neither the end of a doubt nor that of a scope raises an event, so both are polled.
+// No event tells that the shard count has been found, or that a scope has ended, so both are polled.
 constexpr std::uint64_t poll_milliseconds = 20;
 
 tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why, ErrorCause cause = ErrorCause::none) {
@@ -35,7 +35,7 @@ tl::unexpected<Error> not_counted(ErrorCode code, const std::string& why, ErrorC
 
 namespace detail {
 
-/// Waits until a temporary client is no longer in doubt about the number of shards. Owns itself until the client and
+/// Waits until a temporary client has found out how many shards the server has. Owns itself until the client and
 /// its timer are closed, and calls back only then. [loop thread]
 class ShardFinder {
  public:

@@ -81,7 +81,8 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
   if (try_fail_fast(op, now)) return;
-  if (op.writes() && !prepare_write(op, admitted_at.has_value(), now)) return;
+  const auto waited = admitted_at.has_value() ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
+  if (op.writes() && !prepare_write(op, waited, now)) return;
   // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
   const Router::Target target = router_.next_target(op, now, admitted_at);

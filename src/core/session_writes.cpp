@@ -65,7 +65,7 @@ void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint no
 // --- events and steps ---
 
 /// The part of `advance` for a write. True if its next request may be routed now; otherwise it waits, or has ended.
-bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint now) {
+bool Session::prepare_write(Operation& op, WriteFsm::Waited waited, TimePoint now) {
   const WriteContext context = write_context(now);
   if (std::optional<WriteStep> instead = op.write.on_resumed(context)) {
     execute(op, std::move(*instead), now);
@@ -81,7 +81,7 @@ bool Session::prepare_write(Operation& op, bool has_waited_for_slot, TimePoint n
     execute(op, too_late(op), now);
     return false;
   }
-  const step::Send next = op.write.on_ready_to_send(context, has_waited_for_slot);
+  const step::Send next = op.write.on_ready_to_send(context, waited);
   if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
   if (next.not_before) pause(op, *next.not_before, Waits::send_interval);
   return !next.not_before;

@@ -36,13 +36,17 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
   }
   std::optional<FailedFile> failed;
   if (import.failed) failed.emplace(*import.failed, input, work);
-  input.on_idle = [&source] { source.on_idle ? source.on_idle() : void(); };
+  input.on_idle = [&source] {
+    if (source.on_idle) source.on_idle();
+  };
 
   WriteReport report = write_all(client, import.target, Write::put, {.ttl = import.ttl}, source, work);
   const Duration passed = work.passed();
   if (report.outcome) disk_warning.finish();
   const std::uint64_t stored = report.result.succeeded;
-  const Outcome<void> saved = attempt([&] { failed ? failed->write(report, input, work) : void(); });
+  const Outcome<void> saved = attempt([&] {
+    if (failed) failed->write(report, input, work);
+  });
 
   JsonObject json;
   json.number("stored", stored).raw("seconds", seconds_text(passed));

@@ -105,7 +105,10 @@ void Load::on_end(TimePoint due, const Error* error) {
   result_.latencies.add(std::chrono::duration_cast<Duration>(Clock::now() - due));
   ++succeeded_;
   if (finished_) return;
-  bench_.rate ? start_due() : start(Clock::now());
+  if (bench_.rate)
+    start_due();
+  else
+    start(Clock::now());
 }
 
 }  // namespace norikv::cli

@@ -44,7 +44,9 @@ Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format
   }
   EntryFile input{std::move(*file), *keys.file, work};
   RecordSource source{[&input] { return input.next(); }};
-  input.on_idle = [&source] { source.on_idle ? source.on_idle() : void(); };
+  input.on_idle = [&source] {
+    if (source.on_idle) source.on_idle();
+  };
   return attempt([&] { source.total = input.check_if_regular(); }).and_then([&] {
     return use(*client, source, &input, work);
   });
@@ -80,7 +82,10 @@ Outcome<void> run(const GetMany& get, Format format) {
         std::vector<Record> first_missing;
         work.start("reading", [&] { return progress_of(done, source.total); });
         const auto visit = [&](const Record& record, const std::optional<Entry>& stored) {
-          stored ? print_entry(record.key, *stored, work) : name_missing(record.key, work);
+          if (stored)
+            print_entry(record.key, *stored, work);
+          else
+            name_missing(record.key, work);
           ++done;
           if (!stored) ++missing;
           if (done <= first_lines_of_list && !stored) first_missing.push_back(record);

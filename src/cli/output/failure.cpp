@@ -206,7 +206,10 @@ std::string to_json(const Failure& failure) {
   if (error.cause != ErrorCause::none) json.text("cause", to_string(error.cause));
   if (error.mismatch) {
     const auto add = [&](std::string_view name, const std::optional<Version>& version) {
-      version ? json.text(name, to_text(*version)) : json.raw(name, "null");
+      if (version)
+        json.text(name, to_text(*version));
+      else
+        json.raw(name, "null");
     };
     add("expected", error.mismatch->expected);
     add("actual", error.mismatch->actual);

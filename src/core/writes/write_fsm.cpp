@@ -71,7 +71,7 @@ std::optional<WriteStep> WriteFsm::on_resumed(const WriteContext& context) {
   return succeed(confirmation_.give_up(context));
 }
 
-step::Send WriteFsm::on_ready_to_send(const WriteContext& context, bool has_waited_for_slot) {
+step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
   const std::uint32_t lane = request_.place().lane;
   if (confirmation_.misses_first_read(context)) return enter(Stage::first_read);
   if (!request_.is_bulk_write() || !request_.may_apply_twice) context.pipeline.end_fast_start(context.now);
@@ -92,7 +92,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, bool has_wait
   // If only this client checks the condition, the key may have changed while the write waited, so it is read again.
   // That is skipped if the write would then have to wait once more: for a slot at a busy node, or for an interval.
   const bool is_stale = request_.only_client_checks() && context.now - read_at_ > server::read_stays_fresh;
-  const bool would_wait_again = has_waited_for_slot || (own_interval_ends_ && !is_next);
+  const bool would_wait_again = waited == Waited::for_slot || (own_interval_ends_ && !is_next);
   if (!is_stale || would_wait_again) return {};                          // send it now
   if (unknown_outcome_ && !confirmation_.is_needed(context)) return {};  // the server knows the idempotency key
   context.pipeline.sent(lane, context.now, request_.assumed_shard());

@@ -47,8 +47,8 @@ namespace norikv::core {
 ///
 /// Writes of a shard start at least `spacing` apart. With several in flight, `WritePace` may lengthen the interval.
 ///
-/// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard. In doubt the writes
-/// of a shard can be in any lane, and its exclusive operation then excludes those of all lanes.
+/// An exclusive operation (a snapshot, which can lose writes) overlaps with no write of its shard. While the shard
+/// count is unknown, those writes can be in any lane, so it then excludes the writes of all lanes.
 ///
 /// Four checks keep queues from growing too long. All but `is_full` use `Capacity::write_duration`.
 ///
@@ -115,8 +115,8 @@ class WritePipeline {
 
   /// The earliest time for the lane's next write request. Spacing the starts is not enough: after a leader search or a
   /// blocked loop, several started writes would be sent together.
-  /// `shard`: in doubt, the write's shard under the assumed number. If that is right, it has the keys of other lanes
-  /// too.
+  /// `shard`: while the shard count is unknown, the write's shard under the assumed count. If that count is right,
+  /// writes of different lanes can meet in this shard, and would collide if they were sent together.
   [[nodiscard]] TimePoint next_send(std::uint32_t lane, std::optional<std::uint32_t> shard = {}) const {
     return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
   }
