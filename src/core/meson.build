@@ -39,7 +39,7 @@ norikv_core_sources = files(
     'session_tokens.cpp',
     'session_writes.cpp',
     'shards/node_evidence.cpp',
-    'shards/shard_number.cpp',
+    'shards/shard_knowledge.cpp',
     'shards/shard_search.cpp',
     'timer_queue.cpp',
     'token_cache.cpp',

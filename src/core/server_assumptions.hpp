@@ -46,7 +46,7 @@ inline constexpr Duration longest_lockstep_gap = std::chrono::milliseconds{100};
 inline constexpr Duration shortest_repetition_pause = std::chrono::milliseconds{40};
 inline constexpr Duration longest_repetition_pause = std::chrono::milliseconds{120};
 /// Measured with three programs on two keys: 1, 3 and 8 repetitions left 2, 1 and 0 of 12 anomalies.
-inline constexpr std::uint32_t most_repetitions = 8;
+inline constexpr std::uint32_t max_repetitions = 8;
 
 /// For so long a read stands for the key's current state: keys change only at commits, and 14 of 15 such spans contain
 /// none.
@@ -80,9 +80,9 @@ inline constexpr double fast_start_increase = 8;
 inline constexpr double highest_fast_start_rate = 600;
 
 /// A write collides only with those of the same few milliseconds, so with one of so many latest writes of its shard.
-inline constexpr std::size_t most_colliding_writes = 64;
+inline constexpr std::size_t max_colliding_writes = 64;
 /// More writes than a node stores in a second.
-inline constexpr std::size_t most_writes_per_second = 4096;
+inline constexpr std::size_t max_writes_per_second = 4096;
 
 /// So many losses in a row are unlikely to be collisions, which need two repetitions within about 5 ms of the
 /// `contention_jitter`. Observed: a shard that is restarted after about 74 MB of writes drops every write.
@@ -105,7 +105,7 @@ inline constexpr Duration longest_opening = std::chrono::seconds{60};
 
 /// How many shards a node can open at once. Measured on 2 processors: 15 openings after SIGKILL leave it responsive,
 /// but with 99 it sends nothing for so long that its connections count as dead, which cancels all of them.
-inline constexpr std::size_t most_openings = 16;
+inline constexpr std::size_t max_openings = 16;
 
 /// Rounds of a leader search that cover an election; they take 1.7 s. Measured: a new shard elects in 0.36 s, and three
 /// nodes replace a killed leader in 0.35 to 0.8 s.

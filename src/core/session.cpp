@@ -39,7 +39,7 @@ void Session::set_deadline_timer(Operation& op) {
 
 /// Processes all work that an input has made ready, until none is left.
 void Session::run(TimePoint now) {
-  follow_shard_number(now);
+  follow_shard_count(now);
   for (;;) {
     if (const std::optional<ClusterChanges> changes = topology_.take_changes()) {
       on_cluster_change(*changes, now);
@@ -49,7 +49,7 @@ void Session::run(TimePoint now) {
       start_writes(*lane, now);
     } else if (const std::optional<Calls::Grant> grant = calls_.next_grant(now)) {
       Operation& op = operations_.at(grant->operation);
-      op.leave_queue();
+      op.leave_slot_queue();
       advance(op, now, grant->node);
     } else if (const std::optional<std::uint32_t> shard = search_.take_changed()) {
       update_search(*shard, now);
@@ -76,7 +76,7 @@ void Session::run(TimePoint now) {
 /// whose queue has just granted it a slot.
 void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> admitted_at) {
   env_.timers.cancel(op.timers.wake);
-  leave_queue(op);  // it waits for one thing at a time
+  leave_slot_queue(op);  // it waits for one thing at a time
   postpone_deadline(op.request(), now);
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.request().deadline <= now) return;
@@ -98,7 +98,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   // The pending reply or the deadline timer continues the operation.
   if (router_.has_request_at(op, node) || op.request().deadline <= now) return;
   if (!may_send(op, now)) return await_token(op);
-  leave_queue(op);  // it waits for one slot at a time
+  leave_slot_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
   if (router_.must_wait(op, node)) return await_opening(op, now);
   const bool is_next = admitted_at == node || !calls_.has_queue(node);
@@ -148,7 +148,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   record.key = request.key;
   record.has_level_text = static_cast<bool>(request.consistency_text);
   Openings::Shards closed;
-  if (is_of_key(call.method)) closed = shard_number().may_open(node, request.shard, request.key);
+  if (is_of_key(call.method)) closed = shard_knowledge().may_open(node, request.shard, request.key);
   record.opens = !closed.empty();
   if (record.runs_on())
     call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);

@@ -56,8 +56,8 @@ class Session {
   void cancel_wait(std::uint64_t id) { readiness_.fail(id, ErrorCode::cancelled, "cancelled"); }
   /// Replaces the configured nodes. Requires at least one address, all well-formed.
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
-  /// See `ShardNumber::start_counting`.
-  void count_shards() { topology_.shard_number().start_counting(); }
+  /// See `ShardKnowledge::start_counting`.
+  void count_shards() { topology_.shard_knowledge().start_counting(); }
   /// Moves the topology streams to new connections, after the TLS settings have changed.
   void reopen_streams(TimePoint now);
   /// Delivers `callback` after the results of all operations submitted so far.
@@ -143,7 +143,7 @@ class Session {
 
   [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
   [[nodiscard]] const ClusterState& cluster_state() const { return topology_.cluster(); }
-  [[nodiscard]] const ShardNumber& shard_number() const { return topology_.cluster().shard_number(); }
+  [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return topology_.cluster().shard_knowledge(); }
   [[nodiscard]] const LeaderTable& leader_table() const { return topology_.cluster().leader_table(); }
   [[nodiscard]] WriteBacklog::Depth write_depth() const { return writes_.depth(env_.options.timeout); }
   [[nodiscard]] const Counters& counters() const { return env_.counters; }
@@ -170,8 +170,8 @@ class Session {
   void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);
-  void leave_queues(Operation& op);
-  void leave_queue(Operation& op);
+  void leave_all_queues(Operation& op);
+  void leave_slot_queue(Operation& op);
   void abandon_calls(Operation& op, ErrorCode why, TimePoint now);
   [[nodiscard]] std::optional<TimePoint> answer_due(const CallRecord& write, const Place& place, TimePoint now) const;
 
@@ -231,8 +231,8 @@ class Session {
 
   // session_shards.cpp: a shard count that is unknown, or changes
   [[nodiscard]] bool has_uncertain_shard(const Operation& op) const;
-  void search_shard_number(TimePoint now);
-  void follow_shard_number(TimePoint now);
+  void search_shard_count(TimePoint now);
+  void follow_shard_count(TimePoint now);
   void move_operations(TimePoint now);
   void move_to_new_shard(Operation& op, TimePoint now);
   void leave_former_lane(Operation& op, const Place& former, TimePoint now);
@@ -304,7 +304,7 @@ class Session {
   Closing closing_;
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = env_.options.total_shards;  // under which the operations have their shards
-  std::uint64_t shard_revision_ = 0;                        // of the `ShardNumber`, when it was last followed
+  std::uint64_t shard_revision_ = 0;                        // of the `ShardKnowledge`, when it was last followed
 };
 
 }  // namespace norikv::core

@@ -40,13 +40,13 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   if (had_refused) update_readiness();
   streams_.on_view(*node, now);
   openings_.on_view(*node);
-  search_shard_number(now);
+  search_shard_count(now);
   run(now);
 }
 
 /// A view can add and remove nodes. All parts learn that at once, because other timers may use the nodes before `run`.
 void Session::after_view(TimePoint now) {
-  follow_shard_number(now);
+  follow_shard_count(now);
   if (const std::optional<ClusterChanges> changes = topology_.take_changes()) on_cluster_change(*changes, now);
 }
 
@@ -63,7 +63,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (!node) return;
   tokens_.redact(end.message);
   topology_.on_stream_end(*node);
-  if (!streams_.is(*node, ConnectionState::connecting) || shard_number().has_view(*node))
+  if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
     topology_.on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
     tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
@@ -75,7 +75,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
     topology_.on_no_stream(*node, now);
     on_no_views(*node);
   } else {
-    topology_.shard_number().on_stream_end(*node);
+    topology_.shard_knowledge().on_stream_end(*node);
   }
   streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
@@ -84,7 +84,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
 /// The node's topology stream is turned off, was refused, or has stayed silent.
 void Session::on_no_views(std::size_t node) {
   openings_.on_no_stream(node);
-  topology_.shard_number().on_no_stream(node);
+  topology_.shard_knowledge().on_no_stream(node);
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
@@ -128,7 +128,7 @@ void Session::on_cluster_change(const ClusterChanges& changes, TimePoint now) {
   }
   for (const OpId id : waited) {
     Operation& op = operations_.at(id);
-    op.leave_queue();
+    op.leave_slot_queue();
     operations_.resume(op);
   }
   for (Operation* const op : failed) interrupt(*op, Ending::lost_by_former_leader, verdict_of(ErrorCode::aborted), now);

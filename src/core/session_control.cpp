@@ -13,11 +13,11 @@ Session::Session(const ClientOptions& options, std::uint64_t seed)
       observer_(env_, topology_.cluster()),
       operations_(options.total_shards, env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
-      openings_(env_, shard_number()),
+      openings_(env_, shard_knowledge()),
       router_(env_, topology_.cluster(), calls_, openings_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),
-      confirmer_(env_, shard_number(), topology_.cluster().index_count()),
+      confirmer_(env_, shard_knowledge(), topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
   for (std::size_t node = 0; node < cluster_state().index_count(); ++node) add_stream(node, {});

@@ -16,14 +16,14 @@ Ending ending_of(ErrorCode code) {
 /// Ends the operation's own leader search, and its wait for anything else.
 void Session::stop_waiting(Operation& op) {
   if (op.route.searching()) stop_searching(op);
-  leave_queues(op);
+  leave_all_queues(op);
 }
 
 /// Removes the operation from the waiters for a leader, for a token and for a slot.
-void Session::leave_queues(Operation& op) {
+void Session::leave_all_queues(Operation& op) {
   if (op.waits() == Waits::leader) search_.leave(op.shard(), op.id());
   if (op.waits() == Waits::token) token_waiters_.erase(op.id());
-  leave_queue(op);
+  leave_slot_queue(op);
 }
 
 void Session::stop_searching(Operation& op) {
@@ -31,8 +31,8 @@ void Session::stop_searching(Operation& op) {
   search_.stop(op.shard(), op.id(), op.route.rotation());
 }
 
-void Session::leave_queue(Operation& op) {
-  if (const std::optional<std::size_t> node = op.leave_queue()) calls_.leave_queue(*node, op.id());
+void Session::leave_slot_queue(Operation& op) {
+  if (const std::optional<std::size_t> node = op.leave_slot_queue()) calls_.leave_slot_queue(*node, op.id());
 }
 
 /// Abandons the operation's requests, which stay in `Calls` until they complete. A write keeps its place until then.
@@ -73,10 +73,11 @@ Error Session::error_of(const Operation& op, Ending ending, const Verdict& verdi
   const ClusterState& cluster = topology_.cluster();
   if (const std::optional<std::size_t> node = opening_node(op)) {
     facts.opening_node = cluster.address(*node);
-    facts.awaits_shard_count = shard_number().has_uncertain_openings() && has_only_recent_openings(*node, op.request());
+    facts.awaits_shard_count =
+        shard_knowledge().has_uncertain_openings() && has_only_recent_openings(*node, op.request());
   }
-  facts.shard_may_not_exist = shard_number().may_not_exist(op.shard());
-  if (shard_number().needs_correction() && env_.options.shard_count != ShardCount::unknown)
+  facts.shard_may_not_exist = shard_knowledge().may_not_exist(op.shard());
+  if (shard_knowledge().needs_correction() && env_.options.shard_count != ShardCount::unknown)
     facts.wrong_shards = total_shards_;
   if (ending == Ending::out_of_time && op.waits() == Waits::token) facts.token_failure = tokens_.failure();
   facts.noticed_late = noticed_late;

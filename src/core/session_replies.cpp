@@ -47,7 +47,7 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
   // A cancellation is this client's own, and no sign of a restart.
   if (reply.status != 0 && reply.status != grpc_status::cancelled) learn_about_node(call, verdict, now);
   if (reply.status == 0 && is_of_key(call.method))
-    topology_.shard_number().on_answer(call.node, call.shard, call.key, call.started);
+    topology_.shard_knowledge().on_answer(call.node, call.shard, call.key, call.started);
   if (effect_of(call.method) == Effect::read) return;
   const bool unknown = reply.status != 0
                            ? verdict.applied_unknown
@@ -88,8 +88,8 @@ void Session::on_success(Operation& op, const CallRecord& call, Success&& succes
   stop_waiting(op);  // a second request of it may have waited for a slot
   // A node that knows the user's idempotency key, perhaps from another key, answers without looking at the shard.
   if (is_of_key(call.method) && !(op.request().user_idempotency_key && effect_of(call.method) == Effect::write))
-    topology_.shard_number().on_served(call.node, call.key, call.started, now);
-  if (is_of_key(call.method)) topology_.shard_number().on_answer(call.node, shard, call.key, call.started);
+    topology_.shard_knowledge().on_served(call.node, call.key, call.started, now);
+  if (is_of_key(call.method)) topology_.shard_knowledge().on_answer(call.node, shard, call.key, call.started);
   budget_.on_success(now);
   calls_.on_success(call, now);
   on_node_answer(call.node, now);
@@ -220,9 +220,9 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
 void Session::learn_about_node(const CallRecord& call, const Verdict& verdict, TimePoint now) {
   if (verdict.failure == Failure::unknown_level && !call.has_level_text) calls_.on_dialect_refused(call);
   if (is_of_key(call.method) && comes_from_shard(verdict)) {
-    topology_.shard_number().on_answer(call.node, call.shard, call.key, call.started);
+    topology_.shard_knowledge().on_answer(call.node, call.shard, call.key, call.started);
     if (verdict.code == ErrorCode::not_leader)
-      topology_.shard_number().on_refused(call.node, call.key, call.started, now);
+      topology_.shard_knowledge().on_refused(call.node, call.key, call.started, now);
     // A shard that has just been opened is electing its leader, however long the search has lasted before.
     if (call.opens) search_.restart_rounds(call.shard);
   }
@@ -240,7 +240,7 @@ void Session::on_node_answer(std::size_t node, TimePoint now) {
 }
 
 void Session::on_request_timeout(const CallRecord& call, TimePoint now) {
-  topology_.shard_number().on_timeout(call.node, call.shard);
+  topology_.shard_knowledge().on_timeout(call.node, call.shard);
   if (calls_.on_timeout(call.node)) topology_.on_no_answer(call.shard, call.node, call.started, now);
 }
 

@@ -160,7 +160,7 @@ bool Session::takes_late_reply(Operation& op, const CallRecord& call, const Repl
       return false;
     }
   }
-  leave_queues(op);
+  leave_all_queues(op);
   env_.timers.cancel(op.timers.wake);
   op.wait_for(Waits::answer);
   return true;

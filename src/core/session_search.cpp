@@ -86,7 +86,7 @@ void Session::end_search(const LeaderSearch::Search& search, TimePoint now) {
     } else {
       schedule_second(searcher, now);
       if (searcher.waits() == Waits::pause || searcher.waits() == Waits::slot || searcher.waits() == Waits::opening) {
-        leave_queue(searcher);
+        leave_slot_queue(searcher);
         operations_.resume(searcher);
       }
     }

@@ -15,13 +15,14 @@ namespace norikv::core {
 /// Whether the server may have the operation's key in another shard than the client assumes. That is possible with a
 /// trusted number too, because views take two seconds to disprove a wrong one.
 bool Session::has_uncertain_shard(const Operation& op) const {
-  const ShardRange possible = shard_number().possible();
+  const ShardRange possible = shard_knowledge().possible();
   return is_of_key(op.method()) &&
          jump_hash(op.request().key, std::max(possible.most, total_shards_)) >= possible.least;
 }
 
-void Session::search_shard_number(TimePoint now) {
-  const std::optional<std::string> key = closing_.begun ? std::nullopt : topology_.shard_number().take_search_key(now);
+void Session::search_shard_count(TimePoint now) {
+  const std::optional<std::string> key =
+      closing_.begun ? std::nullopt : topology_.shard_knowledge().take_search_key(now);
   if (!key) return;
   // In a cluster without leaders the previous read is still retrying, although its refusal has shown its shard.
   if (const Operation* const previous = operations_.find(search_read_)) {
@@ -42,8 +43,8 @@ void Session::search_shard_number(TimePoint now) {
 }
 
 /// Must come before anything else that looks at the shards of operations.
-void Session::follow_shard_number(TimePoint now) {
-  const ShardNumber& number = shard_number();
+void Session::follow_shard_count(TimePoint now) {
+  const ShardKnowledge& number = shard_knowledge();
   if (std::exchange(shard_revision_, number.revision()) == number.revision()) return;
   const bool has_new_total = std::exchange(total_shards_, number.total()) != number.total();
   if (has_new_total) {
@@ -73,9 +74,9 @@ void Session::move_operations(TimePoint now) {
   const std::optional<ShardRange> range = leader_table().queueing_range();
   const std::uint32_t lanes = range ? range->least : total_shards_;
   // Without views the count is never found, so all queued writes queue again, in the order that the options give them.
-  const bool relies_on_options = !range && shard_number().in_doubt();
+  const bool relies_on_options = !range && shard_knowledge().is_count_unknown();
   // Under a guessed number, the writes of a shard can be in any lane.
-  writes_.set_shards_with_lane(!range && shard_number().is_guess() ? 0 : lanes);
+  writes_.set_shards_with_lane(!range && shard_knowledge().is_guess() ? 0 : lanes);
   writes_.move_settling(lanes);
   calls_.for_each([&](CallRecord& call) {
     if (!call.place || !is_of_key(call.method) || call.place->lane == jump_hash(call.key, lanes)) return;

@@ -103,7 +103,7 @@ void Bulk::supersede(Item& earlier, Item& later) {
   entries_.erase(later.self);
 }
 
-void Bulk::on_new_shard_number(TimePoint now) {
+void Bulk::on_new_shard_count(TimePoint now) {
   skipped_until_.clear();
   for (Item& item : entries_) {
     const std::uint32_t shard = order_.check(item.entry).value_or(item.demand.shard);
@@ -123,7 +123,7 @@ void Bulk::start(Job& job, Duration timeout, TimePoint now) {
   core::Request request = order_.encode(item.entry, item.index);
   request.origin = core::Request::Origin::bulk;
   context_.session.locate(request, now);
-  item.has_uncertain_shard = context_.session.shard_number().in_doubt();
+  item.has_uncertain_shard = context_.session.shard_knowledge().is_count_unknown();
   request.submitted = now;
   request.deadline = std::min(now + timeout, order_.deadline.value_or(TimePoint::max()));
   request.can_restart = request.deadline != order_.deadline;

@@ -82,7 +82,7 @@ class Bulk final : private JobSource {
   /// Starts nothing more, and cancels the running entries. The first reason counts.
   void stop(Error why, TimePoint now);
   /// Moves the entries to their new shards in the scheduler.
-  void on_new_shard_number(TimePoint now);
+  void on_new_shard_count(TimePoint now);
 
   [[nodiscard]] bool done() const { return (source_ended_ || stopped_) && entries_.empty(); }
   [[nodiscard]] BulkOrder& order() { return order_; }

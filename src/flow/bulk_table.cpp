@@ -34,8 +34,8 @@ void BulkTable::on_supplied(std::uint64_t id, Result<std::vector<KeyValue>> entr
   request_step(id);
 }
 
-void BulkTable::on_new_shard_number(TimePoint now) {
-  for (auto& [id, pending] : pending_) pending.bulk->on_new_shard_number(now);
+void BulkTable::on_new_shard_count(TimePoint now) {
+  for (auto& [id, pending] : pending_) pending.bulk->on_new_shard_count(now);
 }
 
 // --- steps ---

@@ -38,7 +38,7 @@ class BulkTable {
   void close(TimePoint grace_ends, TimePoint now);
 
   /// Call it before further jobs start.
-  void on_new_shard_number(TimePoint now);
+  void on_new_shard_count(TimePoint now);
   /// Continues a step that was cut short. Call it at the end of a turn.
   void run();
   void advance_to(TimePoint now);

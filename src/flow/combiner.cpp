@@ -297,7 +297,7 @@ void Combiner::advance_to(TimePoint now) {
 
 /// Moves each member to its new shard at once. Otherwise stalls of its former shard would go on postponing its
 /// deadline, and stalls of its new shard would not.
-void Combiner::on_new_shard_number(TimePoint now) {
+void Combiner::on_new_shard_count(TimePoint now) {
   for (auto& [id, position] : members_) session_.locate(position.member->request, now);
 }
 
@@ -354,7 +354,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     error.message = why;
     error.cause = ErrorCause::none;
     error.shard = session_.leader_table().shard_of(member.request);
-    error.shard_may_not_exist = session_.shard_number().may_not_exist(*error.shard);
+    error.shard_may_not_exist = session_.shard_knowledge().may_not_exist(*error.shard);
     error.phase = Phase::queued;
     error.maybe_applied = member.has_stored;
   } else if (member.request.is_update()) {

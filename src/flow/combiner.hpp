@@ -34,7 +34,7 @@ class Combiner {
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
   /// Continues after groups have ended. Call it after deliveries.
   void run(TimePoint now);
-  void on_new_shard_number(TimePoint now);
+  void on_new_shard_count(TimePoint now);
   /// Ends the members that wait behind a group, if `fail_fast` applies to them.
   void fail_waiting_fast(TimePoint now);
 

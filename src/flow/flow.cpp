@@ -29,8 +29,8 @@ void Flow::close(Duration grace, TimePoint now) {
 
 std::size_t Flow::run(TimePoint now) {
   if (std::exchange(total_shards_, session_.total_shards()) != session_.total_shards()) {
-    bulks_.on_new_shard_number(now);
-    submitter_.combiner().on_new_shard_number(now);
+    bulks_.on_new_shard_count(now);
+    submitter_.combiner().on_new_shard_count(now);
   }
   submitter_.combiner().run(now);
   const bool was_failing_fast = std::exchange(is_failing_fast_, session_.is_failing_fast());

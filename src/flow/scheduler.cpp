@@ -32,9 +32,9 @@ Scheduler::Scheduler(const LimitOptions& limits, core::Session& session, Admissi
       cluster_(session.cluster_state()),
       admission_(admission),
       waiters_(waiters),
-      most_running_bytes_(std::max<std::size_t>(limits.bytes / 4, 1)) {
-  total_of(Effect::read).most_running = std::max<std::size_t>(limits.operations / 2, 1);
-  total_of(Effect::write).most_running = std::max<std::size_t>(limits.operations / 4, 1);
+      max_running_bytes_(std::max<std::size_t>(limits.bytes / 4, 1)) {
+  total_of(Effect::read).max_running = std::max<std::size_t>(limits.operations / 2, 1);
+  total_of(Effect::write).max_running = std::max<std::size_t>(limits.operations / 4, 1);
 }
 
 // --- 1. wait ---
@@ -100,7 +100,7 @@ Scheduler::Choice Scheduler::choice_for(Job& job) {
   core::Capacity::Demand& demand = job.demand;
   const Total& total = total_of(demand.effect);
   if (total.is_refused) return Choice::wait_for_client;  // smaller jobs must not overtake the refused one for ever
-  if (total.running >= total.most_running || total.running_bytes >= most_running_bytes_) return Choice::wait_for_others;
+  if (total.running >= total.max_running || total.running_bytes >= max_running_bytes_) return Choice::wait_for_others;
   demand.node = cluster_.leader_table().leader(demand.shard);
   // Keys spread evenly over the lanes, so any division of the jobs among the lanes' windows gives the right load.
   const std::optional<core::ShardRange> lanes = cluster_.leader_table().queueing_range();
@@ -132,7 +132,7 @@ bool Scheduler::yields_to_waiter() const {
 
 std::size_t Scheduler::wanted_capacity() const {
   std::size_t wanted = 0;
-  for (const Total& total : totals_) wanted += std::min(total.waiting, total.most_running - total.running);
+  for (const Total& total : totals_) wanted += std::min(total.waiting, total.max_running - total.running);
   return wanted;
 }
 

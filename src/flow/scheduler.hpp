@@ -87,7 +87,7 @@ class Scheduler {
   };
   /// The reads or the writes of all shards.
   struct Total {
-    std::size_t most_running = 0;
+    std::size_t max_running = 0;
     std::size_t waiting = 0;
     std::size_t running = 0;
     std::size_t running_bytes = 0;
@@ -128,7 +128,7 @@ class Scheduler {
   const core::ClusterState& cluster_;
   Admission& admission_;
   RoomWaiters& waiters_;
-  const std::size_t most_running_bytes_;
+  const std::size_t max_running_bytes_;
 
   util::Recycler memory_;
   std::pmr::unordered_map<std::uint64_t, ShardQueue> queues_{&memory_};  // those that have jobs, or are in the rotation

@@ -31,7 +31,7 @@ struct Bytes {
   std::size_t size;
 };
 /// `send` takes no more than these at once.
-inline constexpr std::size_t most_parts = 64;
+inline constexpr std::size_t max_parts = 64;
 
 /// Both return the number of bytes, or an error (UV_EAGAIN: it would block). `receive` returns 0 at the end.
 [[nodiscard]] std::ptrdiff_t receive(Socket socket, char* to, std::size_t room) noexcept;

@@ -19,7 +19,7 @@ namespace norikv {
 namespace {
 
 /// Far above the client's token limit. Needed because a device file may be endless.
-constexpr std::size_t most_bytes = std::size_t{64} * 1024;
+constexpr std::size_t max_bytes = std::size_t{64} * 1024;
 
 /// Whether the text contains a complete line that is not blank.
 bool has_line(std::string_view text) {
@@ -50,7 +50,7 @@ class TokenFile {
     const TimePoint end = TimePoint::clock::now() + std::clamp<Duration>(wait, Duration{0}, max_duration);
     std::string text;
     std::array<char, 4096> chunk{};
-    while (!has_line(text) && text.size() < most_bytes) {
+    while (!has_line(text) && text.size() < max_bytes) {
       const std::optional<std::ptrdiff_t> count = file_.read(chunk, end);
       if (!count) {
         return tl::make_unexpected(

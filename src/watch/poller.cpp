@@ -10,7 +10,7 @@ namespace norikv::watch {
 namespace {
 
 // Enough for 10,000 polls a second at a round trip of 12 ms.
-constexpr std::size_t most_polls = 128;
+constexpr std::size_t max_polls = 128;
 // Polls that are due within this time start together, which saves system calls.
 constexpr Duration batch_interval = std::chrono::milliseconds{10};
 
@@ -23,7 +23,7 @@ Error shard_not_open() {
 }  // namespace
 
 std::size_t poll_limit(const LimitOptions& limits, std::size_t pending) {
-  const std::size_t share = std::clamp<std::size_t>(limits.in_flight_per_node / 8, 1, most_polls);
+  const std::size_t share = std::clamp<std::size_t>(limits.in_flight_per_node / 8, 1, max_polls);
   // One poll is always allowed, so that a program that is always busy still learns of changes.
   return pending + share > limits.in_flight_per_node || pending >= limits.operations ? 1 : share;
 }

@@ -132,7 +132,7 @@ class Poller {
 /// The client, as far as the poller needs it. Keys are given by their hashes, because the number of shards can change.
 class Server {
  public:
-  /// See `core::ShardNumber::awaits_listing`.
+  /// See `core::ShardKnowledge::awaits_listing`.
   [[nodiscard]] virtual bool awaits_listing(std::uint64_t hash) const = 0;
   /// A number that changes when a node starts, and when a view lists another shard.
   [[nodiscard]] virtual std::uint64_t progress() const = 0;

@@ -46,7 +46,7 @@ unit_test_files = files(
   '../core/routing/router_test.cpp',
   '../core/session/scenario_test.cpp',
   '../core/session/shards_test.cpp',
-  '../core/shards/shard_number_test.cpp',
+  '../core/shards/shard_knowledge_test.cpp',
   '../core/shards/shard_search_test.cpp',
   '../core/operations/service_status_test.cpp',
   '../core/session/conditional_test.cpp',

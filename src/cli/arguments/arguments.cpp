@@ -143,7 +143,7 @@ Subcommand shard_entry(CLI::App& program) {
 }
 
 const CLI::Option* add_allow_many(CLI::App& app) {
-  return add_flag(app, "--allow-many", fmt::format("Open more than {} shards", most_shards_unasked));
+  return add_flag(app, "--allow-many", fmt::format("Open more than {} shards", max_shards_unasked));
 }
 
 Subcommand bench_entry(CLI::App& program) {

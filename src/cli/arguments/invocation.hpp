@@ -105,7 +105,7 @@ struct Verify {
 };
 
 /// How many shards `warm` and `bench` open without --allow-many. They reserve 16 GiB of disk.
-inline constexpr std::uint32_t most_shards_unasked = 64;
+inline constexpr std::uint32_t max_shards_unasked = 64;
 
 struct Warm {
   Target target;

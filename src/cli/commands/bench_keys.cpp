@@ -51,7 +51,7 @@ ServerShards read_views(Target target) {
 
 /// If many shards are open and none is missing between them, they are all, and the search opens no other.
 bool can_afford_search(const ShardSet& open) {
-  return open.size() + room_for_search <= most_shards_unasked || *open.rbegin() + 1 == open.size();
+  return open.size() + room_for_search <= max_shards_unasked || *open.rbegin() + 1 == open.size();
 }
 
 ServerShards with_count(ServerShards server, const Target& target) {
@@ -85,11 +85,11 @@ BenchKeys keys_in_few_shards(const Bench& bench, const ServerShards& server) {
   const std::uint32_t at_least = server.count.value_or(*shards.rbegin() + 1);
   const std::uint32_t at_most =
       server.count.value_or(std::max({ClientOptions{}.total_shards, bench.target.shards, 2 * at_least}));
-  for (std::uint32_t shard = 0; shards.size() < most_shards_unasked; ++shard) shards.insert(shard);
+  for (std::uint32_t shard = 0; shards.size() < max_shards_unasked; ++shard) shards.insert(shard);
   BenchKeys chosen{numbered_keys(bench, [&](const std::string& key) {
     return shards.contains(shard_of(bench.target.base.key_prefix + key, at_most));
   })};
-  if (at_least >= most_shards_unasked) chosen.pinned_shards = at_least;
+  if (at_least >= max_shards_unasked) chosen.pinned_shards = at_least;
   if (chosen.keys.back() != bench.prefix + std::to_string(bench.keys - 1)) {
     chosen.note = fmt::format(
         "the keys are chosen to lie in at most {} shards, because each open shard reserves {} of the server's disk: "
@@ -102,14 +102,14 @@ BenchKeys keys_in_few_shards(const Bench& bench, const ServerShards& server) {
 }  // namespace
 
 BenchKeys choose_keys(const Bench& bench) {
-  if (bench.allow_many || bench.target.shards <= most_shards_unasked) return plain_keys(bench);
+  if (bench.allow_many || bench.target.shards <= max_shards_unasked) return plain_keys(bench);
   Target target = bench.target;
   target.base.connection.transport = bench.transport;
   ServerShards server = read_views(target);
-  if (server.open.value_or(ShardSet{}).size() + bench.keys + room_for_search <= most_shards_unasked)
+  if (server.open.value_or(ShardSet{}).size() + bench.keys + room_for_search <= max_shards_unasked)
     return plain_keys(bench);
   server = with_count(std::move(server), target);
-  if (server.count && *server.count <= most_shards_unasked) return plain_keys(bench);
+  if (server.count && *server.count <= max_shards_unasked) return plain_keys(bench);
   return keys_in_few_shards(bench, server);
 }
 

@@ -17,7 +17,7 @@ struct BenchKeys {
 };
 
 /// The prefix with the numbers from 0 on. Without --allow-many, numbers are skipped so that at most
-/// `most_shards_unasked` shards are open, or only those that were. This may ask the server for some seconds, and does
+/// `max_shards_unasked` shards are open, or only those that were. This may ask the server for some seconds, and does
 /// not fail. The target must be a result of `with_reusable_token`.
 [[nodiscard]] BenchKeys choose_keys(const Bench& bench);
 

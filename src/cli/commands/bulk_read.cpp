@@ -23,9 +23,9 @@ class Batches {
   void add(Record record) {
     bytes_ += record.value.size();
     gathered_.push_back(std::move(record));
-    if (gathered_.size() < most_keys && bytes_ < max_value_size) return;
+    if (gathered_.size() < max_keys && bytes_ < max_value_size) return;
     start_batch();
-    if (started_.size() == most_batches) finish_oldest();
+    if (started_.size() == max_batches) finish_oldest();
   }
 
   void finish() {
@@ -35,8 +35,8 @@ class Batches {
 
  private:
   // Together the default of `LimitOptions::in_flight_per_node`. They also bound the memory for the answers.
-  static constexpr std::size_t most_keys = 256;
-  static constexpr std::size_t most_batches = 4;
+  static constexpr std::size_t max_keys = 256;
+  static constexpr std::size_t max_batches = 4;
 
   using Results = std::vector<Result<std::optional<Entry>>>;
   struct Batch {

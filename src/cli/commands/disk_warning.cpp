@@ -10,7 +10,7 @@
 namespace norikv::cli {
 
 DiskWarning::DiskWarning(const Client& client, const Target& target, Work& work)
-    : client_(client), target_(target), work_(work), is_done_(target.shards <= most_shards_unasked) {
+    : client_(client), target_(target), work_(work), is_done_(target.shards <= max_shards_unasked) {
   work_.on_draw = [this] {
     if (TimePoint::clock::now() >= next_check_) check();
   };
@@ -24,7 +24,7 @@ void DiskWarning::finish() {
   // A node sends one view per second.
   const TimePoint next_view = started_ + std::chrono::milliseconds{1200};
   check();
-  while (!is_done_ && known_shards_ == 1 && used_.size() > most_shards_unasked && TimePoint::clock::now() < next_view)
+  while (!is_done_ && known_shards_ == 1 && used_.size() > max_shards_unasked && TimePoint::clock::now() < next_view)
     work_.pause();
 }
 
@@ -37,7 +37,7 @@ void DiskWarning::check() {
   if (!open_at_start_) open_at_start_ = open->size();
   known_shards_ = view->total_shards_in_doubt ? *open->rbegin() + 1 : view->total_shards;
   open->insert(used_.begin(), used_.lower_bound(known_shards_));
-  if (open->size() <= std::max<std::size_t>(*open_at_start_, most_shards_unasked)) return;
+  if (open->size() <= std::max<std::size_t>(*open_at_start_, max_shards_unasked)) return;
   is_done_ = true;
   const auto shards = static_cast<std::uint32_t>(open->size());
   work_.warn(

@@ -12,7 +12,7 @@
 
 namespace norikv::cli {
 
-/// Warns once if an import opens shards, and more than `most_shards_unasked` are then open. It counts the shards of the
+/// Warns once if an import opens shards, and more than `max_shards_unasked` are then open. It counts the shards of the
 /// keys as they are read, because the views list a shard only up to a second after it has taken its disk space.
 class DiskWarning {
  public:

@@ -152,7 +152,7 @@ Outcome<void> open_all(const Target& target, Views views, Format format) {
 }  // namespace
 
 Outcome<void> run(const Warm& warm, Format format) {
-  const auto is_too_many = [&warm](std::uint32_t shards) { return shards > most_shards_unasked && !warm.allow_many; };
+  const auto is_too_many = [&warm](std::uint32_t shards) { return shards > max_shards_unasked && !warm.allow_many; };
   const auto refusal = [](ExitCode code, std::uint32_t shards) {
     return tl::unexpected(Failure{code, "usage", cost_text(shards) + ": pass --allow-many to do it"});
   };

@@ -19,7 +19,7 @@ bool has_backslash_as_text(const Row& row) {
 /// Looks no further than a row may be long, so that the memory stays bounded.
 bool backslash_follows_as_text(Text& text, char delimiter) {
   return text.look_ahead([&text, delimiter] {
-    for (std::size_t bytes = 0; bytes < most_record_bytes && text.peek() != Text::end; text.take()) {
+    for (std::size_t bytes = 0; bytes < max_record_bytes && text.peek() != Text::end; text.take()) {
       const Row row = take_row(text, {delimiter, false});
       if (has_backslash_as_text(row)) return true;
       for (const std::string& cell : row.cells) bytes += cell.size() + 1;

@@ -18,9 +18,9 @@ bool has_table_options(const InputOptions& options) { return options.delimiter |
 /// Whether the text begins with an array, or with an object and not with a key such as "{user}:1".
 bool begins_like_json(Text& text) {
   return text.look_ahead([&text] {
-    constexpr int most_white_space = 4096;
+    constexpr int max_white_space = 4096;
     std::string start;
-    for (int taken = 0; taken < most_white_space && start.size() < 2 && text.peek() != Text::end; ++taken) {
+    for (int taken = 0; taken < max_white_space && start.size() < 2 && text.peek() != Text::end; ++taken) {
       const auto byte = static_cast<char>(text.take());
       if (util::white_space.find(byte) == std::string_view::npos) start += byte;
     }
@@ -136,7 +136,7 @@ EntryReader::Source EntryReader::read_first_line(ReadBytes read) {
     return left_entry_start.starts_with(std::string_view{start}.substr(0, left_entry_start.size()));
   };
   std::size_t line_end = std::string::npos;
-  while (line_end == std::string::npos && start.size() < most_record_bytes && may_be_left_entry()) {
+  while (line_end == std::string::npos && start.size() < max_record_bytes && may_be_left_entry()) {
     std::array<char, 4096> chunk{};
     const std::size_t count = read(chunk);
     if (count == 0) {
@@ -232,7 +232,7 @@ std::optional<Record> EntryReader::next_key() {
   std::string key;
   while (!text_.at_line_end()) {
     key += static_cast<char>(text_.take());
-    if (key.size() > most_record_bytes)
+    if (key.size() > max_record_bytes)
       throw InputError{line, fmt::format("the line is longer than a key, which has at most {} bytes", max_key_size)};
   }
   refuse_inner_mark(key, line, options_);

@@ -20,9 +20,9 @@ struct Record {
 };
 
 /// The longest row or object. The largest value fits, even if JSON escapes each of its bytes with six.
-inline constexpr std::size_t most_record_bytes = std::size_t{8} << 20U;
+inline constexpr std::size_t max_record_bytes = std::size_t{8} << 20U;
 /// The most columns that spreadsheets have.
-inline constexpr std::size_t most_fields = 16'384;
+inline constexpr std::size_t max_fields = 16'384;
 
 enum class Part : std::uint8_t { key, value };
 

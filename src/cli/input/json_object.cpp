@@ -53,13 +53,13 @@ ObjectSource cut_object(Text& text, Extent extent) {
       if (byte == '{' || byte == '[') ++depth;
       if (byte == '}' || byte == ']') --depth;
     }
-    if (depth > most_json_depth)
-      source.problem = fmt::format("the object is nested deeper than {} levels, which is the limit", most_json_depth);
-    if (source.values.size() > most_fields)
-      source.problem = fmt::format("the object has more than {} fields, which is the limit{}", most_fields, map_hint);
-    if (source.text.size() > most_record_bytes)
+    if (depth > max_json_depth)
+      source.problem = fmt::format("the object is nested deeper than {} levels, which is the limit", max_json_depth);
+    if (source.values.size() > max_fields)
+      source.problem = fmt::format("the object has more than {} fields, which is the limit{}", max_fields, map_hint);
+    if (source.text.size() > max_record_bytes)
       source.problem =
-          fmt::format("the object is longer than {} MiB, which is the limit{}", most_record_bytes >> 20U, map_hint);
+          fmt::format("the object is longer than {} MiB, which is the limit{}", max_record_bytes >> 20U, map_hint);
   } while (depth > 0 && source.problem.empty());
   return source;
 }
@@ -159,7 +159,7 @@ JsonFields take_json_scalar(Text& text) {
     source.text += static_cast<char>(text.take());
     return source.text.back();
   };
-  const auto has_more = [&] { return !ends_line(text.peek()) && source.text.size() < most_record_bytes; };
+  const auto has_more = [&] { return !ends_line(text.peek()) && source.text.size() < max_record_bytes; };
   if (take() == '"') {
     for (bool escaped = false; has_more();) {
       const char byte = take();

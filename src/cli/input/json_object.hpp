@@ -11,7 +11,7 @@
 namespace norikv::cli {
 
 /// The deepest nesting of JSON. jq, which produces many of these files, has the same limit.
-inline constexpr std::size_t most_json_depth = 256;
+inline constexpr std::size_t max_json_depth = 256;
 
 /// The fields of one JSON object, in their order.
 struct JsonFields {

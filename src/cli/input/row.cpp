@@ -18,8 +18,8 @@ class RowScanner {
 
   Row take() && {
     do {
-      if (row_.cells.size() == most_fields)
-        throw InputError{row_.line, fmt::format("the row has more than {} columns, which is the limit", most_fields)};
+      if (row_.cells.size() == max_fields)
+        throw InputError{row_.line, fmt::format("the row has more than {} columns, which is the limit", max_fields)};
       std::string& cell = row_.cells.emplace_back();
       if (dialect_.has_quotes && text_.peek() == '"') take_quoted(cell);
       if (dialect_.has_escapes) take_escaped(cell);
@@ -32,9 +32,9 @@ class RowScanner {
   bool at_end_of_cell() { return text_.peek() == dialect_.delimiter || text_.at_line_end(); }
 
   void append(std::string& cell, int byte, std::string_view hint) {
-    if (++bytes_ > most_record_bytes) {
-      throw InputError{row_.line, fmt::format("the row is longer than {} MiB, which is the limit{}",
-                                              most_record_bytes >> 20U, hint)};
+    if (++bytes_ > max_record_bytes) {
+      throw InputError{
+          row_.line, fmt::format("the row is longer than {} MiB, which is the limit{}", max_record_bytes >> 20U, hint)};
     }
     cell += static_cast<char>(byte);
   }

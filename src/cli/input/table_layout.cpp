@@ -12,7 +12,7 @@ namespace norikv::cli {
 namespace {
 
 /// How far down the header is searched. Titles of reports have a few lines.
-constexpr int most_title_lines = 20;
+constexpr int max_title_lines = 20;
 
 /// The rows that the next line begins, by delimiter.
 using Readings = std::map<char, Row>;
@@ -60,8 +60,8 @@ bool is_blank(const Readings& readings) {
 void skip_line(Text& text) {
   const std::uint64_t line = text.line();
   for (std::size_t bytes = 0; !text.at_line_end(); text.take()) {
-    if (++bytes <= most_record_bytes) continue;
-    throw InputError{line, fmt::format("the line is longer than {} MiB, which is the limit", most_record_bytes >> 20U)};
+    if (++bytes <= max_record_bytes) continue;
+    throw InputError{line, fmt::format("the line is longer than {} MiB, which is the limit", max_record_bytes >> 20U)};
   }
 }
 
@@ -122,7 +122,7 @@ std::optional<TableLayout> take_header(Text& text, const std::string& delimiters
   std::optional<InputError> explained;
   std::string note;
   std::map<char, std::uint64_t> like_entry;  // by delimiter, the first line that has several cells
-  for (int titles = 0; titles <= most_title_lines; skip_line(text)) {
+  for (int titles = 0; titles <= max_title_lines; skip_line(text)) {
     text.skip_line_ends();
     if (text.peek() == Text::end) break;
     std::optional<InputError> ignored;
@@ -214,9 +214,9 @@ std::optional<TableLayout> find_first_row(Text& text, const std::string& delimit
 
 std::string next_line(Text& text) {
   return text.look_ahead([&text] {
-    constexpr std::size_t most_bytes = 256;  // more than a message shows
+    constexpr std::size_t max_bytes = 256;  // more than a message shows
     std::string line;
-    while (line.size() < most_bytes && !text.at_line_end()) line += static_cast<char>(text.take());
+    while (line.size() < max_bytes && !text.at_line_end()) line += static_cast<char>(text.take());
     return line;
   });
 }

@@ -11,7 +11,7 @@ namespace {
 // second.
 constexpr Duration between_tries = std::chrono::seconds{1};
 // A successor can fail by chance, as when it meets the next GOAWAY.
-constexpr int most_tries = 4;
+constexpr int max_tries = 4;
 
 }  // namespace
 
@@ -62,7 +62,7 @@ std::optional<core::StreamEnd> StreamMover::on_end(core::StreamEnd end) {
   if (end.id != stream->current) {
     stream->successor.reset();
     // Only the session can get another token.
-    if (end.status == core::grpc_status::unauthenticated || stream->tries == most_tries)
+    if (end.status == core::grpc_status::unauthenticated || stream->tries == max_tries)
       give_up(*stream, std::move(end));
     return std::nullopt;
   }
@@ -86,7 +86,7 @@ core::WatchId StreamMover::open(const std::string& address) {
 }
 
 void StreamMover::try_to_move(Stream& stream, TimePoint now) {
-  if (stream.tries == most_tries) {
+  if (stream.tries == max_tries) {
     return give_up(stream, {{},
                             core::grpc_status::unavailable,
                             "The connection is being replaced, and the new one does not deliver the same views"});

@@ -145,7 +145,7 @@ ClusterState::Change ClusterState::on_leader_answer(std::uint32_t shard, std::si
     if (!was_confirmed || evidence == Evidence::proven) shards_[shard].evidence = evidence;
     shards_[shard].changed = asked;  // refusals of earlier requests are now outdated
     const LeaderSource source = std::exchange(shards_[shard].view.source, LeaderSource::answer);
-    if (source != LeaderSource::answer) snapshots_.set_shard(shard, shards_[shard].view);
+    if (source != LeaderSource::answer) published_views_.set_shard(shard, shards_[shard].view);
     if (!was_confirmed) change.confirmed.push_back(shard);
     return change;
   }
@@ -186,7 +186,7 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
   if (node.health == health || !nodes_[index].present || nodes_[index].health_before_outage) return change;
   node.health = health;
   nodes_[index].only_silent = false;
-  snapshots_.set_node(index, node);
+  published_views_.set_node(index, node);
   change.cause = std::move(cause);
   change.nodes.push_back(index);
   if (health != NodeHealth::down) return change;
@@ -241,7 +241,7 @@ void ClusterState::forget_unlisted(std::uint32_t shard) {
   if (!listed || std::ranges::any_of(nodes_, [shard](const Node& node) { return node.claims[shard] != unlisted; }))
     return;
   listed = false;
-  snapshots_.set_shard(shard, shards_[shard].view);
+  published_views_.set_shard(shard, shards_[shard].view);
 }
 
 void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSource source, TimePoint now,
@@ -255,7 +255,7 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   entry.view.source = source;
   // Admission counts operations for the last known leader until there is a new one.
   if (leader >= 0) table_.set(shard, leader);
-  snapshots_.set_shard(shard, entry.view);
+  published_views_.set_shard(shard, entry.view);
   if (before == leader) {
     if (!was_confirmed && leader_is_confirmed(shard)) change.confirmed.push_back(shard);
     return;
@@ -268,10 +268,10 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
 
 void ClusterState::publish(const Change& change) {
   const bool membership = !change.added.empty() || !change.removed.empty();
-  if (membership) snapshots_.rebuild(nodes_, shards_);
-  if (members_.take_changed()) snapshots_.set_members(members_.list());
-  snapshots_.publish(membership || !change.nodes.empty() || !change.leaders.empty() || change.has_new_shard_number,
-                     number_);
+  if (membership) published_views_.rebuild(nodes_, shards_);
+  if (members_.take_changed()) published_views_.set_members(members_.list());
+  published_views_.publish(membership || !change.nodes.empty() || !change.leaders.empty() || change.has_new_shard_count,
+                           number_);
 }
 
 }  // namespace norikv::core

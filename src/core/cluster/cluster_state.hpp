@@ -14,9 +14,9 @@
 
 #include "core/cluster/leader_table.hpp"
 #include "core/cluster/members.hpp"
-#include "core/cluster/snapshots.hpp"
+#include "core/cluster/published_views.hpp"
 #include "core/server_assumptions.hpp"
-#include "core/shards/shard_number.hpp"
+#include "core/shards/shard_knowledge.hpp"
 #include "wire/view.hpp"
 
 namespace norikv::core {
@@ -63,12 +63,12 @@ class ClusterState {
     std::vector<LeaderChange> leaders;
     std::vector<std::size_t> added;
     std::vector<std::size_t> removed;
-    bool has_new_shard_number = false;
+    bool has_new_shard_count = false;
     std::vector<std::uint32_t> confirmed;  ///< Shards whose leader is the same and now confirmed.
     std::optional<Rival> rival;            ///< Of the view's node. Reported once it has lasted.
     [[nodiscard]] bool empty() const {
       return nodes.empty() && leaders.empty() && added.empty() && removed.empty() && confirmed.empty() &&
-             !has_new_shard_number;
+             !has_new_shard_count;
     }
   };
 
@@ -151,19 +151,19 @@ class ClusterState {
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
   [[nodiscard]] std::size_t nodes_up() const;
-  [[nodiscard]] const ShardNumber& shard_number() const { return number_; }
+  [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return number_; }
   /// Views and restarts reach it through this class.
-  [[nodiscard]] ShardNumber& shard_number() { return number_; }
+  [[nodiscard]] ShardKnowledge& shard_knowledge() { return number_; }
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
-  /// Lets all threads queue writes as `ShardNumber::queueing_range` now says. True if that has changed.
+  /// Lets all threads queue writes as `ShardKnowledge::queueing_range` now says. True if that has changed.
   bool publish_queueing_range() { return table_.set_queueing_range(number_.queueing_range()); }
   /// A node by its address, or by an id such as "node0" or "node0-shard17"; -1 if there is none.
   [[nodiscard]] std::int32_t find(std::string_view address_or_id) const;
 
   /// The state as users see it. Never null; a new one after each change, and after each view (its age is part of it).
-  [[nodiscard]] const std::shared_ptr<const ClusterView>& snapshot() const { return snapshots_.latest(); }
+  [[nodiscard]] const std::shared_ptr<const ClusterView>& snapshot() const { return published_views_.latest(); }
   /// Builds the new snapshot after an input. Its generation increases if nodes or leaders have changed.
   void publish(const Change& change);
 
@@ -229,7 +229,7 @@ class ClusterState {
   void learn_others(std::size_t index, const wire::LeaderView& view, const wire::Node* self,
                     const Translations& addresses, bool first_of_stream, TimePoint now, Change& change);
   void begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change);
-  void learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change);
+  void learn_shard_count(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change);
   [[nodiscard]] bool dials_all_of(const wire::LeaderView& view) const;
   void process_slice(std::size_t index, Change& change);
   void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);
@@ -249,12 +249,12 @@ class ClusterState {
   std::deque<std::size_t> free_indices_;
   std::size_t present_count_ = 0;
   std::uint64_t removals_ = 0;
-  ShardNumber number_;
+  ShardKnowledge number_;
   std::vector<Shard> shards_;  // at least as many as `number_` has ever had
   LeaderTable table_;
   std::unordered_map<std::string, std::size_t> ids_;
   Members members_;
-  Snapshots snapshots_;
+  PublishedViews published_views_;
 };
 
 }  // namespace norikv::core

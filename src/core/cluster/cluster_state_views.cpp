@@ -65,14 +65,14 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
   learn_self(index, self, change);
   members_.on_view(address(index), view.nodes, self, arrived);
   if (translator_) learn_others(index, view, self, addresses, first, arrived, change);
-  learn_shard_number(index, view, arrived, change);
+  learn_shard_count(index, view, arrived, change);
   Node& node = nodes_[index];  // only now: adding nodes reallocates. A node's own view can't remove it
   if (node.view.health != NodeHealth::up) {
     node.view.health = NodeHealth::up;
     if (change.nodes.empty()) change.nodes.push_back(index);
   }
   node.view.highest_shard = highest_shard(view);
-  snapshots_.set_node(index, node.view);
+  published_views_.set_node(index, node.view);
   node.pending = std::make_unique<PendingView>();
   node.pending->claims.assign(view.leaders.size(), not_looked_up);
   node.pending->listed.resize(shards_.size());
@@ -150,12 +150,12 @@ bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
   return std::ranges::count_if(view.nodes, is_stranger) <= std::ranges::count_if(nodes_, has_no_id);
 }
 
-void ClusterState::learn_shard_number(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
+void ClusterState::learn_shard_count(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
   const std::uint32_t before = number_.total();
   number_.on_view(index, view, dials_all_of(view), now);
   const std::uint32_t total = number_.total();
   if (total == before) return;
-  change.has_new_shard_number = true;
+  change.has_new_shard_count = true;
   const std::size_t size = std::max<std::size_t>(shards_.size(), total);  // the tables never shrink
   const bool grows = size > shards_.size();
   shards_.resize(size);
@@ -165,7 +165,7 @@ void ClusterState::learn_shard_number(std::size_t index, const wire::LeaderView&
     std::fill(node.claims.begin() + total, node.claims.end(), unlisted);
     if (node.pending != nullptr) node.pending->listed.resize(size);
   }
-  if (grows) snapshots_.rebuild(nodes_, shards_);
+  if (grows) published_views_.rebuild(nodes_, shards_);
   for (std::uint32_t shard = total; shard < size; ++shard) {
     if (likely_leader(shard)) set_leader(shard, -1, LeaderSource::none, now, change);
     forget_unlisted(shard);
@@ -182,7 +182,7 @@ void ClusterState::process_slice(std::size_t index, Change& change) {
   std::ranges::stable_sort(change.leaders, {}, &LeaderChange::shard);
   if (!listed_all || (pending.first_of_stream && pending.next_to_confirm < shards_.size())) return;
   check_rival(index, change);
-  if (!std::exchange(node.view.shards_complete, true)) snapshots_.set_node(index, node.view);
+  if (!std::exchange(node.view.shards_complete, true)) published_views_.set_node(index, node.view);
   const std::unique_ptr<PendingView> finished = std::move(node.pending);
   if (finished->successor)
     begin_view(index, std::move(finished->successor->view), finished->successor->arrived, change);
@@ -231,7 +231,7 @@ void ClusterState::apply_claim(std::size_t node, std::uint32_t shard, std::int32
   const bool is_deposed = claim == nobody && has_stopped_leading(node, shard);
   if (before == claim && !is_deposed && (claim != static_cast<std::int32_t>(node) || !has_returned_to(node, shard)))
     return;
-  if (!std::exchange(shards_[shard].view.listed, true)) snapshots_.set_shard(shard, shards_[shard].view);
+  if (!std::exchange(shards_[shard].view.listed, true)) published_views_.set_shard(shard, shards_[shard].view);
   if (shards_[shard].changed > arrived) return;  // newer information came while this slice was pending
   if (claim >= 0) {
     set_leader(shard, claim, LeaderSource::view, arrived, change);

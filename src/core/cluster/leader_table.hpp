@@ -44,7 +44,7 @@ class LeaderTable {
     if (locate(request)) request.has_uncertain_lane = true;
   }
 
-  /// See `ShardNumber::queueing_range`.
+  /// See `ShardKnowledge::queueing_range`.
   [[nodiscard]] std::optional<ShardRange> queueing_range() const {
     const std::uint64_t packed = queueing_range_.load(std::memory_order_relaxed);
     if (packed == 0) return std::nullopt;

@@ -78,9 +78,10 @@ void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival)
 
 /// A wrong count that is about to be corrected raises no warning. Otherwise the user would get two for one mistake.
 void Topology::report_shard_count(std::size_t node, TimePoint now) {
-  const ShardNumber& number = cluster_.shard_number();
+  const ShardKnowledge& number = cluster_.shard_knowledge();
   const std::uint32_t total = number.total();
-  const std::optional<std::uint32_t> before = number.in_doubt() ? std::nullopt : std::exchange(trusted_shards_, total);
+  const std::optional<std::uint32_t> before =
+      number.is_count_unknown() ? std::nullopt : std::exchange(trusted_shards_, total);
   if (before && before != total) {
     warn_of_shard_count(node, total - 1,
                         "the shard count of " + cluster_.address(node) + " is " + std::to_string(total) + ", not " +
@@ -92,7 +93,7 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   if (!warning_due_) warning_due_ = now + longest_correction;
   if (warning_due_ == TimePoint::max() || (!number.needs_correction() && now < *warning_due_)) return;
   warning_due_ = TimePoint::max();
-  if (number.in_doubt()) trusted_shards_.reset();  // a late correction is no second warning
+  if (number.is_count_unknown()) trusted_shards_.reset();  // a late correction is no second warning
   const ShardRange possible = number.possible();
   const bool has_more = total < possible.least;
   warn_of_shard_count(node, has_more ? possible.least - 1 : possible.most,

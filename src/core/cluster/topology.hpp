@@ -31,7 +31,7 @@ class Topology {
 
   [[nodiscard]] const ClusterState& cluster() const { return cluster_; }
   /// For the evidence of answers, and for the search.
-  [[nodiscard]] ShardNumber& shard_number() { return cluster_.shard_number(); }
+  [[nodiscard]] ShardKnowledge& shard_knowledge() { return cluster_.shard_knowledge(); }
   bool publish_queueing_range() { return cluster_.publish_queueing_range(); }
 
   /// Stops processing large views.

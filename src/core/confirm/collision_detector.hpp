@@ -40,7 +40,7 @@ class CollisionDetector {
   void remember(std::uint32_t shard, const Write& write) {
     std::deque<Write>& writes = recent_[shard];
     writes.push_front(write);
-    if (writes.size() > server::most_colliding_writes) writes.pop_back();
+    if (writes.size() > server::max_colliding_writes) writes.pop_back();
   }
   /// Drops the shard's records, once it has no write in flight.
   void forget(std::uint32_t shard) { recent_.erase(shard); }

@@ -26,7 +26,7 @@ bool Confirmation::start(const WriteContext& context, bool starts_over) {
 bool Confirmation::should_open_by_reading(const WriteContext& context) const {
   if (!request_.lane || request_.expected || !context.confirmer.may_read()) return false;
   const std::optional<std::size_t> leader = context.cluster.known_leader(request_.shard);
-  return !leader || !context.cluster.shard_number().may_open(*leader, request_.shard, request_.key).empty();
+  return !leader || !context.cluster.shard_knowledge().may_open(*leader, request_.shard, request_.key).empty();
 }
 
 bool Confirmation::misses_first_read(const WriteContext& context) {
@@ -173,7 +173,7 @@ Conclusion Confirmation::on_unconfirmed(const WriteContext& context) {
 /// write, or once the number of shards is certain. With several nodes, a follower may have the write all the same.
 Conclusion Confirmation::look_for_proof(const WriteContext& context) {
   awaits_proof_ = false;
-  const ShardRange possible = context.cluster.shard_number().possible();
+  const ShardRange possible = context.cluster.shard_knowledge().possible();
   const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_);
   if (!collision || context.cluster.node_count() > 1) return {Kind::unknown};
   if (collision == Collision::certain) return on_lost(context, std::nullopt);
@@ -207,7 +207,7 @@ Conclusion Confirmation::repeat_replaced(const WriteContext& context, const std:
   const TimePoint sends =
       context.now + server::shortest_repetition_pause +
       context.env.random.jitter(server::longest_repetition_pause - server::shortest_repetition_pause);
-  if (repetitions_ == server::most_repetitions || !has_time_to_repeat(context, sends))
+  if (repetitions_ == server::max_repetitions || !has_time_to_repeat(context, sends))
     return {Kind::success, give_up(context)};
   ++repetitions_;
   forget_attempts();

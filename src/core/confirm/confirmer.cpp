@@ -9,10 +9,10 @@ namespace norikv::core {
 namespace {
 
 constexpr Duration loop_check_interval = std::chrono::milliseconds{25};
-constexpr std::size_t most_suspects = 64;
+constexpr std::size_t max_suspects = 64;
 // A client with combined writes competes for a busy key all the time, so one that backed off further would get no
 // better chance, and its writes would time out.
-constexpr std::uint32_t most_commits_for_a_group = 3;
+constexpr std::uint32_t max_commits_for_a_group = 3;
 
 wire::Stored stored_by(const Request& request) {
   return request.method == wire::Method::remove ? wire::Stored{} : wire::stored_by(*request.payload);
@@ -59,7 +59,7 @@ std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional
                                            std::uint32_t contention, TimePoint now) const {
   // The client that has won the last conflict backs off as far as the losers. Otherwise it would compete for every
   // commit, until the other clients have no round left.
-  if (request.is_group && contention > 0) contention = most_commits_for_a_group;
+  if (request.is_group && contention > 0) contention = max_commits_for_a_group;
   const bool compares_bytes = request.conditional && request.method != wire::Method::remove;
   const auto offsets = compares_bytes && !request.user_idempotency_key ? offsets_.find(request.shard) : offsets_.end();
   if (offsets != offsets_.end())
@@ -234,7 +234,7 @@ void Confirmer::detect_collision(const Request& request, const CallRecord& call,
     const std::optional<CollisionDetector::Write> other = collisions_.find(lane, write);
     if (other && !request.lane && !shards_.is_guess() && !shards_.is_disproved())
       on_collision(lane, {*other, write, node});
-    else if (other && suspects_.size() < most_suspects)
+    else if (other && suspects_.size() < max_suspects)
       suspects_.push_back({*other, write, node});
     if (!alone) collisions_.remember(lane, write);
   }

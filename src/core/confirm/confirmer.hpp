@@ -14,7 +14,7 @@
 #include "core/estimates/recent_minimum.hpp"
 #include "core/operations/request.hpp"
 #include "core/routing/calls.hpp"
-#include "core/shards/shard_number.hpp"
+#include "core/shards/shard_knowledge.hpp"
 
 namespace norikv::core {
 
@@ -33,7 +33,7 @@ struct WriteHistory : WriteFacts {
 /// known about nodes and shards; what is known about one write is in its `Confirmation`.
 class Confirmer {
  public:
-  Confirmer(Environment& environment, const ShardNumber& shards, std::size_t nodes)
+  Confirmer(Environment& environment, const ShardKnowledge& shards, std::size_t nodes)
       : env_(environment), shards_(shards), nodes_(nodes) {}
 
   void add_nodes(std::size_t count) { nodes_.resize(count); }
@@ -141,7 +141,7 @@ class Confirmer {
   void on_collision(std::uint32_t shard, const Suspect& writes);
 
   Environment& env_;
-  const ShardNumber& shards_;
+  const ShardKnowledge& shards_;
   std::vector<Node> nodes_;
   std::unordered_map<std::uint32_t, Offsets> offsets_;  // by shard
   StoredWrites stored_;

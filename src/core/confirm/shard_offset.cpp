@@ -21,7 +21,7 @@ void ShardOffset::learn(const Sample& sample) {
   counts_.erase(counts_.begin(), counts_.lower_bound(lower_bound_));
   ++counts_[sample.offset];
   const auto less_often = [](const auto& a, const auto& b) { return a.second < b.second; };
-  if (counts_.size() > most_offsets) counts_.erase(std::ranges::min_element(counts_, less_often));
+  if (counts_.size() > max_offsets) counts_.erase(std::ranges::min_element(counts_, less_often));
   const std::uint32_t not_rare = std::ranges::max_element(counts_, less_often)->second / 4;
   const auto smallest = std::ranges::find_if(counts_, [&](const auto& each) { return each.second >= not_rare; });
   if (value_ != smallest->first) in_a_row_ = 0;

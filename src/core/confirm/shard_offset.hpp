@@ -67,7 +67,7 @@ class ShardOffset {
   [[nodiscard]] std::uint32_t commits_against_lockstep(TimePoint now) const;
 
  private:
-  static constexpr std::size_t most_offsets = 16;
+  static constexpr std::size_t max_offsets = 16;
   static constexpr std::uint32_t enough = 3;           // samples of an offset that rule out a larger one
   static constexpr std::uint32_t enough_in_a_row = 4;  // wrong samples rarely have the same error so often
   // If the order of two clients is random, each is almost surely the last in one of so many commits.

@@ -39,7 +39,7 @@ class StoredWrites {
   /// `offset`: see `ShardOffset`.
   void add(const Write& write, std::int64_t offset) {
     writes_.push_back({write, offset});
-    if (writes_.size() > server::most_writes_per_second) writes_.pop_front();
+    if (writes_.size() > server::max_writes_per_second) writes_.pop_front();
   }
 
   /// Whether a stored write has taken the index of `write`. It is only likely if the entry may be another client's.

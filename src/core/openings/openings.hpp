@@ -12,7 +12,7 @@
 #include "core/environment.hpp"
 #include "core/ids.hpp"
 #include "core/server_assumptions.hpp"
-#include "core/shards/shard_number.hpp"
+#include "core/shards/shard_knowledge.hpp"
 #include "util/sorted_keys.hpp"
 
 namespace norikv::core {
@@ -26,7 +26,7 @@ class Openings {
  public:
   using Shards = std::vector<std::uint32_t>;
 
-  Openings(Environment& environment, const ShardNumber& number) : env_(environment), number_(number) {}
+  Openings(Environment& environment, const ShardKnowledge& number) : env_(environment), number_(number) {}
 
   /// Registers the opening request, or replaces its shards.
   void set_shards(CallId call, std::size_t node, Shards shards) {
@@ -88,7 +88,7 @@ class Openings {
     const auto found = nodes_.find(index);
     if (found == nodes_.end()) return false;
     const Node& node = found->second;
-    return node.openings >= server::most_openings && (node.has_sent_view || !node.has_failed_stream);
+    return node.openings >= server::max_openings && (node.has_sent_view || !node.has_failed_stream);
   }
   [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
 
@@ -111,7 +111,7 @@ class Openings {
   }
 
   Environment& env_;
-  const ShardNumber& number_;
+  const ShardKnowledge& number_;
   std::map<CallId, Opening> openings_;
   std::map<std::size_t, Node> nodes_;                            // by index
   std::multiset<std::pair<std::uint32_t, std::size_t>> places_;  // the shards of all openings, with their nodes

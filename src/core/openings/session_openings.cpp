@@ -20,7 +20,7 @@ void Session::await_opening(Operation& op, TimePoint now) {
     if (openings_.is_full(each)) {
       openings_.wait_for_room(op.id(), op.request().submitted, each);
     } else {
-      openings_.wait(op.id(), each, shard_number().may_open(each, op.shard(), op.request().key));
+      openings_.wait(op.id(), each, shard_knowledge().may_open(each, op.shard(), op.request().key));
     }
   }
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
@@ -30,7 +30,7 @@ void Session::await_opening(Operation& op, TimePoint now) {
 /// all after each answer would block the loop when thousands of reads wait for a server that has just returned.
 void Session::end_opening(CallId id, const CallRecord& call) {
   std::set<OpId> waiters = openings_.end(id);
-  if (!shard_number().has_uncertain_openings()) return resume_opening_waiters(call.shard, std::move(waiters));
+  if (!shard_knowledge().has_uncertain_openings()) return resume_opening_waiters(call.shard, std::move(waiters));
   operations_.for_each_of_shard(call.shard, [&](const Operation& op) {
     if (op.request().key == call.key) waiters.insert(op.id());
   });
@@ -55,7 +55,7 @@ void Session::review_openings(TimePoint now) {
   for (const CallId id : calls_.ids()) {
     CallRecord& call = calls_.at(id);
     if (!is_of_key(call.method)) continue;
-    Openings::Shards closed = shard_number().may_open(call.node, call.shard, call.key);
+    Openings::Shards closed = shard_knowledge().may_open(call.node, call.shard, call.key);
     if (!call.opens && (call.cancelled || closed.empty())) continue;
     openings_.set_shards(id, call.node, std::move(closed));
     if (std::exchange(call.opens, true)) continue;
@@ -72,7 +72,7 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
   if (!call.runs_on()) return;
   if (stalls_.is_transferring(call.node, now)) return openings_.watch(id, now);
   const ClusterState& cluster = topology_.cluster();
-  const bool is_needed = !shard_number().may_open(call.node, call.shard, call.key).empty();
+  const bool is_needed = !shard_knowledge().may_open(call.node, call.shard, call.key).empty();
   if (!cluster.present(call.node) || (!is_needed && !call.operation))
     calls_.cancel(id);
   else

@@ -119,7 +119,7 @@ std::string advice_without_leader(const ErrorFacts& facts) {
 void add_shard_causes(Error& error, const ErrorFacts& facts) {
   if (waited_for_opening(facts) && facts.awaits_shard_count) {
     add(error, ErrorCause::shard_opening,
-        "while the number of shards is unknown, the client sends only " + std::to_string(server::most_openings) +
+        "while the number of shards is unknown, the client sends only " + std::to_string(server::max_openings) +
             " requests for new keys at a time: set ClientOptions::total_shards");
   } else if (waited_for_opening(facts)) {
     add(error, ErrorCause::shard_opening,

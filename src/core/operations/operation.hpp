@@ -77,7 +77,7 @@ class Operation {
   }
   [[nodiscard]] std::optional<std::size_t> queued_at() const { return queued_at_; }
   /// Returns the node in whose queue it was, if any.
-  std::optional<std::size_t> leave_queue() { return std::exchange(queued_at_, std::nullopt); }
+  std::optional<std::size_t> leave_slot_queue() { return std::exchange(queued_at_, std::nullopt); }
   [[nodiscard]] Phase phase() const;
 
   /// What the operation itself knows for its error. `Session::error_of` adds what the other parts know.

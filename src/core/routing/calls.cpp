@@ -148,7 +148,7 @@ void Calls::enqueue(std::size_t node, OpId operation, std::uint32_t shard, SlotQ
   mark_changed(node);
 }
 
-void Calls::leave_queue(std::size_t node, OpId operation) {
+void Calls::leave_slot_queue(std::size_t node, OpId operation) {
   nodes_[node].queue.erase(operation);
   update_queue_gauge(node);
   mark_changed(node);  // its timer may no longer be needed

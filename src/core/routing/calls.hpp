@@ -126,7 +126,7 @@ class Calls {
   [[nodiscard]] bool has_queue(std::size_t node) const { return !nodes_[node].queue.empty(); }
   void enqueue(std::size_t node, OpId operation, std::uint32_t shard,
                SlotQueue::Group group = SlotQueue::Group::others);
-  void leave_queue(std::size_t node, OpId operation);
+  void leave_slot_queue(std::size_t node, OpId operation);
   /// Removes and returns the operations that are queued at one of these nodes, or for one of these shards.
   [[nodiscard]] std::vector<OpId> take_queued(const std::vector<std::size_t>& nodes,
                                               const std::unordered_set<std::uint32_t>& shards);

@@ -13,7 +13,7 @@ namespace norikv::core {
 
 void NodeEvidence::on_answer(std::uint32_t shard, std::uint32_t number, TimePoint asked) {
   if (asked < since_ || lists(shard)) return;
-  if (open_with_up_to_.size() >= most_answered) forget_answers();
+  if (open_with_up_to_.size() >= max_answered) forget_answers();
   std::uint32_t& largest = open_with_up_to_[shard];
   largest = std::max(largest, number);
 }

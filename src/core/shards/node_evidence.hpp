@@ -59,13 +59,13 @@ class NodeEvidence {
   /// Whether the key was served, and no view is proof of it yet.
   [[nodiscard]] bool awaits_proof(std::uint64_t key) const { return served_.contains(key); }
   [[nodiscard]] bool awaits_any_proof() const { return highest_ && !served_.empty(); }
-  [[nodiscard]] bool is_full() const { return served_.size() >= most_served; }
+  [[nodiscard]] bool is_full() const { return served_.size() >= max_served; }
 
  private:
   // One key in n + 1 proves the number n, so these keys usually prove a number of up to a few hundred without a search.
-  static constexpr std::size_t most_served = 1024;
+  static constexpr std::size_t max_served = 1024;
   // Limits memory if the shard count is never found. To forget an answer only makes some requests wait for each other.
-  static constexpr std::size_t most_answered = 65'536;
+  static constexpr std::size_t max_answered = 65'536;
 
   struct Served {
     TimePoint asked{};

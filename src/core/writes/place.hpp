@@ -38,14 +38,14 @@ class RepetitionLimit {
   /// False once so many wait that further ones need not be added.
   bool add(TimePoint deadline) {
     first_deadline_ = std::min(first_deadline_, deadline);
-    return ++waiting_ <= most_waiting;
+    return ++waiting_ <= max_waiting;
   }
   [[nodiscard]] TimePoint until() const {
-    return waiting_ > most_waiting ? TimePoint::min() : first_deadline_ - (waiting_ + spare) * server::time_for_a_write;
+    return waiting_ > max_waiting ? TimePoint::min() : first_deadline_ - (waiting_ + spare) * server::time_for_a_write;
   }
 
  private:
-  static constexpr int most_waiting = 8, spare = 3;
+  static constexpr int max_waiting = 8, spare = 3;
   TimePoint first_deadline_ = TimePoint::max();
   int waiting_ = 0;
 };

@@ -190,7 +190,7 @@ class WritePipeline {
   [[nodiscard]] bool holds_places(const Write& write) const;
   [[nodiscard]] bool is_full(const Lane& lane, const Place& place, bool key_is_free) const;
   /// 0 = unlimited.
-  [[nodiscard]] std::uint32_t most_in_flight(const Place& place) const;
+  [[nodiscard]] std::uint32_t max_in_flight(const Place& place) const;
   void take_or_await_places(const Write& write);
   void mark_changed(std::uint32_t lane);
   void notify_other_lanes();
@@ -208,7 +208,7 @@ class WritePipeline {
   [[nodiscard]] Duration write_duration(std::uint32_t lane) const {
     return capacity_.write_duration(lane).value_or(Duration{0});
   }
-  [[nodiscard]] Duration distance(std::uint32_t lane) const;
+  [[nodiscard]] Duration send_interval(std::uint32_t lane) const;
   void drop_if_idle(std::uint32_t id, TimePoint now);
 
   WriteOptions options_;

@@ -75,7 +75,7 @@ std::ptrdiff_t receive(Socket socket, char* to, std::size_t room) noexcept {
 }
 
 std::ptrdiff_t send(Socket socket, std::span<const Bytes> parts) noexcept {
-  std::array<iovec, most_parts> buffers;
+  std::array<iovec, max_parts> buffers;
   const std::size_t used = std::min(parts.size(), buffers.size());
   for (std::size_t i = 0; i < used; ++i) buffers[i] = {const_cast<char*>(parts[i].data), parts[i].size};
   msghdr message{};

@@ -71,7 +71,7 @@ std::ptrdiff_t receive(Socket socket, char* to, std::size_t room) noexcept {
 }
 
 std::ptrdiff_t send(Socket socket, std::span<const Bytes> parts) noexcept {
-  std::array<WSABUF, most_parts> buffers;
+  std::array<WSABUF, max_parts> buffers;
   const std::size_t used = std::min(parts.size(), buffers.size());
   for (std::size_t i = 0; i < used; ++i)
     buffers[i] = {static_cast<ULONG>(parts[i].size), const_cast<char*>(parts[i].data)};

@@ -74,7 +74,7 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] std::string start(const Endpoint& endpoint, TimePoint now);
 
   [[nodiscard]] bool has_room() const noexcept {
-    return state_ == State::open && session_.has_room() && opened_while_blocked_ < most_while_blocked;
+    return state_ == State::open && session_.has_room() && opened_while_blocked_ < max_while_blocked;
   }
   [[nodiscard]] bool dead() const noexcept { return state_ == State::dead; }
   /// Whether the TCP handshake is still in progress.
@@ -168,7 +168,7 @@ class Connection final : private SocketOwner, private SessionListener {
   bool blocked_ = false;  // waiting for the socket to become writable
   // Limit of requests opened while blocked. If the peer hangs they stay queued in nghttp2, where a timeout does not
   // free them but queues a reset. Beyond this limit (the default for requests in flight per node) they wait in `Line`.
-  static constexpr std::size_t most_while_blocked = 1024;
+  static constexpr std::size_t max_while_blocked = 1024;
   std::size_t opened_while_blocked_ = 0;
   std::size_t unflushed_ = 0;
   bool broken_ = false;  // the socket has failed; only buffered input remains

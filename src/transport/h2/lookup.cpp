@@ -17,7 +17,7 @@ namespace {
 constexpr Duration combined_limit = std::chrono::milliseconds{300};
 
 // Process-wide, so that short-lived clients do not accumulate threads while a name server is unresponsive.
-constexpr int most_threads = 64;
+constexpr int max_threads = 64;
 std::atomic<int> threads{0};
 
 }  // namespace
@@ -47,7 +47,7 @@ struct Query {
 };
 
 std::error_code start_query(Query query) {
-  if (++threads > most_threads) {
+  if (++threads > max_threads) {
     --threads;
     return std::make_error_code(std::errc::resource_unavailable_try_again);
   }

@@ -108,12 +108,12 @@ TEST_CASE("a shard that exists and has no leader is a problem") {
 }
 
 TEST_CASE("a number of shards that is not given counts only if it is proven") {
-  const auto judged = [](bool in_doubt) {
+  const auto judged = [](bool is_count_unknown) {
     NodeReport report =
         changed(node("a:1", {led, unused, led, unused}), [](NodeView& self) { self.highest_shard = 2; });
     auto view = std::make_shared<ClusterView>(*report.view);
     view->total_shards = 4;
-    view->total_shards_in_doubt = in_doubt;
+    view->total_shards_in_doubt = is_count_unknown;
     report.view = view;
     return judge({report}, {{"a:1"}, "--url"});
   };

@@ -339,9 +339,9 @@ TEST_CASE("an object of keys and values is loaded as a map, of any size") {
   CHECK(entries_of("[{ },{\"a\":\"\"},\n{\"b\":null}] {\"c\":1}", map) ==
         Entries{{"a", ""}, {"b", "null"}, {"c", "1"}});
   std::string large = "{\"k\":0";
-  for (std::size_t field = 0; field < most_fields; ++field) large += ",\"k\":0";
+  for (std::size_t field = 0; field < max_fields; ++field) large += ",\"k\":0";
   check_refusal(large + "}", 1, "--format json-map");
-  CHECK(drain(bytes_of(large + "}"), map).size() == most_fields + 1);
+  CHECK(drain(bytes_of(large + "}"), map).size() == max_fields + 1);
   check_refusal("{\"a\":1,\n}", 2, "expected a key", map);
   check_refusal("{\"a\":1,\n\"b\"}", 2, "invalid JSON", map);
   check_refusal("{\"a\":1 \"b\":2}", 1, "invalid JSON", map);

@@ -302,11 +302,11 @@ TEST_CASE("The latest of view, hint and answer wins") {
 TEST_CASE("A shard beyond the configured number disproves it until the next stream, and harms no other shard") {
   Cluster cluster;
   cluster.show(0, {{1, "node0"}, {4, "node0"}, {4'000'000'000u, "node0"}});
-  CHECK(cluster.state.shard_number().is_disproved());
+  CHECK(cluster.state.shard_knowledge().is_disproved());
   CHECK(cluster.leader(1) == 0);
   cluster.open(0);
   cluster.show(0, {{1, "node0"}});
-  CHECK_FALSE(cluster.state.shard_number().is_disproved());
+  CHECK_FALSE(cluster.state.shard_knowledge().is_disproved());
 }
 
 TEST_CASE("A node recognises itself by the address that was dialled") {

@@ -15,7 +15,7 @@ struct Part : test::CoreParts {
     return record;
   }
 
-  ShardNumber shards{4, ShardCount::pinned};
+  ShardKnowledge shards{4, ShardCount::pinned};
   Confirmer confirmer{env, shards, 3};
   core::Operation& put = add(wire::Method::put);
 };

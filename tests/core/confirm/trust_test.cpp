@@ -84,7 +84,7 @@ TEST_CASE("In doubt, equal versions suspend the trust until the number of shards
     return key;
   };
   core::Environment env{with(Confirm::automatic), 1};
-  std::optional<core::ShardNumber> number{std::in_place, 1024, ShardCount::unknown};
+  std::optional<core::ShardKnowledge> number{std::in_place, 1024, ShardCount::unknown};
   core::Confirmer confirmer{env, *number, 1};
   const TimePoint start{1h};
   core::CallRecord call;

@@ -12,7 +12,7 @@ struct Part : test::CoreParts {
   CallId send(std::size_t node) { return calls.add({OpId{1}, node}, true); }
 
   Calls calls{env, 3};
-  Openings openings{env, cluster.shard_number()};
+  Openings openings{env, cluster.shard_knowledge()};
   Router router{env, cluster, calls, openings};
 };
 

@@ -36,7 +36,7 @@ struct Part : test::CoreParts {
 
   Capacity capacity{env.options.limits};
   WritePipeline pipeline{env.options.writes, env.timers, capacity};
-  Confirmer confirmer{env, cluster.shard_number(), 3};
+  Confirmer confirmer{env, cluster.shard_knowledge(), 3};
 };
 
 TEST_CASE_METHOD(Part, "An unknown outcome ends a write without an idempotency key") {

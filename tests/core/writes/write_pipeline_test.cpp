@@ -296,7 +296,7 @@ TEST_CASE("Writes in flight together keep a distance that grows when some are lo
   Writes writes{Writes::Paced{pipelined}};
   TimePoint now = start;
   std::uint64_t next = 0;
-  const auto distance = [&] {
+  const auto send_interval = [&] {
     now += 200ms;
     REQUIRE(writes.enter(++next, now) == Enter::started);
     writes.leave(next, now);
@@ -306,37 +306,37 @@ TEST_CASE("Writes in flight together keep a distance that grows when some are lo
     writes.leave(next, now);
     return apart;
   };
-  const Duration at_first = distance();
+  const Duration at_first = send_interval();
   CHECK(at_first == 10ms);
   for (int i = 0; i < 100; ++i) writes.pipeline.on_kept({1, 1}, false);
-  const Duration closer = distance();
+  const Duration closer = send_interval();
   CHECK(closer < at_first);
   for (int i = 0; i < 20; ++i) writes.pipeline.on_lost({1, 1}, start);
-  CHECK(distance() > closer);
+  CHECK(send_interval() > closer);
   SECTION("also when they are confirmed late, because the server or this client is busy") {
     for (int i = 0; i < 100; ++i) writes.pipeline.on_kept({1, 1}, false);
-    CHECK(distance() < at_first);
+    CHECK(send_interval() < at_first);
     for (int i = 0; i < 100; ++i) writes.pipeline.on_kept({1, 1}, true);
-    CHECK(distance() == at_first);
+    CHECK(send_interval() == at_first);
   }
   SECTION("until the losses are a few seconds old") {
-    CHECK(distance() > at_first);
+    CHECK(send_interval() > at_first);
     now += 3s;
-    CHECK(distance() == at_first);
+    CHECK(send_interval() == at_first);
   }
   SECTION("within bounds") {
     for (int i = 0; i < 10'000; ++i) writes.pipeline.on_lost({1, 1}, start);
-    CHECK(distance() == 50ms);
+    CHECK(send_interval() == 50ms);
     for (int i = 0; i < 10'000; ++i) writes.pipeline.on_kept({1, 1}, false);
-    CHECK(distance() == 1ms);
+    CHECK(send_interval() == 1ms);
   }
   SECTION("and none with a server that loses no writes") {
     writes.pipeline.set_paced(false);
-    CHECK(distance() == 0ms);
+    CHECK(send_interval() == 0ms);
     writes.pipeline.on_kept({1, 1}, true);
-    CHECK(distance() == 0ms);
+    CHECK(send_interval() == 0ms);
     writes.pipeline.set_paced(true);
-    CHECK(distance() > 0ms);
+    CHECK(send_interval() > 0ms);
   }
 }
 
@@ -350,7 +350,7 @@ TEST_CASE("The distance settles where few writes are lost") {
   const auto share_lost = [&](int writes) {
     int lost = 0;
     for (int i = 0; i < writes; ++i) {
-      const double distance = std::chrono::duration<double, std::milli>(pace.distance()).count();
+      const double distance = std::chrono::duration<double, std::milli>(pace.send_interval()).count();
       if (random.unit() < lost_at(distance)) {
         ++lost;
         pace.on_lost();
@@ -362,7 +362,7 @@ TEST_CASE("The distance settles where few writes are lost") {
   };
   static_cast<void>(share_lost(2000));
   CHECK(share_lost(10'000) < 0.1);
-  CHECK(pace.distance() < 3ms);
+  CHECK(pace.send_interval() < 3ms);
 }
 
 TEST_CASE("A place where somebody else writes too is contended for some seconds") {
@@ -500,7 +500,7 @@ TEST_CASE("Repeatable writes keep a high rate while one in 6 is lost, and slow d
     WritePace pace;
     for (int write = 1; write <= 100'000; ++write)
       write % one_in == 0 ? pace.on_lost(WritePace::Loss::cheap) : pace.on_kept();
-    return 1s / pace.distance();
+    return 1s / pace.send_interval();
   };
   CHECK(rate_with(6) > 990);
   CHECK(rate_with(4) < 400);
@@ -511,13 +511,13 @@ TEST_CASE("A fast start rises until the first loss, and further losses undo it")
   WritePace pace;
   pace.allow_fast_start();
   for (int i = 0; i < 40; ++i) pace.on_kept(WritePace::Loss::cheap);
-  const Duration reached = pace.distance();
-  CHECK(reached < pace.steady_distance() / 3);
+  const Duration reached = pace.send_interval();
+  CHECK(reached < pace.steady_send_interval() / 3);
   pace.on_lost(WritePace::Loss::cheap);
   for (int i = 0; i < 40; ++i) pace.on_kept(WritePace::Loss::cheap);
-  CHECK(pace.distance() > reached);
+  CHECK(pace.send_interval() > reached);
   for (int i = 0; i < 40; ++i) pace.on_lost(WritePace::Loss::cheap);
-  CHECK(pace.distance() == pace.steady_distance());
+  CHECK(pace.send_interval() == pace.steady_send_interval());
 }
 
 TEST_CASE("A write that ends a fast start is spaced as if there had been none, and the next one waits for it") {
@@ -534,9 +534,9 @@ TEST_CASE("A write that ends a fast start is spaced as if there had been none, a
   store_and_send(1, start);
   CHECK(writes.pipeline.next_send(1) < start + 2ms);
   writes.pipeline.end_fast_start(start);
-  CHECK(writes.pipeline.next_send(1) == start + steady.distance());
+  CHECK(writes.pipeline.next_send(1) == start + steady.send_interval());
   store_and_send(2, start + 200ms);
-  CHECK(writes.pipeline.next_send(1) == start + 200ms + steady.distance());
+  CHECK(writes.pipeline.next_send(1) == start + 200ms + steady.send_interval());
   store_and_send(3, start + 10s);
   CHECK(writes.pipeline.next_send(1) < start + 10s + 2ms);
 }

@@ -38,7 +38,7 @@ void Policy::timers_run(const core::ClusterState& state) {
     call.overdue = agenda_.now() + scenario_.options.retry.attempt_timeout;
     if (call.operation == nullptr) continue;
     if (members_ == std::set{call.node} &&
-        !state.shard_number()
+        !state.shard_knowledge()
              .may_open(static_cast<std::size_t>(state.find(address_of_node(call.node))), call.shard, call.key)
              .empty())
       continue;

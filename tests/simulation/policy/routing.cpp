@@ -177,10 +177,10 @@ void Policy::check_moved(const core::ClusterState& state) {
     // opening the shard there.
     const auto may_open = [&state, &entry = entry](const auto& other) {
       return static_cast<std::int32_t>(other.second.node) == entry.leader && other.second.shard == entry.shard &&
-             !state.shard_number().may_open(*state.known_leader(entry.shard), entry.shard, entry.key).empty();
+             !state.shard_knowledge().may_open(*state.known_leader(entry.shard), entry.shard, entry.key).empty();
     };
     // A write is not cancelled until a view has shown that its shard exists.
-    const bool doubted = (writes(entry.method) && entry.shard >= state.shard_number().possible().least) ||
+    const bool doubted = (writes(entry.method) && entry.shard >= state.shard_knowledge().possible().least) ||
                          !state.leader_is_confirmed(entry.shard) ||
                          (entry.moved && std::ranges::any_of(on_wire_, may_open));
     const bool was_doubted = std::exchange(entry.leader_doubted, doubted);

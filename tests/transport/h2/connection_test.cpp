@@ -433,16 +433,16 @@ TEST_CASE("h2: of views that come faster than they are decoded no more than a wi
   TestClient client(h2, {peer.address()});
   core::WatchId id{};
   std::size_t told = 0;
-  std::size_t most_waiting = 0;
+  std::size_t max_waiting = 0;
   client.on_anything = [&] {
-    most_waiting = std::max(most_waiting, sent - told * Flood::view_size());
+    max_waiting = std::max(max_waiting, sent - told * Flood::view_size());
     ++told;
     client.views.at(id).clear();
   };
   id = client.watch(peer.address());
   REQUIRE(client.run_until([&] { return told == views; }, 60s * static_cast<int>(patience())));
   // One window, plus the view that is being decoded.
-  CHECK(most_waiting <= stream_window + Flood::view_size());
+  CHECK(max_waiting <= stream_window + Flood::view_size());
 }
 
 TEST_CASE("h2: while views flood in, calls on the same connection are answered") {

@@ -8,13 +8,13 @@
 
 #include <norikv/cluster.hpp>
 
-#include "core/shards/shard_number.hpp"
+#include "core/shards/shard_knowledge.hpp"
 
 namespace norikv::core {
 
 /// Builds the immutable `ClusterView`s that users see. Successive ones share their unchanged parts. A view lists only
 /// present nodes, so the node indices of `ClusterState` are translated to positions in that list.
-class Snapshots {
+class PublishedViews {
  public:
   void set_node(std::size_t node, const NodeView& view) {
     const std::int32_t at = position(static_cast<std::int32_t>(node));
@@ -39,14 +39,14 @@ class Snapshots {
   }
 
   /// Makes the edits visible in `latest`.
-  void publish(bool new_generation, const ShardNumber& number) {
+  void publish(bool new_generation, const ShardKnowledge& number) {
     auto next = std::make_shared<ClusterView>();
     next->generation = latest_ == nullptr ? 0 : latest_->generation + (new_generation ? 1 : 0);
     next->nodes = nodes_.share();
     next->shards = shards_.share();
     next->members = members_.share();
     next->total_shards = number.total();
-    next->total_shards_in_doubt = number.in_doubt();
+    next->total_shards_in_doubt = number.is_count_unknown();
     latest_ = std::move(next);
   }
   [[nodiscard]] const std::shared_ptr<const ClusterView>& latest() const { return latest_; }

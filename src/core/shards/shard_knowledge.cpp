@@ -1,4 +1,4 @@
-#include "core/shards/shard_number.hpp"
+#include "core/shards/shard_knowledge.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -14,7 +14,7 @@ namespace {
 constexpr Duration search_read_interval = std::chrono::seconds{5};
 
 /// The default number usually means that the user has not set one.
-bool begins_in_doubt(std::uint32_t configured, ShardCount mode) {
+bool begins_unknown(std::uint32_t configured, ShardCount mode) {
   return mode == ShardCount::unknown || (mode == ShardCount::automatic && configured == ClientOptions{}.total_shards);
 }
 
@@ -31,17 +31,17 @@ void for_shards_of(std::uint64_t key, ShardRange numbers, Visit visit) {
 
 }  // namespace
 
-ShardNumber::ShardNumber(std::uint32_t configured, ShardCount mode)
+ShardKnowledge::ShardKnowledge(std::uint32_t configured, ShardCount mode)
     : mode_(mode),
       limit_(mode == ShardCount::unknown || mode == ShardCount::trusted ? ShardSearch::max_shards : configured),
       total_(configured),
-      in_doubt_(begins_in_doubt(configured, mode)),
-      last_known_(in_doubt_ ? 1 : configured),
+      is_count_unknown_(begins_unknown(configured, mode)),
+      last_known_(is_count_unknown_ ? 1 : configured),
       proven_{1, limit_} {}
 
 // --- evidence ---
 
-void ShardNumber::on_view(std::size_t index, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
+void ShardKnowledge::on_view(std::size_t index, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
   if (has_uncertain_openings()) ++revision_;
   without_stream_.erase(index);
   has_peers_ = view.nodes.size() > 1;
@@ -52,27 +52,27 @@ void ShardNumber::on_view(std::size_t index, const wire::LeaderView& view, bool 
   combine_evidence();
   last_known_ = std::clamp(proven_.least, last_known_, limit_);
   // If views list more shards than `limit_`, no count that the client may adopt is right, so it would stay unknown.
-  if (!in_doubt_ && is_disproved() && may_change() && (proven_.most < total_ || total_ < limit_)) {
-    in_doubt_ = true;
+  if (!is_count_unknown_ && is_disproved() && may_change() && (proven_.most < total_ || total_ < limit_)) {
+    is_count_unknown_ = true;
     ++revision_;
   }
-  if (in_doubt_ && may_change()) adopt();
-  if (!in_doubt_ && proven_.is_only(total_) && has_view(index)) node.has_total = true;
+  if (is_count_unknown_ && may_change()) adopt();
+  if (!is_count_unknown_ && proven_.is_only(total_) && has_view(index)) node.has_total = true;
 }
 
 /// Takes the number if it is proven, and otherwise at least as many shards as views list.
-void ShardNumber::adopt() {
+void ShardKnowledge::adopt() {
   const bool is_proven = proven_.least == proven_.most;
   if (is_proven || total_ < proven_.least) total_ = std::min(proven_.least, limit_);
   if (!is_proven) return;
-  in_doubt_ = false;
+  is_count_unknown_ = false;
   is_found_ = true;
   last_known_ = total_;
   search_.reset();
   for (Node& node : nodes_) node.has_total = node.evidence.highest().has_value();
 }
 
-void ShardNumber::on_answer(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint asked) {
+void ShardKnowledge::on_answer(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint asked) {
   Node& node = node_at(index);
   const ShardRange numbers = numbers_for_openings(node);
   if (numbers.is_only(total_)) return node.evidence.on_answer(shard, total_, asked);
@@ -80,7 +80,7 @@ void ShardNumber::on_answer(std::size_t index, std::uint32_t shard, std::uint64_
                 [&](std::uint32_t each, std::uint32_t number) { node.evidence.on_answer(each, number, asked); });
 }
 
-void ShardNumber::on_served(std::size_t index, std::uint64_t key, TimePoint asked, TimePoint now) {
+void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint asked, TimePoint now) {
   Node& node = node_at(index);
   // A key tells nothing if it is in a listed shard even under the largest number. That is the usual case.
   const std::uint32_t highest = node.evidence.highest().value_or(0);
@@ -91,11 +91,11 @@ void ShardNumber::on_served(std::size_t index, std::uint64_t key, TimePoint aske
 
 /// A node also refuses if it can't create the shard. So a refusal is taken as proof of the shard only in a cluster
 /// that elects no leaders, which gives no other answer. Only `find_total_shards` can succeed in such a cluster.
-void ShardNumber::on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now) {
+void ShardKnowledge::on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now) {
   if (is_counting_ && has_peers_ && !has_leaders_) on_served(node, key, asked, now);
 }
 
-void ShardNumber::on_timeout(std::size_t index, std::uint32_t shard) {
+void ShardKnowledge::on_timeout(std::size_t index, std::uint32_t shard) {
   Node& node = node_at(index);
   if (numbers_for_openings(node).is_only(total_))
     node.evidence.forget_answer(shard);
@@ -103,7 +103,7 @@ void ShardNumber::on_timeout(std::size_t index, std::uint32_t shard) {
     node.evidence.forget_answers();
 }
 
-void ShardNumber::on_possible_restart(std::size_t node, TimePoint now) {
+void ShardKnowledge::on_possible_restart(std::size_t node, TimePoint now) {
   if (has_view(node)) search_.reset();
   // `connect` has found a trusted number, and that has been proof enough until now.
   if (has_view(node) && mode_ == ShardCount::trusted) is_found_ = true;
@@ -112,63 +112,63 @@ void ShardNumber::on_possible_restart(std::size_t node, TimePoint now) {
   if (has_uncertain_openings()) ++revision_;
 }
 
-void ShardNumber::combine_evidence() {
+void ShardKnowledge::combine_evidence() {
   proven_ = {1, limit_};
   for (const Node& node : nodes_) proven_.least = std::max(proven_.least, node.evidence.highest().value_or(0) + 1);
   proven_.most = std::max(proven_.most, proven_.least);
   for (const Node& node : nodes_) {
     // Behind a balancer one node can serve a key while another sends the views, which gives too low an upper bound.
     // Such a bound may raise a warning about a configured count, but must not change the count.
-    const bool counts = node.evidence.is_one_node() || (!in_doubt_ && !is_found_);
+    const bool counts = node.evidence.is_one_node() || (!is_count_unknown_ && !is_found_);
     // If nodes contradict each other, the listed shards count: they exist.
     if (counts && node.evidence.most() >= proven_.least) proven_.most = std::min(proven_.most, *node.evidence.most());
   }
 }
 
-ShardNumber::Node& ShardNumber::node_at(std::size_t node) {
+ShardKnowledge::Node& ShardKnowledge::node_at(std::size_t node) {
   if (node >= nodes_.size()) nodes_.resize(node + 1);
   return nodes_[node];
 }
 
 // --- the number of shards ---
 
-ShardRange ShardNumber::possible() const {
+ShardRange ShardKnowledge::possible() const {
   if (proven_.least > limit_) return {proven_.least, ShardSearch::max_shards};
-  if (in_doubt_ || is_disproved()) return proven_;
+  if (is_count_unknown_ || is_disproved()) return proven_;
   // A key has been served whose shard no view lists yet. Either the next views list it, or they disprove `total`.
   const bool is_suspect = any_evidence([](const NodeEvidence& each) { return each.awaits_any_proof(); });
   return {is_suspect ? proven_.least : total_, total_};
 }
 
-bool ShardNumber::is_certain(std::uint64_t key) const {
-  if (!in_doubt_) return possible().is_only(total_);
+bool ShardKnowledge::is_certain(std::uint64_t key) const {
+  if (!is_count_unknown_) return possible().is_only(total_);
   return !is_disproved() && jump_hash(key, proven_.most) < proven_.least;
 }
 
-bool ShardNumber::may_change() const {
+bool ShardKnowledge::may_change() const {
   return mode_ != ShardCount::pinned && !any_evidence([](const NodeEvidence& each) { return !each.is_one_node(); });
 }
 
 /// Without views the smallest possible number would stay 1 for ever.
-std::optional<ShardRange> ShardNumber::queueing_range() const {
+std::optional<ShardRange> ShardKnowledge::queueing_range() const {
   const bool has_views = any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
-  if (!in_doubt_ || (!without_stream_.empty() && !has_views)) return std::nullopt;
+  if (!is_count_unknown_ || (!without_stream_.empty() && !has_views)) return std::nullopt;
   return ShardRange{proven_.least, std::max(proven_.most, total_)};
 }
 
 // --- open shards ---
 
 /// A node that may have restarted can have another number of shards than the one that was found.
-ShardRange ShardNumber::numbers_for_openings(const Node& node) const {
-  return in_doubt_ || (is_found_ && !node.has_total) ? proven_ : ShardRange{total_, total_};
+ShardRange ShardKnowledge::numbers_for_openings(const Node& node) const {
+  return is_count_unknown_ || (is_found_ && !node.has_total) ? proven_ : ShardRange{total_, total_};
 }
 
-bool ShardNumber::has_uncertain_openings() const {
-  return in_doubt_ ||
+bool ShardKnowledge::has_uncertain_openings() const {
+  return is_count_unknown_ ||
          std::ranges::any_of(nodes_, [this](const Node& each) { return !numbers_for_openings(each).is_only(total_); });
 }
 
-std::vector<std::uint32_t> ShardNumber::may_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
+std::vector<std::uint32_t> ShardKnowledge::may_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
   const Node& node = node_at(index);
   std::vector<std::uint32_t> closed;
   const auto add_if_closed = [&](std::uint32_t each, std::uint32_t number) {
@@ -185,7 +185,7 @@ std::vector<std::uint32_t> ShardNumber::may_open(std::size_t index, std::uint32_
   return closed;
 }
 
-bool ShardNumber::awaits_listing(std::uint64_t key, std::size_t nodes) const {
+bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const {
   if (without_stream_.size() >= nodes) return false;
   const std::uint32_t shard = jump_hash(key, last_known_);
   const auto has_it_open = [&](const NodeEvidence& each) { return each.is_open(shard, last_known_); };
@@ -196,15 +196,15 @@ bool ShardNumber::awaits_listing(std::uint64_t key, std::size_t nodes) const {
 
 /// A search can create shards. So it waits for what the client's own requests prove, and a configured number that may
 /// be right needs none.
-bool ShardNumber::needs_search() const {
-  if (!in_doubt_ || !may_change()) return false;
+bool ShardKnowledge::needs_search() const {
+  if (!is_count_unknown_ || !may_change()) return false;
   if (is_counting_) return any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
   const bool has_bound = any_evidence([](const NodeEvidence& each) { return each.most().has_value(); });
   const bool is_configured = mode_ != ShardCount::unknown && total_ == limit_;
   return has_bound && (!is_configured || is_disproved());
 }
 
-std::optional<std::string> ShardNumber::take_search_key(TimePoint now) {
+std::optional<std::string> ShardKnowledge::take_search_key(TimePoint now) {
   if (!needs_search()) return std::nullopt;
   const std::uint32_t highest = proven_.least - 1;
   const auto is_served = [this] {

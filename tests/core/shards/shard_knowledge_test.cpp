@@ -1,4 +1,4 @@
-#include "core/shards/shard_number.hpp"
+#include "core/shards/shard_knowledge.hpp"
 
 #include <algorithm>
 #include <random>
@@ -8,10 +8,10 @@
 
 #include "support/catch.hpp"
 
-namespace norikv::shard_number_test {
+namespace norikv::shard_knowledge_test {
 
 using namespace std::chrono_literals;
-using core::ShardNumber;
+using core::ShardKnowledge;
 using core::ShardRange;
 
 namespace {
@@ -56,7 +56,7 @@ struct World {
   }
 
   std::uint32_t shards;
-  ShardNumber number;
+  ShardKnowledge number;
   std::set<std::uint32_t> open{0}, in_transit{0};
   bool is_one_node = true;
   TimePoint now = TimePoint{} + 1h;
@@ -74,12 +74,12 @@ TEST_CASE("The server's number of shards stays possible, and is found after any 
     CAPTURE(mode, keys, shards);
     World world{shards, 1024, mode};
     world.use(keys);
-    for (int view = 0; view < 40 && world.number.in_doubt(); ++view) {
+    for (int view = 0; view < 40 && world.number.is_count_unknown(); ++view) {
       world.show();
       REQUIRE(world.number.possible().contains(shards));
       REQUIRE((world.number.total() == 1024 || world.number.total() == shards));
     }
-    CHECK_FALSE(world.number.in_doubt());
+    CHECK_FALSE(world.number.is_count_unknown());
     CHECK(world.number.total() == shards);
     if (keys > 10 * static_cast<int>(shards)) CHECK(world.searches == 0);
   }
@@ -89,11 +89,11 @@ TEST_CASE("A request may open exactly the shards that it opens under some possib
   for (const std::uint32_t shards : {1U, 4U, 7U, 100U, 1024U}) {
     World world{shards, 1024, ShardCount::automatic};
     std::vector<std::uint64_t> answered;
-    for (int round = 0; round < 12 && world.number.in_doubt(); ++round) {
+    for (int round = 0; round < 12 && world.number.is_count_unknown(); ++round) {
       CAPTURE(shards, round);
       const std::set<std::uint32_t> listed = world.in_transit;
       world.show();
-      if (world.searches > 0 || !world.number.in_doubt()) break;
+      if (world.searches > 0 || !world.number.is_count_unknown()) break;
       for (int i = 0; i < 3; ++i) {
         const std::uint64_t key = world.random();
         std::set<std::uint32_t> expected;
@@ -130,11 +130,11 @@ TEST_CASE("Another number than 1,024 is trusted until it is disproved, and is ne
                                                                 {4, ShardCount::pinned, 16},
                                                                 {40, ShardCount::unknown, 40}}));
   World world{server, 16, mode};
-  CHECK(world.number.in_doubt() == (mode == ShardCount::unknown));
+  CHECK(world.number.is_count_unknown() == (mode == ShardCount::unknown));
   world.use(5);
   world.show(20);
   CHECK(world.number.total() == expected);
-  CHECK_FALSE(world.number.in_doubt());
+  CHECK_FALSE(world.number.is_count_unknown());
 }
 
 TEST_CASE("No number is adopted while an address may be a balancer") {
@@ -155,7 +155,7 @@ TEST_CASE("A restart raises no doubt, but the new process can prove another numb
   World world{4, 1024, GENERATE(ShardCount::automatic, ShardCount::unknown)};
   for (const std::uint32_t shards : {4U, 16U, 2U, 2U, 7U}) {
     world.restart(shards);
-    CHECK(world.number.in_doubt() == (world.number.total() == 1024));
+    CHECK(world.number.is_count_unknown() == (world.number.total() == 1024));
     world.use(10);
     world.show(20);
     CHECK(world.number.total() == shards);
@@ -164,7 +164,7 @@ TEST_CASE("A restart raises no doubt, but the new process can prove another numb
 
 TEST_CASE("A trusted 1,024 begins without doubt, and is corrected after a restart") {
   World world{1024, 1024, ShardCount::trusted};
-  CHECK_FALSE(world.number.in_doubt());
+  CHECK_FALSE(world.number.is_count_unknown());
   world.restart(4);
   world.use(10);
   world.show(20);
@@ -172,14 +172,14 @@ TEST_CASE("A trusted 1,024 begins without doubt, and is corrected after a restar
 }
 
 TEST_CASE("The first view after an answer proves no number of shards, nor do several that arrive together") {
-  ShardNumber number{1024, ShardCount::unknown};
+  ShardKnowledge number{1024, ShardCount::unknown};
   TimePoint now = TimePoint{} + 1h;
   wire::LeaderView view;
   view.shards = {{0}};
   const auto is_proven_after = [&](Duration time) {
     ++view.epoch;
     number.on_view(0, view, true, now += time);
-    return !number.in_doubt();
+    return !number.is_count_unknown();
   };
   REQUIRE_FALSE(is_proven_after(0s));
   std::uint64_t key = 1;
@@ -201,14 +201,14 @@ TEST_CASE("A count needs no other requests, takes each address for one node, and
     world.show();
     world.restart(shards);
     world.show(40);
-    CHECK_FALSE(world.number.in_doubt());
+    CHECK_FALSE(world.number.is_count_unknown());
     CHECK(world.number.total() == shards);
   }
 }
 
 TEST_CASE("NOT_LEADER counts as an answer only in a count, among several nodes without leaders") {
   const bool counts = GENERATE(false, true), has_peer = GENERATE(false, true), has_leader = GENERATE(false, true);
-  ShardNumber number{1, ShardCount::unknown};
+  ShardKnowledge number{1, ShardCount::unknown};
   if (counts) number.start_counting();
   wire::LeaderView view;
   view.shards = {{0}};
@@ -221,7 +221,7 @@ TEST_CASE("NOT_LEADER counts as an answer only in a count, among several nodes w
     number.on_view(0, view, true, now += 1s);
     number.on_refused(0, key, now, now);
   }
-  CHECK(number.in_doubt() == !(counts && has_peer && !has_leader));
+  CHECK(number.is_count_unknown() == !(counts && has_peer && !has_leader));
 }
 
 TEST_CASE("An answer of an earlier process proves nothing") {
@@ -276,7 +276,7 @@ TEST_CASE("In doubt writes are queued by the smallest possible number, unless no
   world.show(2);
   CHECK(world.number.queueing_range() == ShardRange{6});
 
-  ShardNumber without_views{1024, ShardCount::unknown};
+  ShardKnowledge without_views{1024, ShardCount::unknown};
   CHECK(without_views.queueing_range() == ShardRange{});
   without_views.on_no_stream(0);
   CHECK_FALSE(without_views.queueing_range());
@@ -293,7 +293,7 @@ TEST_CASE("A pinned number is judged by the same evidence, and never changes") {
   CHECK(world.number.is_certain(1) == (shards == 16));
   CHECK(world.number.possible().contains(shards));
   CHECK(world.number.total() == 16);
-  CHECK_FALSE(world.number.in_doubt());
+  CHECK_FALSE(world.number.is_count_unknown());
 }
 
 TEST_CASE("A key awaits the listing of its shard under the last known number, if views come") {
@@ -316,4 +316,4 @@ TEST_CASE("A key awaits the listing of its shard under the last known number, if
   CHECK_FALSE(world.number.awaits_listing(key, 1));
 }
 
-}  // namespace norikv::shard_number_test
+}  // namespace norikv::shard_knowledge_test

@@ -30,9 +30,9 @@ namespace norikv::core {
 /// | found, and the node may have restarted   | `total`          | `total`           | every possible number   |
 /// | unknown                                  | `total`          | smallest possible | every possible number   |
 /// | unknown, and no views come               | `total`          | `total`           | every possible number   |
-class ShardNumber {
+class ShardKnowledge {
  public:
-  ShardNumber(std::uint32_t configured, ShardCount mode);
+  ShardKnowledge(std::uint32_t configured, ShardCount mode);
 
   /// For `find_total_shards`: searches without waiting for other requests, and takes each address for one node.
   void start_counting() { is_counting_ = true; }
@@ -42,11 +42,11 @@ class ShardNumber {
   void on_view(std::size_t node, const wire::LeaderView& view, bool is_one_node, TimePoint now);
   /// The node's topology stream was refused, or has stayed silent.
   void on_no_stream(std::size_t node) {
-    if (without_stream_.insert(node).second && in_doubt_) ++revision_;
+    if (without_stream_.insert(node).second && is_count_unknown_) ++revision_;
   }
   /// It has ended in another way, so the next one may bring views.
   void on_stream_end(std::size_t node) {
-    if (without_stream_.erase(node) > 0 && in_doubt_) ++revision_;
+    if (without_stream_.erase(node) > 0 && is_count_unknown_) ++revision_;
   }
   /// The key's shard has answered, with any status, so it is open.
   void on_answer(std::size_t node, std::uint32_t shard, std::uint64_t key, TimePoint asked);
@@ -61,9 +61,9 @@ class ShardNumber {
 
   // The number of shards.
   [[nodiscard]] std::uint32_t total() const { return total_; }
-  [[nodiscard]] bool in_doubt() const { return in_doubt_; }
+  [[nodiscard]] bool is_count_unknown() const { return is_count_unknown_; }
   /// Whether `total` comes neither from the user nor from the server.
-  [[nodiscard]] bool is_guess() const { return in_doubt_ && mode_ == ShardCount::unknown; }
+  [[nodiscard]] bool is_guess() const { return is_count_unknown_ && mode_ == ShardCount::unknown; }
   /// Whether the evidence rules `total` out. That can last, if the number may not change.
   [[nodiscard]] bool is_disproved() const { return !proven_.contains(total_); }
   /// The numbers that the server may have. For a trusted number that is only itself, unless the evidence disproves it
@@ -73,10 +73,10 @@ class ShardNumber {
   [[nodiscard]] bool is_certain(std::uint64_t key) const;
   /// Whether a message would mislead by naming this shard: no view has shown it, and no trusted number includes it.
   [[nodiscard]] bool may_not_exist(std::uint32_t shard) const {
-    return shard >= (in_doubt_ || is_disproved() ? proven_.least : total_);
+    return shard >= (is_count_unknown_ || is_disproved() ? proven_.least : total_);
   }
   /// Whether `total` is disproved, and only the user can correct it.
-  [[nodiscard]] bool needs_correction() const { return is_disproved() && !(in_doubt_ && may_change()); }
+  [[nodiscard]] bool needs_correction() const { return is_disproved() && !(is_count_unknown_ && may_change()); }
   /// While writes are not queued by `total`: the numbers from the smallest possible one, by which they are queued, to
   /// the largest one that can give a key another shard.
   [[nodiscard]] std::optional<ShardRange> queueing_range() const;
@@ -123,7 +123,7 @@ class ShardNumber {
   const ShardCount mode_;
   const std::uint32_t limit_;  // `total` never exceeds it
   std::uint32_t total_;
-  bool in_doubt_;
+  bool is_count_unknown_;
   std::uint32_t last_known_;              // see `awaits_listing`; a restart does not lower it
   bool is_found_ = false;                 // `total` comes from the server, not from the user
   std::set<std::size_t> without_stream_;  // the nodes whose latest news was `on_no_stream`
