@@ -124,6 +124,8 @@ class Session {
   [[nodiscard]] Ticket* undecided(OpId id);
   /// The error that the operation would have if it ended now; none if it has ended.
   [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why);
+  /// The facts of that error.
+  [[nodiscard]] std::optional<ErrorFacts> facts_so_far(OpId id, ErrorCode code, std::string_view why);
   /// The shard's operation that was submitted first; none if it has none.
   [[nodiscard]] std::optional<OpId> oldest_operation(std::uint32_t shard);
   [[nodiscard]] bool has_operations() const { return operations_.size() > 0; }
@@ -166,7 +168,9 @@ class Session {
   void fail(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   void fail(const Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
   void interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
-  [[nodiscard]] Error error_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late) const;
+  void finish_with_error(const Operation& op, const ErrorFacts& facts, TimePoint now);
+  [[nodiscard]] ErrorFacts facts_of(const Operation& op, Ending ending, const Verdict& verdict,
+                                    Duration noticed_late) const;
   void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);

@@ -40,26 +40,6 @@ Request request_for(const Request& last) {
 
 std::string_view reason_for(ErrorCode leaving) { return leaving == ErrorCode::cancelled ? "cancelled" : "out of time"; }
 
-/// Keeps the error of a group if it says why the server could not be used. A bare timeout says nothing.
-void note_outage(std::optional<Error>& outage, const Error& error) {
-  const bool explains = error.code == ErrorCode::deadline_exceeded
-                            ? !error.message.starts_with(reason_for(error.code))
-                            : error.code == ErrorCode::unavailable || error.code == ErrorCode::not_leader ||
-                                  error.code == ErrorCode::unauthenticated;
-  if (explains) outage = error;
-}
-
-/// Gives a timeout without a cause that of the `outage`. The first part of a message names the cause; later parts can
-/// describe the outcome of another write.
-void explain(Error& error, const std::optional<Error>& outage) {
-  if (!outage || error.code != ErrorCode::deadline_exceeded || error.cause != ErrorCause::none) return;
-  const std::string reason = outage->message.substr(0, outage->message.find("; "));
-  if (error.message.find(reason) != std::string::npos) return;
-  error.cause = outage->cause;
-  if (core::is_connect_failure(error.cause) && !error.maybe_applied) error.code = ErrorCode::unavailable;
-  error.message = reason + "; " + error.message;
-}
-
 }  // namespace
 
 // --- 1. wait, and form a group ---
@@ -115,7 +95,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.clock_stopped = clock_stopped;
   request.origin = origin;
   request.can_restart = can_restart;
-  request.group = {first_deadline, repeats_until(key)};
+  request.group = {first_deadline, repeats_until(key), &key.group.obstacle};
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
@@ -208,10 +188,8 @@ void Combiner::run(TimePoint now) {
 }
 
 void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint now) {
-  if (outcome)
-    key.outage.reset();
-  else
-    note_outage(key.outage, outcome.error());
+  if (outcome) key.obstacle.reset();
+  if (key.group.obstacle) key.obstacle = key.group.obstacle;
   for (auto next = key.members.begin(); next != key.members.end();) {
     const auto member = next++;
     if (!member->grouped) {
@@ -231,12 +209,14 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
       if (key.group.withdrawn) member->request.ordered_by_key = true;
       continue;
     }
+    bool names_obstacle = key.group.obstacle.has_value();
     if (member->leaving && (again || key.group.withdrawn)) {
+      names_obstacle = false;
       error.code = *member->leaving;
       error.message = reason_for(error.code);
       error.cause = ErrorCause::none;
     }
-    explain(error, key.outage);
+    if (key.obstacle && !names_obstacle) core::explain_timeout(error, *key.obstacle);
     member->request.ticket.refused = error.code == ErrorCode::overloaded;
     finish({&key, member}, tl::make_unexpected(std::move(error)));
   }
@@ -306,8 +286,7 @@ void Combiner::fail_waiting_fast(TimePoint now) {
   for (const core::OpId id : util::sorted_keys(members_)) {
     const Position position = members_.at(id);
     if (position.member->grouped || !session_.fails_fast(position.member->request)) continue;
-    session_.refuse({}, error, position.member->request.kind(), now);  // counts it
-    finish(position, tl::make_unexpected(error));
+    finish_alone(position, error, now);
   }
 }
 
@@ -329,15 +308,17 @@ void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
   const auto [key, member] = position;
   if (member->leaving) return;
   // If the group has just ended, the member waits for its result, which may have the cause.
-  const std::optional<Error> so_far = session_.error_so_far(key->group.id, code, {});
-  if (so_far) note_outage(key->outage, *so_far);
+  const std::optional<core::ErrorFacts> so_far = session_.facts_so_far(key->group.id, code, {});
+  if (so_far) {
+    if (std::optional<core::Obstacle> obstacle = core::obstacle_of(*so_far)) key->obstacle = std::move(obstacle);
+  }
   if (!member->grouped && (so_far || code == ErrorCode::cancelled))
     return fail_alone(position, code, reason_for(code), now);
   if (so_far) {
     const auto second = std::next(key->members.begin());
     const bool is_alone = second == key->members.end() || !second->grouped;
     const bool is_unsent_value =
-        !member->request.is_update() && member->request.id == key->group.last && !so_far->maybe_applied;
+        !member->request.is_update() && member->request.id == key->group.last && !so_far->write.may_be_applied;
     if (!is_alone && !is_unsent_value) return fail_alone(position, code, reason_for(code), now);
     key->group.withdrawn = true;
     session_.cancel(key->group.id, now);
@@ -347,9 +328,12 @@ void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
 
 void Combiner::fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now) {
   const Member& member = *position.member;
+  const Key& key = *position.key;
   // The attempts of the group also explain why a write behind it has waited.
-  Error error = session_.error_so_far(position.key->group.id, code, why).value_or(Error{});
-  if (error.message.empty() || !member.grouped) {
+  const std::optional<core::ErrorFacts> facts = session_.facts_so_far(key.group.id, code, why);
+  Error error = facts ? core::report_error(*facts) : Error{};
+  const bool is_in_running_group = facts && member.grouped;
+  if (!is_in_running_group) {
     error.code = code;
     error.message = why;
     error.cause = ErrorCause::none;
@@ -361,8 +345,13 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     // Later updates have built on its value, so it can't be taken out of the round.
     error.maybe_applied = member.stores || (member.has_stored && error.maybe_applied);
   }
-  explain(error, position.key->outage);
-  session_.refuse({}, error, member.request.kind(), now);  // counts it
+  const bool names_obstacle = is_in_running_group && core::obstacle_of(*facts);
+  if (key.obstacle && !names_obstacle) core::explain_timeout(error, *key.obstacle);
+  finish_alone(position, std::move(error), now);
+}
+
+void Combiner::finish_alone(Position position, Error error, TimePoint now) {
+  session_.refuse({}, error, position.member->request.kind(), now);  // counts it
   finish(position, tl::make_unexpected(std::move(error)));
   const Key& key = *position.key;
   session_.limit_repetitions(key.group.id, repeats_until(key));

@@ -76,13 +76,14 @@ class Combiner {
     TimePoint deadline{};
     bool withdrawn = false;  // cancelled from here
     std::optional<Round> round{};
+    std::optional<core::Obstacle> obstacle{};  // set by the session if the group fails
   };
   struct Key {
     std::string name;
     Members members;
     Members::iterator next = members.end();  // whose function runs next
     Group group;
-    std::optional<Error> outage;  // why its groups have failed since the last one that succeeded
+    std::optional<core::Obstacle> obstacle;  // why its groups have failed since the last one that succeeded
   };
   struct Position {
     Key* key;
@@ -100,6 +101,7 @@ class Combiner {
   bool postpone(Member& member, TimePoint now);
   void leave(Position position, ErrorCode code, TimePoint now);
   void fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);
+  void finish_alone(Position position, Error error, TimePoint now);
   void finish(Position position, core::Outcome outcome);
 
   core::Session& session_;

@@ -204,14 +204,10 @@ void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
     add(error, ErrorCause::none, "with the option `repeatable` it would be sent again");
 }
 
-}  // namespace
+// --- the whole error ---
 
-Error report_error(const ErrorFacts& facts) {
-  Error error = without_words(facts);
-  if (facts.ending == Ending::all_nodes_down) {
-    add_ending(error, facts);
-    return error;
-  }
+/// Returns whether no node was reached, for a reason that is now named.
+bool add_causes(Error& error, const ErrorFacts& facts) {
   if (drops_writes(facts)) add(error, ErrorCause::writes_dropped, never_stored(facts.write.losses));
   const bool unreached = add_unreached(error, facts);
   add_shard_causes(error, facts);
@@ -220,13 +216,51 @@ Error report_error(const ErrorFacts& facts) {
     add(error, ErrorCause::loop_blocked,
         "the event loop was blocked, and noticed the deadline " + util::to_text(facts.noticed_late) + " late");
   }
+  return unreached;
+}
+
+/// Whether the deadline falls into a pause or into an attempt to connect is chance, and must not decide the code.
+void set_code_of_connect_failure(Error& error) {
+  if (is_connect_failure(error.cause) && !error.maybe_applied && error.phase != Phase::awaiting_token)
+    error.code = ErrorCode::unavailable;
+}
+
+}  // namespace
+
+Error report_error(const ErrorFacts& facts) {
+  Error error = without_words(facts);
+  if (facts.ending == Ending::all_nodes_down) {
+    add_ending(error, facts);
+    return error;
+  }
+  const bool unreached = add_causes(error, facts);
   // The ending of such an error would only repeat the text of the failed connection.
   if (!unreached || error.code != ErrorCode::unavailable) add_ending(error, facts);
   add_outcome_of_write(error, facts);
-  // Whether the deadline falls into a pause or into an attempt is chance, and must not decide the code.
-  if (is_connect_failure(error.cause) && !error.maybe_applied && facts.phase != Phase::awaiting_token)
-    error.code = ErrorCode::unavailable;
+  set_code_of_connect_failure(error);
   return error;
+}
+
+std::optional<Obstacle> obstacle_of(const ErrorFacts& facts) {
+  if (facts.ending == Ending::all_nodes_down) return Obstacle{facts.verdict.cause, facts.verdict.detail};
+  Error error = without_words(facts);
+  const bool concerns_others =
+      is_unanswered(error.code) || error.code == ErrorCode::not_leader || error.code == ErrorCode::unauthenticated;
+  if (!concerns_others) return std::nullopt;
+  add_causes(error, facts);
+  if (error.message.empty()) {
+    add_ending(error, facts);
+    const bool is_timeout = facts.ending == Ending::out_of_time && error.code == ErrorCode::deadline_exceeded;
+    if (is_timeout && error.cause == ErrorCause::none) return std::nullopt;
+  }
+  return Obstacle{error.cause, error.message};
+}
+
+void explain_timeout(Error& error, const Obstacle& obstacle) {
+  if (error.code != ErrorCode::deadline_exceeded || error.cause != ErrorCause::none) return;
+  error.cause = obstacle.cause;
+  error.message = obstacle.text + "; " + error.message;
+  set_code_of_connect_failure(error);
 }
 
 std::string nothing_listens_at(const std::vector<std::string_view>& addresses) {

@@ -10,6 +10,7 @@
 
 #include <norikv/error.hpp>
 
+#include "core/operations/obstacle.hpp"
 #include "core/operations/status_policy.hpp"
 
 // Chooses the cause and the words of the error of an operation in the session, whose parts only collect facts. Work
@@ -82,6 +83,12 @@ inline constexpr std::size_t max_detail = 200;
 
 /// The error of an operation. Its message names each likely cause, the most likely one first, and then the ending.
 [[nodiscard]] Error report_error(const ErrorFacts& facts);
+
+/// None if the error concerns only this operation, or is a timeout without a known reason.
+[[nodiscard]] std::optional<Obstacle> obstacle_of(const ErrorFacts& facts);
+
+/// Puts the obstacle of an earlier operation in front of a timeout that has no cause. Other errors stay as they are.
+void explain_timeout(Error& error, const Obstacle& obstacle);
 
 [[nodiscard]] constexpr bool is_connect_failure(ErrorCause cause) {
   return cause == ErrorCause::connection_refused || cause == ErrorCause::no_connection;

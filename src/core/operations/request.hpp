@@ -14,6 +14,7 @@
 
 #include "core/ids.hpp"
 #include "core/operations/consistency.hpp"
+#include "core/operations/obstacle.hpp"
 #include "core/operations/status_policy.hpp"
 #include "core/operations/ticket.hpp"
 #include "core/writes/conditional.hpp"
@@ -59,10 +60,11 @@ struct Request {
   /// A bulk call starts it again with a new timeout if it ends unsent. That also holds for a group that contains an
   /// entry of such a call, and does not hold for an entry that has reached the deadline of its call.
   bool can_restart = false;
-  /// What a group of combined writes has to consider before it repeats itself.
+  /// Only for a group of combined writes. The two times limit how long it repeats itself.
   struct Group {
     TimePoint first_deadline = TimePoint::max();  ///< Of its members; `deadline` is the last one.
     TimePoint repeats_until = TimePoint::max();   ///< For the later writes of the key that wait outside the session.
+    std::optional<Obstacle>* obstacle = nullptr;  ///< Receives why the group has failed. The combiner owns it.
   } group;
 
   [[nodiscard]] Effect effect() const { return effect_of(method); }
