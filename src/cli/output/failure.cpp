@@ -52,13 +52,20 @@ std::string unreachable_message(const Error& error, const Target& target) {
                      detail_of(error), target.nodes_source);
 }
 
+/// A write that the server answers, but loses again and again, times out without a failed attempt, or with a short one
+/// that the deadline has ended. Neither shows that the server is silent.
+bool shows_no_silence(const Error& error, Duration timeout) {
+  if (error.phase != Phase::sent && error.phase != Phase::backing_off) return false;
+  return error.attempts.empty() || (error.attempts.size() == 1 && error.attempts.front().duration < timeout / 4);
+}
+
 std::string timeout_message(const Error& error, const Target& target) {
-  // The list has only the attempts that failed.
-  const bool was_answered = error.attempts.size() <= 1 && error.attempts_made > 1;
-  if (was_answered || error.cause == ErrorCause::write_unconfirmed) {
+  if (error.cause == ErrorCause::write_unconfirmed) {
     return fmt::format("the server has answered, but the operation did not end in time ({}): allow more with --timeout",
                        error.message);
   }
+  if (shows_no_silence(error, target.timeout))
+    return fmt::format("the operation did not end within {}: allow more time with --timeout", to_text(target.timeout));
   const std::string_view who = error.node.empty() ? std::string_view{"the cluster"} : std::string_view{error.node};
   return fmt::format("no answer from {} within {}: check that it is running, or allow more time with --timeout", who,
                      to_text(target.timeout));

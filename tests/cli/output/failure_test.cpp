@@ -122,9 +122,18 @@ TEST_CASE("a timeout names the duration and the node") {
 
 TEST_CASE("a timeout after answers does not say that the server is silent") {
   Error error = error_of(ErrorCode::deadline_exceeded, {});
-  SECTION("an acknowledgement") { error.cause = ErrorCause::write_unconfirmed; }
-  SECTION("repetitions") { error.attempts_made = 6; }
+  error.cause = ErrorCause::write_unconfirmed;
   CHECK(client_failure(error, target).message.starts_with("the server has answered"));
+}
+
+TEST_CASE("a timeout during the repetitions of a lost write does not say that the server is silent") {
+  Error error = error_of(ErrorCode::deadline_exceeded, {});
+  SECTION("in a pause") { error.phase = Phase::backing_off; }
+  SECTION("in an attempt") {
+    error = error_of(error.code, {{"127.0.0.1:7447", error.code, "no answer yet", 200ms}});
+    error.phase = Phase::sent;
+  }
+  CHECK(client_failure(error, target).message.starts_with("the operation did not end within 5s"));
 }
 
 TEST_CASE("advice about a named leader or an unknown number of shards is passed on") {
