@@ -79,7 +79,8 @@ struct BulkProgress {
 struct BulkOptions {
   /// For each entry. It does not run while the entry waits for a shard that answers, while the process is suspended,
   /// or, for up to a minute, while a slow link moves bytes or the node opens shards. An entry that times out just
-  /// after an outage of its shard gets one more timeout, if it is safe to send again. Overrides ClientOptions::timeout.
+  /// after an outage of its shard gets one more timeout, if it is safe to send again. A write that the server
+  /// keeps losing gets up to three more. Overrides ClientOptions::timeout.
   std::optional<Duration> timeout{};
   std::optional<Duration> ttl{};  ///< As `PutOptions::ttl`, for all entries; `remove_many` ignores it.
   bool repeatable = true;         ///< As `WriteOptions::repeatable`, which explains the risk.

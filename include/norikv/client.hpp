@@ -140,7 +140,8 @@ class Client {
   /// A put or remove that another client's write has replaced within its commit is sent again, up to 8 times, because
   /// that write may be an update of the older value. It gives up and succeeds (`Stats::replaced_writes_given_up`) if it
   /// or the writes behind it lack the time, if it was read back late, or if it has an idempotency key of your own.
-  /// With such a key and several nodes it ends with `aborted` and `Error::maybe_applied` instead.
+  /// With such a key and several nodes it ends with `aborted` and `Error::maybe_applied` instead. A repeatable remove
+  /// is sent again after a late read-back too.
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutOptions options, PutCallback callback);
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutCallback callback);
 
@@ -205,7 +206,7 @@ class Client {
   /// The Admin service: see `norikv/admin.hpp`.
   [[nodiscard]] NORIKV_EXPORT Admin admin() const;
 
-  /// Calls back once enough nodes (`ReadyOptions::need`) have responded; in the next loop turn if they already have.
+  /// Calls back once enough nodes (`ReadyOptions::need`) are up; in the next loop turn if they already are.
   /// Without topology streams (`ConnectionOptions::watch_topology`) only replies to operations count.
   /// A node that refuses the token does not count: the timeout then ends with `unauthenticated`.
   /// Other errors: `invalid_argument` for an invalid timeout, `deadline_exceeded`, `closed`.
