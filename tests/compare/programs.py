@@ -55,7 +55,8 @@ class Suite:
 def add_examples(release: Release, programs: Programs) -> Suite:
     folder = release.source / "examples"
     sources = {source.stem: source for source in sorted(folder.glob("*.cpp"))}
-    sources |= {"collector": folder / "guide/main.cpp", "collector_test": folder / "guide/collector_test.cpp"}
+    if (folder / "guide").exists():
+        sources |= {"collector": folder / "guide/main.cpp", "collector_test": folder / "guide/collector_test.cpp"}
     for name, source in sources.items():
         if all(map(has_package, EXAMPLE_PACKAGES.get(name, []))):
             programs.add("norikv-demo" if name == "demo" else f"example_{name}", [source], LIBRARIES)
@@ -70,8 +71,9 @@ def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
     TODAY.make(f"src/package/libnorikv-prometheus.so.{TODAY.version}")
     source, tests = release.source, release.source / "tests"
     packages = PACKAGES + [name for names in EXAMPLE_PACKAGES.values() for name in names if has_package(name)]
+    metrics = next(page for page in ("docs/metrics-reference.md", "docs/metrics.md") if (source / page).exists())
     flags = [f"-I{tests}", f"-I{source / 'src'}", "-DNORIKV_WITH_TESTING", '-DNORIKV_TEST_DATA="tests/data"',
-             '-DNORIKV_DESCRIPTORS=""', '-DNORIKV_METRICS_DOCUMENT="docs/metrics.md"']
+             '-DNORIKV_DESCRIPTORS=""', f'-DNORIKV_METRICS_DOCUMENT="{metrics}"']
     programs = Programs(release.folder / "programs", TODAY, packages, flags)
     common = [tests / "support/main.cpp", programs.unit("helpers", [source / name for name in HELPERS])]
     suites, found = [add_examples(release, programs)], []
