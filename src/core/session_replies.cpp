@@ -119,12 +119,14 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   // A node that has tried to serve the shard is its leader, so the search is complete.
   if (op.route.searching() && !op.only_finds_leader() && topology_.cluster().leader_is_confirmed(op.shard()))
     stop_searching(op);
-  if (router_.hint_leads_nowhere(verdict, hint, now)) draw_on_budget(op, decision, now);
+  const bool search_reaches_no_node = op.route.searching() && op.retries.reaches_none_of(cluster_state().node_count());
+  if (search_reaches_no_node || router_.hint_leads_nowhere(verdict, hint, now)) draw_on_budget(op, decision, now);
   apply_decision(op, call, decision, now);
 }
 
 /// Searches and hints are normally free, so that a failover is quick. But if the client is cut off from a leader, the
-/// other nodes name it for as long as that lasts, and the searches of all its shards would flood them.
+/// other nodes name it for as long as that lasts, and the searches of all its shards would flood them. If no
+/// node is available, the searches would likewise flood a proxy that answers in their place.
 void Session::draw_on_budget(Operation& op, Decision& decision, TimePoint now) {
   if (op.route.wants_leader() && !op.route.searching()) {
     // Without its hint the operation waits for the search, which resumes it as soon as a leader is known.

@@ -76,7 +76,7 @@ class Network {
     std::optional<TimePoint> ended{};
   };
   void keep_log() { keeps_log_ = true; }
-  /// The calls to running nodes since `keep_log`, in the order of their starts.
+  /// The calls since `keep_log`, in the order of their starts.
   [[nodiscard]] const std::deque<Logged>& log() const { return log_; }
 
  private:

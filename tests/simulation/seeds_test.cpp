@@ -20,9 +20,18 @@ void check_flow_seed(std::uint64_t seed) {
     FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --flow --trace");
 }
 
+void check_service_seed(std::uint64_t seed) {
+  const simulation::Report report = simulation::run_service_seed(seed);
+  if (report.violation)
+    FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --service --trace");
+}
+
 }  // namespace
 
 // --- Faults of the client ---
+
+// Each of the 1,024 assumed shards had its own search, and 100 gets a second caused 1,900 attempts.
+TEST_CASE("Seed 40: searches that reach no node stay within the retry budget") { check_service_seed(40); }
 
 // Each time that the jobs yielded to a waiter of `when_room`, the silence of the cluster began again.
 TEST_CASE("Seed 2562: a bulk call beside a producer ends after about one timeout on a dead cluster") {

@@ -53,6 +53,8 @@ class RetryPolicy {
 
   [[nodiscard]] const Verdict& last_verdict() const { return last_; }
   [[nodiscard]] bool throttled() const { return last_.failure == Failure::throttled; }
+  /// Whether a round of so many nodes has been unavailable, and no node has answered that it does not lead.
+  [[nodiscard]] bool reaches_none_of(std::size_t nodes) const { return unavailable_ >= nodes && not_leader_ == 0; }
   /// Whether the last node refused both names of the consistency level.
   [[nodiscard]] bool every_dialect_refused() const { return every_dialect_refused_; }
   /// The generation of the newest token that was refused; 0 = none.

@@ -133,8 +133,8 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
       service.start_steadily(work, OperationKind::put, 5, time_to_recover);
     }
     service.pass(time_to_recover);
-    // An opening that has vanished looks like a slow one, and holds its shard for up to a minute.
-    if (service.network().has_vanished_calls()) service.pass(1min);
+    // Without views, an opening that has vanished looks like a slow one, and a second opening could lose data.
+    if (service.network().has_vanished_calls() && !settled.options.connection.watch_topology) service.pass(1min);
     check_bounded_load(service, began);
     Service fresh{std::move(settled), Tracing::off, report};
     fresh.warm_up();
