@@ -6,14 +6,26 @@
 
 int main() {
   auto cluster = norikv::testing::Cluster::start();
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::blocking::Client::from_url(cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
 
   const auto written = client->put("user:alice", "hello");
-  if (!written) return std::cerr << written.error().describe() << '\n', 1;
+  if (!written) {
+    std::cerr << written.error().describe() << '\n';
+    return 1;
+  }
   const auto found = client->get("user:alice");
-  if (!found) return std::cerr << found.error().describe() << '\n', 1;
+  if (!found) {
+    std::cerr << found.error().describe() << '\n';
+    return 1;
+  }
   std::cout << "user:alice = " << (*found ? (*found)->value : "nothing") << '\n';
 
   // In a callback, which runs on the loop's thread, a blocking call is rejected: it would deadlock.

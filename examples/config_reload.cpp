@@ -10,9 +10,15 @@ using namespace std::chrono_literals;
 
 int main() {
   auto cluster = norikv::testing::Cluster::start();
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
 
   std::string config;
   client->ref();  // a subscription alone does not keep the loop alive

@@ -24,9 +24,15 @@ norikv::coro::Task<> run(norikv::Client& client) {
 
 int main() {
   auto cluster = norikv::testing::Cluster::start();
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
   norikv::coro::spawn(run(*client));
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // until the client has closed
 }

@@ -30,17 +30,29 @@ std::optional<std::string> unexpired(const std::optional<norikv::Entry>& entry, 
 
 int main() {
   auto cluster = norikv::testing::Cluster::start();
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::blocking::Client::from_url(cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
 
   // No `ttl` in addition: when it ends, the server can return an older value of the key.
   const Time now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   const auto written = client->put("cache:last-visitor", with_expiry("alice", now + 1h));
-  if (!written) return std::cerr << written.error().describe() << '\n', 1;
+  if (!written) {
+    std::cerr << written.error().describe() << '\n';
+    return 1;
+  }
 
   const auto found = client->get("cache:last-visitor");
-  if (!found) return std::cerr << found.error().describe() << '\n', 1;
+  if (!found) {
+    std::cerr << found.error().describe() << '\n';
+    return 1;
+  }
   std::cout << "now: " << unexpired(*found, now).value_or("expired") << '\n';
   std::cout << "in an hour: " << unexpired(*found, now + 1h).value_or("expired") << '\n';
 }

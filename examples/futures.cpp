@@ -12,9 +12,15 @@
 
 int main() {
   auto cluster = norikv::testing::Cluster::start();
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::Client::from_url(cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
 
   std::vector<std::thread> workers;
   workers.reserve(4);

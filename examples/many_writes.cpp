@@ -19,9 +19,15 @@ norikv::Change increment(const std::optional<norikv::Entry>& entry) {
 
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::blocking::Client::from_url(cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
 
   // The client pulls entries as it needs them. A vector or a map works too.
   const norikv::BulkResult result = client->put_many([n = -1]() mutable -> std::optional<norikv::KeyValue> {
@@ -32,11 +38,16 @@ int main() {
   std::cout << result.succeeded << " of " << result.taken << " entries stored\n";
   for (const auto& failed : result.failed)
     std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
-  if (result.stopped) return std::cerr << result.stopped->describe() << '\n', 1;
+  if (result.stopped) {
+    std::cerr << result.stopped->describe() << '\n';
+    return 1;
+  }
 
   // Create a counter before programs share it: two updates of a missing key can both succeed.
-  if (const auto created = client->put("visits", "0"); !created)
-    return std::cerr << created.error().describe() << '\n', 1;
+  if (const auto created = client->put("visits", "0"); !created) {
+    std::cerr << created.error().describe() << '\n';
+    return 1;
+  }
 
   // The client combines these updates, so they need a few commits instead of a thousand.
   for (int i = 0; i < 1000; ++i) {
@@ -46,7 +57,10 @@ int main() {
   }
   static_cast<void>(client->drain());
   const auto visits = client->get("visits");
-  if (!visits) return std::cerr << visits.error().describe() << '\n', 1;
+  if (!visits) {
+    std::cerr << visits.error().describe() << '\n';
+    return 1;
+  }
   const std::string value = *visits ? (*visits)->value : "nothing";
   std::cout << "visits = " << value.substr(0, value.find(' ')) << '\n';
 }

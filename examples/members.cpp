@@ -11,9 +11,15 @@ using norikv::MemberState;
 
 int main() {
   auto cluster = norikv::testing::Cluster::start({.nodes = 3});
-  if (!cluster) return std::cerr << cluster.error().describe() << '\n', 1;
+  if (!cluster) {
+    std::cerr << cluster.error().describe() << '\n';
+    return 1;
+  }
   auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
-  if (!client) return std::cerr << client.error().describe() << '\n', 1;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 1;
+  }
 
   client->ref();  // a subscription alone does not keep the loop alive
   const auto watching = client->members().subscribe(

@@ -18,7 +18,10 @@ namespace {
 /// The callback with which JavaScript answers a token request: (token, lifetime in ms) or (undefined, reason).
 napi_value token_answer(napi_env env, TokenReply given) {
   return make_function(env, [env, reply = std::move(given)](napi_env, const Arguments& arguments) {
-    if (!is(env, arguments[0], napi_string)) return reply.fail(text(env, arguments[1])), nullptr;
+    if (!is(env, arguments[0], napi_string)) {
+      reply.fail(text(env, arguments[1]));
+      return nullptr;
+    }
     Token token{.text = text(env, arguments[0])};
     if (const auto lifetime = milliseconds(env, arguments[1]); lifetime && *lifetime != Duration::max())
       token.expires = std::chrono::steady_clock::now() + *lifetime;

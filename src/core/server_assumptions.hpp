@@ -127,7 +127,7 @@ inline constexpr std::uint32_t views_for_proof = 2;
 inline constexpr Duration time_for_proof = view_interval / 4;
 
 /// How long a busy client usually needs to be certain of the number of shards: three views, and a margin.
-inline constexpr Duration longest_doubt = 4 * view_interval;
+inline constexpr Duration time_to_learn_shard_count = 4 * view_interval;
 
 // --- gossip ---
 

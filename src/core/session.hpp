@@ -143,7 +143,9 @@ class Session {
   };
   [[nodiscard]] Held held() const;
 
-  [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const { return topology_.cluster().snapshot(); }
+  [[nodiscard]] const std::shared_ptr<const ClusterView>& cluster() const {
+    return topology_.cluster().published_view();
+  }
   [[nodiscard]] const ClusterState& cluster_state() const { return topology_.cluster(); }
   [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return topology_.cluster().shard_knowledge(); }
   [[nodiscard]] const LeaderTable& leader_table() const { return topology_.cluster().leader_table(); }

@@ -109,7 +109,8 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict);
   Decision decision = decide_retry(op, call, verdict, hint, now);
   if (op.writes()) decision = op.write.on_failure(write_context(now), verdict, op.failures.count(), decision);
-  // With another request in flight there is no retry: the operation waits for that one.
+  // While another request is in flight, `apply_decision` normally waits for its reply, so the observer would be told of
+  // a retry that is never sent. A leader search does not wait, so its retries are reported.
   if (decision.kind != Kind::finish && (op.route.searching() || !op.in_flight.any())) {
     op.set_reason(decision.reason);
     observer_.on_retry(op, call, verdict, decision, now);
@@ -198,7 +199,8 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
       return;
     case Failure::ambiguous:
       if (verdict.node_answered) break;
-      // A lost connection invalidates the leader at once, a timeout only when it is the second in a row.
+      // After a lost connection the client forgets the leader at once. After a timeout it does so only from the node's
+      // second in a row, on any of its shards, so that one slow request does not start a leader search.
       if (verdict.code == ErrorCode::deadline_exceeded) return on_request_timeout(call, now);
       return topology_.forget_leader(shard, call.node, "no answer of", call.started, now);
     case Failure::throttled:

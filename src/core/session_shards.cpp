@@ -44,9 +44,9 @@ void Session::search_shard_count(TimePoint now) {
 
 /// Must come before anything else that looks at the shards of operations.
 void Session::follow_shard_count(TimePoint now) {
-  const ShardKnowledge& number = shard_knowledge();
-  if (std::exchange(shard_revision_, number.revision()) == number.revision()) return;
-  const bool has_new_total = std::exchange(total_shards_, number.total()) != number.total();
+  const ShardKnowledge& knowledge = shard_knowledge();
+  if (std::exchange(shard_revision_, knowledge.revision()) == knowledge.revision()) return;
+  const bool has_new_total = std::exchange(total_shards_, knowledge.total()) != knowledge.total();
   if (has_new_total) {
     operations_.add_shards(total_shards_);
     confirmer_.forget_shards();

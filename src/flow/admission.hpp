@@ -190,14 +190,14 @@ class Admission {
     return tl::make_unexpected(Full::client);
   }
 
-  [[nodiscard]] std::size_t most_spare() const { return limits_.operations / 8; }
+  [[nodiscard]] std::size_t max_spare() const { return limits_.operations / 8; }
   [[nodiscard]] bool has_spare(std::size_t bytes) const {
     const std::size_t writes = writes_.load(std::memory_order_relaxed);
-    return writes > 0 && operations() < writes + most_spare() && bytes <= max_key_size;
+    return writes > 0 && operations() < writes + max_spare() && bytes <= max_key_size;
   }
   [[nodiscard]] bool try_take_spare(std::size_t bytes) {
     if (!has_spare(bytes)) return false;
-    if (spare_.fetch_add(1, std::memory_order_relaxed) >= most_spare()) {
+    if (spare_.fetch_add(1, std::memory_order_relaxed) >= max_spare()) {
       spare_.fetch_sub(1, std::memory_order_relaxed);
       return false;
     }

@@ -8,7 +8,7 @@ namespace norikv::flow {
 std::uint64_t RoomWaiters::add(std::size_t operations, std::optional<Reservations::Caller> thread,
                                ReadyCallback callback) {
   if (thread) reservations_.cancel(*thread);
-  waiters_.push_back({++last_id_, std::min(operations, most_), thread, std::move(callback)});
+  waiters_.push_back({++last_id_, std::min(operations, max_operations_), thread, std::move(callback)});
   wake();
   return last_id_;
 }

@@ -19,7 +19,7 @@ namespace norikv::flow {
 class RoomWaiters {
  public:
   RoomWaiters(const LimitOptions& limits, core::Session& session, Admission& admission, const Clock& clock)
-      : most_(limits.operations), session_(session), admission_(admission), clock_(clock) {}
+      : max_operations_(limits.operations), session_(session), admission_(admission), clock_(clock) {}
 
   /// `thread`: the thread that waits, unless it is the loop's. It can only submit after its callback has returned, so
   /// the room is reserved for it. Returns the waiter's id.
@@ -57,7 +57,7 @@ class RoomWaiters {
   [[nodiscard]] bool first_has_room() const;
   void call_first();
 
-  const std::size_t most_;
+  const std::size_t max_operations_;
   core::Session& session_;
   Admission& admission_;
   const Clock& clock_;

@@ -21,7 +21,7 @@ namespace norikv::cli {
 namespace {
 
 /// The limit of testing::Cluster.
-constexpr std::uint32_t most_served_nodes = 64;
+constexpr std::uint32_t max_served_nodes = 64;
 
 Subcommand count_shards_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "count-shards", "Find the server's number of shards", help::count_shards_more);
@@ -102,7 +102,7 @@ Subcommand serve_entry(CLI::App& program) {
             else
               config.overlap_window = {};  // a lost write can be recognised only if commits take time
             if (const auto text = given(nodes))
-              config.nodes = checked("--nodes", parse_number(*text, 1, most_served_nodes));
+              config.nodes = checked("--nodes", parse_number(*text, 1, max_served_nodes));
             if (const auto text = given(port)) {
               config.port = static_cast<std::uint16_t>(checked("--port", parse_number(*text, 0, 65'535)));
             }

@@ -9,7 +9,7 @@ namespace norikv::cli {
 namespace {
 
 /// The limit of both the client and the test cluster.
-constexpr std::uint32_t most_shards = 1U << 20U;
+constexpr std::uint32_t max_shards = 1U << 20U;
 
 ClientOptions checked_url(std::string_view source, std::string_view url) {
   return checked(source, options_from_url(url).map_error([](const Error& error) { return error.message; }));
@@ -93,7 +93,7 @@ std::uint32_t Settings::shards(const SharedOptions& own) const {
   const auto found = look_up(own.shards, program_.shards, "--shards", "NORIKV_SHARDS");
   if (found && trimmed(found->text) == "auto")
     throw UsageError{found->source + ": this command asks no server, so it needs a number: see norikv count-shards"};
-  return found ? checked(found->source, parse_number(trimmed(found->text), 1, most_shards))
+  return found ? checked(found->source, parse_number(trimmed(found->text), 1, max_shards))
                : ClientOptions{}.total_shards;
 }
 

@@ -19,7 +19,7 @@ namespace {
 /// A node sends its first view at once.
 constexpr Duration wait_for_views = std::chrono::seconds{3};
 /// A client lists only the shards below its own number. So many would reserve 4 TiB.
-constexpr std::uint32_t most_listed_shards = 16'384;
+constexpr std::uint32_t max_listed_shards = 16'384;
 /// More than a binary search for the number of shards opens.
 constexpr std::size_t room_for_search = 16;
 
@@ -31,7 +31,7 @@ struct ServerShards {
 
 /// Sends no request for a key, and so opens nothing.
 ServerShards read_views(Target target) {
-  target.shards = std::max(target.shards, most_listed_shards);
+  target.shards = std::max(target.shards, max_listed_shards);
   target.base.shard_count = ShardCount::pinned;
   const Outcome<Client> client = connect(target);
   if (!client) return {};

@@ -7,7 +7,10 @@ namespace norikv::core {
 
 ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator,
                            ShardCount mode)
-    : translator_(std::move(translator)), number_(total_shards, mode), shards_(total_shards), table_(total_shards) {
+    : translator_(std::move(translator)),
+      shard_knowledge_(total_shards, mode),
+      shards_(total_shards),
+      table_(total_shards) {
   Change first;
   for (const std::string& address : addresses) {
     const std::size_t index = index_of(address);
@@ -92,7 +95,7 @@ void ClusterState::remove(std::size_t index, TimePoint now, Change& change) {
   const std::uint64_t incarnation = node.view.incarnation;
   node.view = NodeView{std::move(node.view.address), {}, {}, NodeHealth::unknown, incarnation, 0, {}};
   on_possible_restart(index, now);
-  number_.on_stream_end(index);
+  shard_knowledge_.on_stream_end(index);
   node.peers.clear();
   node.rival.reset();
   node.health_before_outage.reset();
@@ -216,7 +219,7 @@ NodeHealth ClusterState::on_outage_end(std::size_t node) {
 
 void ClusterState::on_possible_restart(std::size_t node, TimePoint now) {
   nodes_[node].possible_restart = now;
-  number_.on_possible_restart(node, now);
+  shard_knowledge_.on_possible_restart(node, now);
 }
 
 std::size_t ClusterState::nodes_up() const {
@@ -271,7 +274,7 @@ void ClusterState::publish(const Change& change) {
   if (membership) published_views_.rebuild(nodes_, shards_);
   if (members_.take_changed()) published_views_.set_members(members_.list());
   published_views_.publish(membership || !change.nodes.empty() || !change.leaders.empty() || change.has_new_shard_count,
-                           number_);
+                           shard_knowledge_);
 }
 
 }  // namespace norikv::core

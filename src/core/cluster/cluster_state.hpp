@@ -48,7 +48,9 @@ class ClusterState {
   static constexpr std::size_t shards_per_slice = 16'384;
   static constexpr std::size_t changes_per_slice = 1'024;
 
-  /// Another node that claims a shard too.
+  /// Another node that claims to lead the same shard as the node that holds this record. They may be separate stores,
+  /// so that reads miss writes. The client warns only after `server::lasting_rivalry`, because two claims can also
+  /// overlap in an ordinary election.
   struct Rival {
     std::size_t node = 0;
     std::uint32_t shard = 0;
@@ -151,20 +153,20 @@ class ClusterState {
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
   [[nodiscard]] std::size_t nodes_up() const;
-  [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return number_; }
+  [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return shard_knowledge_; }
   /// Views and restarts reach it through this class.
-  [[nodiscard]] ShardKnowledge& shard_knowledge() { return number_; }
+  [[nodiscard]] ShardKnowledge& shard_knowledge() { return shard_knowledge_; }
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
   /// Lets all threads queue writes as `ShardKnowledge::queueing_range` now says. True if that has changed.
-  bool publish_queueing_range() { return table_.set_queueing_range(number_.queueing_range()); }
+  bool publish_queueing_range() { return table_.set_queueing_range(shard_knowledge_.queueing_range()); }
   /// A node by its address, or by an id such as "node0" or "node0-shard17"; -1 if there is none.
   [[nodiscard]] std::int32_t find(std::string_view address_or_id) const;
 
   /// The state as users see it. Never null; a new one after each change, and after each view (its age is part of it).
-  [[nodiscard]] const std::shared_ptr<const ClusterView>& snapshot() const { return published_views_.latest(); }
-  /// Builds the new snapshot after an input. Its generation increases if nodes or leaders have changed.
+  [[nodiscard]] const std::shared_ptr<const ClusterView>& published_view() const { return published_views_.latest(); }
+  /// Builds the new `ClusterView` after an input. Its generation increases if nodes or leaders have changed.
   void publish(const Change& change);
 
  private:
@@ -249,8 +251,8 @@ class ClusterState {
   std::deque<std::size_t> free_indices_;
   std::size_t present_count_ = 0;
   std::uint64_t removals_ = 0;
-  ShardKnowledge number_;
-  std::vector<Shard> shards_;  // at least as many as `number_` has ever had
+  ShardKnowledge shard_knowledge_;
+  std::vector<Shard> shards_;  // at least as many as `shard_knowledge_` has ever had
   LeaderTable table_;
   std::unordered_map<std::string, std::size_t> ids_;
   Members members_;

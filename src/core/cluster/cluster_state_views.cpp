@@ -51,7 +51,7 @@ void ClusterState::begin_view(std::size_t index, wire::LeaderView view, TimePoin
     nodes_[index].view.shards_complete = false;
     std::ranges::fill(nodes_[index].claims, unlisted);
     // A stream that replaces a healthy one, as for new certificates, can lead to another process too.
-    if (number_.has_view(index)) number_.on_possible_restart(index, nodes_[index].stream_opened);
+    if (shard_knowledge_.has_view(index)) shard_knowledge_.on_possible_restart(index, nodes_[index].stream_opened);
     members_.on_new_stream(address(index), arrived);
     change.nodes.push_back(index);
   } else if (view.epoch < nodes_[index].view.epoch) {
@@ -151,9 +151,9 @@ bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
 }
 
 void ClusterState::learn_shard_count(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
-  const std::uint32_t before = number_.total();
-  number_.on_view(index, view, dials_all_of(view), now);
-  const std::uint32_t total = number_.total();
+  const std::uint32_t before = shard_knowledge_.total();
+  shard_knowledge_.on_view(index, view, dials_all_of(view), now);
+  const std::uint32_t total = shard_knowledge_.total();
   if (total == before) return;
   change.has_new_shard_count = true;
   const std::size_t size = std::max<std::size_t>(shards_.size(), total);  // the tables never shrink
@@ -199,7 +199,7 @@ void ClusterState::process_shards(std::size_t index, PendingView& pending, std::
       led = led && leader != wire::LeaderView::nobody;  // ignore duplicates after an entry without a leader
       if (led && claim == nobody) claim = claim_of(index, pending, leader);
     }
-    if (id < number_.total() && !pending.listed[id]) {
+    if (id < shard_knowledge_.total() && !pending.listed[id]) {
       pending.listed[id] = true;
       const std::optional<std::size_t> other =
           claim == static_cast<std::int32_t>(index) ? known_leader(id) : std::nullopt;

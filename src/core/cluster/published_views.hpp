@@ -39,14 +39,14 @@ class PublishedViews {
   }
 
   /// Makes the edits visible in `latest`.
-  void publish(bool new_generation, const ShardKnowledge& number) {
+  void publish(bool new_generation, const ShardKnowledge& knowledge) {
     auto next = std::make_shared<ClusterView>();
     next->generation = latest_ == nullptr ? 0 : latest_->generation + (new_generation ? 1 : 0);
     next->nodes = nodes_.share();
     next->shards = shards_.share();
     next->members = members_.share();
-    next->total_shards = number.total();
-    next->total_shards_in_doubt = number.is_count_unknown();
+    next->total_shards = knowledge.total();
+    next->total_shards_in_doubt = knowledge.is_count_unknown();
     latest_ = std::move(next);
   }
   [[nodiscard]] const std::shared_ptr<const ClusterView>& latest() const { return latest_; }

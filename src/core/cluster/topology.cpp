@@ -78,10 +78,10 @@ void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival)
 
 /// A wrong count that is about to be corrected raises no warning. Otherwise the user would get two for one mistake.
 void Topology::report_shard_count(std::size_t node, TimePoint now) {
-  const ShardKnowledge& number = cluster_.shard_knowledge();
-  const std::uint32_t total = number.total();
+  const ShardKnowledge& knowledge = cluster_.shard_knowledge();
+  const std::uint32_t total = knowledge.total();
   const std::optional<std::uint32_t> before =
-      number.is_count_unknown() ? std::nullopt : std::exchange(trusted_shards_, total);
+      knowledge.is_count_unknown() ? std::nullopt : std::exchange(trusted_shards_, total);
   if (before && before != total) {
     warn_of_shard_count(node, total - 1,
                         "the shard count of " + cluster_.address(node) + " is " + std::to_string(total) + ", not " +
@@ -89,12 +89,12 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   }
 
   // Without a configured number there is nothing for the user to correct.
-  if (!number.is_disproved() || env_.options.shard_count == ShardCount::unknown) return warning_due_.reset();
+  if (!knowledge.is_disproved() || env_.options.shard_count == ShardCount::unknown) return warning_due_.reset();
   if (!warning_due_) warning_due_ = now + longest_correction;
-  if (warning_due_ == TimePoint::max() || (!number.needs_correction() && now < *warning_due_)) return;
+  if (warning_due_ == TimePoint::max() || (!knowledge.needs_correction() && now < *warning_due_)) return;
   warning_due_ = TimePoint::max();
-  if (number.is_count_unknown()) trusted_shards_.reset();  // a late correction is no second warning
-  const ShardRange possible = number.possible();
+  if (knowledge.is_count_unknown()) trusted_shards_.reset();  // a late correction is no second warning
+  const ShardRange possible = knowledge.possible();
   const bool has_more = total < possible.least;
   warn_of_shard_count(node, has_more ? possible.least - 1 : possible.most,
                       "ClientOptions::total_shards is " + std::to_string(total) + ", which is not the shard count of " +
@@ -141,12 +141,12 @@ void Topology::apply(const ClusterState::Change& change) {
   append(changes_->removed, change.removed);
   changes_->nodes_changed = changes_->nodes_changed || !change.nodes.empty();
 
-  const std::shared_ptr<const ClusterView> before = cluster_.snapshot();
+  const std::shared_ptr<const ClusterView> before = cluster_.published_view();
   cluster_.publish(change);
-  if (cluster_.snapshot()->generation == before->generation) return;  // no change that users can see
+  if (cluster_.published_view()->generation == before->generation) return;  // no change that users can see
   TopologyEvent event;
   event.before = before;
-  event.after = cluster_.snapshot();
+  event.after = cluster_.published_view();
   event.cause = change.cause;
   const auto addresses = [this](const std::vector<std::size_t>& nodes) {
     std::vector<std::string> found;

@@ -182,7 +182,7 @@ Conclusion Confirmation::look_for_proof(const WriteContext& context) {
   // of its shard can be in any lane, so being alone in its own lane proves nothing.
   const bool has_others = context.pipeline.taken(request_.place().lane) > 1 || possible.least < possible.most;
   Duration longest_wait = has_others ? server::time_for_a_write : Duration{0};
-  if (collision == Collision::likely) longest_wait = server::longest_doubt;
+  if (collision == Collision::likely) longest_wait = server::time_to_learn_shard_count;
   const TimePoint looks_again = context.now + server::read_back_window;
   const TimePoint last_start = std::min(request_.deadline, context.closes) - server::time_for_a_write;
   awaits_proof_ = looks_again < std::min(history_.at + longest_wait, last_start);

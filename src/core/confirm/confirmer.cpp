@@ -95,10 +95,10 @@ void Confirmer::on_acknowledged(const CallRecord& call, Version version, TimePoi
   node.has_real_term = !server::has_placeholder_term(version);
   if (!node.usual_read) return;
   // A slow network or a busy machine delays reads as well, and a blocked loop is no sign of a commit either.
-  const Duration beyond_doubt = earliest_arrival(call, now) - call.started - 2 * node.last_read;
+  const Duration least_commit_time = earliest_arrival(call, now) - call.started - 2 * node.last_read;
   if (now - call.started - *node.usual_read < server::fastest_commit) {
     node.slow_writes = 0;
-  } else if (call.started >= node.slow_write_ended && beyond_doubt >= server::fastest_commit) {
+  } else if (call.started >= node.slow_write_ended && least_commit_time >= server::fastest_commit) {
     ++node.slow_writes;
     node.slow_write_ended = now;
   }

@@ -97,10 +97,10 @@ void Capacity::on_timeout(const Demand& demand, const Usage& usage) {
 void Capacity::Limit::start_fast(std::size_t load, double gradient) {
   constexpr double largest =
       server::highest_fast_start_rate * std::chrono::duration<double>{server::commit_interval}.count();
-  constexpr double most_growth = 6;  // one quick answer at a light load says little about a heavy one
+  constexpr double max_growth = 6;  // one quick answer at a light load says little about a heavy one
   was_slow = was_slow || gradient < 1;
   if (was_slow) return;
-  const double served = static_cast<double>(load) * std::min(gradient, most_growth);
+  const double served = static_cast<double>(load) * std::min(gradient, max_growth);
   window.raise_to(static_cast<std::size_t>(std::min(served, largest)));
 }
 

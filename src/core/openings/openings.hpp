@@ -26,7 +26,8 @@ class Openings {
  public:
   using Shards = std::vector<std::uint32_t>;
 
-  Openings(Environment& environment, const ShardKnowledge& number) : env_(environment), number_(number) {}
+  Openings(Environment& environment, const ShardKnowledge& knowledge)
+      : env_(environment), shard_knowledge_(knowledge) {}
 
   /// Registers the opening request, or replaces its shards.
   void set_shards(CallId call, std::size_t node, Shards shards) {
@@ -80,7 +81,7 @@ class Openings {
   /// shard, or as many as the node may have.
   [[nodiscard]] bool precede(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
     if (openings_.empty()) return false;
-    const Shards shards = number_.may_open(node, shard, key);
+    const Shards shards = shard_knowledge_.may_open(node, shard, key);
     return !shards.empty() && (is_full(node) || first_being_opened(node, shards) != shards.end());
   }
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
@@ -111,7 +112,7 @@ class Openings {
   }
 
   Environment& env_;
-  const ShardKnowledge& number_;
+  const ShardKnowledge& shard_knowledge_;
   std::map<CallId, Opening> openings_;
   std::map<std::size_t, Node> nodes_;                            // by index
   std::multiset<std::pair<std::uint32_t, std::size_t>> places_;  // the shards of all openings, with their nodes

@@ -14,8 +14,9 @@ void Session::await_opening(Operation& op, TimePoint now) {
   op.route.forget_hint();          // another node may lead the shard after the wait
   if (op.in_flight.any()) return;  // the pending reply continues the operation
   op.write.on_no_node();
-  // While the shard count is unknown, the request that opens this key's shard may have been routed to any shard.
-  // Another node's opening can also end first.
+  // The operation waits at every node, and for every shard that its key may be in. Otherwise it would sleep until its
+  // timer fires if another node opens the shard first, or if the shard count is unknown and the opening request was
+  // routed to another shard than this operation.
   for (std::size_t each = 0; each < topology_.cluster().index_count(); ++each) {
     if (openings_.is_full(each)) {
       openings_.wait_for_room(op.id(), op.request().submitted, each);

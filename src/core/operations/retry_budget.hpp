@@ -6,7 +6,9 @@
 
 namespace norikv::core {
 
-/// The token bucket that all retries of a client share. It delays retries, but never rejects one.
+/// The token bucket that all retries of a client share, so that they do not flood a failing cluster. `take` delays a
+/// retry, but never rejects one. `try_take` refuses requests that an operation can do without, such as a second attempt
+/// beside a slow one.
 ///
 /// Stored as the time at which the bucket is full again (the "generic cell rate algorithm" of ATM). Each token taken
 /// advances that time by one interval, so an empty bucket spaces retries one interval apart.

@@ -35,7 +35,8 @@ struct QueuedWrite {
 /// them keeps the time for one write, and the most urgent one also that for a few conflicts of its own.
 class RepetitionLimit {
  public:
-  /// False once so many wait that further ones need not be added.
+  /// Counts a waiting write. Returns false once more than `max_waiting` wait. `until` then allows no repetition,
+  /// whatever their deadlines are, so the caller need not walk through the rest of a long queue.
   bool add(TimePoint deadline) {
     first_deadline_ = std::min(first_deadline_, deadline);
     return ++waiting_ <= max_waiting;

@@ -11,7 +11,7 @@ namespace {
 using std::chrono::microseconds;
 
 struct Odds {
-  Duration distance;
+  Duration interval;
   double lost;
 };
 
@@ -29,14 +29,14 @@ constexpr Duration closely = std::chrono::milliseconds{5};
 constexpr int speed_up = 2;
 
 /// The interval at which the fraction `lost` of pairs loses a write, interpolated linearly between the measurements.
-Duration distance_of(double lost) {
+Duration interval_of(double lost) {
   if (lost >= odds_of_pairs.front().lost) return Duration{0};
   std::size_t next = 1;
   while (odds_of_pairs[next].lost > lost) ++next;
   const Odds& nearer = odds_of_pairs[next - 1];
   const Odds& farther = odds_of_pairs[next];
   const double part = (nearer.lost - lost) / (nearer.lost - farther.lost);
-  return nearer.distance + std::chrono::duration_cast<Duration>(part * (farther.distance - nearer.distance));
+  return nearer.interval + std::chrono::duration_cast<Duration>(part * (farther.interval - nearer.interval));
 }
 
 }  // namespace
@@ -54,7 +54,7 @@ TimePoint AppendRace::append(TimePoint arrival) {
 }
 
 Duration AppendRace::draw(TimePoint arrival) {
-  const Duration alone = distance_of(random_.unit());
+  const Duration alone = interval_of(random_.unit());
   return last_arrival_ > arrival - closely ? alone / speed_up : alone;
 }
 

@@ -18,7 +18,7 @@ constexpr std::size_t largest_batch = 128;
 // For fewer calls, the system calls of a cork cost as much as the packets that it saves.
 constexpr std::size_t fewest_corked = 3;
 // Up to so many calls always leave together, as with the transport h2.
-constexpr std::size_t most_undivided = 16;
+constexpr std::size_t max_undivided = 16;
 
 }  // namespace
 
@@ -41,7 +41,7 @@ void CallBatch::start_all() {
 void CallBatch::start_of_link() {
   Link& link = *of_link_.front()->link();
   // At most half of the calls in flight leave together, so that client and server work at the same time.
-  const std::size_t most = std::max(most_undivided, link.waiting / 2);
+  const std::size_t most = std::max(max_undivided, link.waiting / 2);
   for (std::span<UnaryCall*> rest{of_link_}; !rest.empty();) {
     const std::size_t count = std::min(most, rest.size());
     std::optional<ChannelSockets::Cork> cork;

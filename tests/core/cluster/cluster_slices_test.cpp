@@ -68,12 +68,12 @@ TEST_CASE("A large view that changes everything comes in bounded changes, and al
   CHECK(cluster.most_changes <= ClusterState::changes_per_slice);
   CHECK(cluster.inputs == shards / ClusterState::changes_per_slice);
   for (std::uint32_t shard = 0; shard < shards; ++shard) REQUIRE(cluster.state.leader(shard) == int(shard % 2));
-  CHECK(cluster.state.snapshot()->shards.back().leader == 1);
+  CHECK(cluster.state.published_view()->shards.back().leader == 1);
 }
 
 TEST_CASE("A node's shards are complete once all of the first view of its stream was taken in") {
   Cluster cluster;
-  const auto complete = [&] { return cluster.state.snapshot()->nodes[0].shards_complete; };
+  const auto complete = [&] { return cluster.state.published_view()->nodes[0].shards_complete; };
   CHECK(complete());
   cluster.state.on_stream_opened(0, cluster.now += 1ms);
   cluster.show(0, view_of(0, 1, shards, [](auto) { return -1; }));
@@ -82,7 +82,7 @@ TEST_CASE("A node's shards are complete once all of the first view of its stream
     cluster.next_slice(0);
   }
   CHECK(complete());
-  CHECK(cluster.state.snapshot()->shards.back().listed);
+  CHECK(cluster.state.published_view()->shards.back().listed);
 }
 
 TEST_CASE("An unchanged large view takes one input per slice") {
@@ -112,7 +112,7 @@ TEST_CASE("Of the views that arrive while one is processed, the latest is proces
   cluster.show(0, view_of(0, 3, shards, [](auto) { return -1; }));
   cluster.show(0, view_of(0, 4, shards, [](auto) { return 1; }));
   while (cluster.state.has_pending_slices(0)) cluster.next_slice(0);
-  CHECK(cluster.state.snapshot()->nodes[0].epoch == 4);
+  CHECK(cluster.state.published_view()->nodes[0].epoch == 4);
   CHECK(cluster.state.leader(0) == 1);
   CHECK(cluster.state.leader(shards - 1) == 1);
   CHECK(cluster.changes == 2 * shards);
@@ -264,9 +264,9 @@ TEST_CASE("A session that closes leaves the rest of a view alone") {
 TEST_CASE("A change copies the part of a snapshot that it is about, and no more") {
   Cluster cluster;
   cluster.take(0, view_of(0, 2, shards, [](auto) { return 0; }));
-  const auto before = cluster.state.snapshot();
+  const auto before = cluster.state.published_view();
   cluster.note(cluster.state.on_hint(3, 1, cluster.now, cluster.now += 1ms));
-  const auto after = cluster.state.snapshot();
+  const auto after = cluster.state.published_view();
   CHECK(after->shards[3].leader == 1);
   CHECK(before->shards[3].leader == 0);
   std::size_t copied = 0;

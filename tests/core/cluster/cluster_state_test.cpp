@@ -46,7 +46,7 @@ struct Cluster {
     return apply(state.forget_leader(shard, node, "refusal", asked, tick()));
   }
   [[nodiscard]] std::int32_t leader(std::uint32_t shard) const { return state.leader(shard); }
-  [[nodiscard]] const NodeView& node(std::size_t index) const { return state.snapshot()->nodes[index]; }
+  [[nodiscard]] const NodeView& node(std::size_t index) const { return state.published_view()->nodes[index]; }
 };
 
 wire::View about(std::vector<wire::Node> nodes) { return {1, std::move(nodes), {}}; }
@@ -55,9 +55,9 @@ wire::View about(std::vector<wire::Node> nodes) { return {1, std::move(nodes), {
 
 TEST_CASE("In the beginning nothing is known") {
   const Cluster cluster;
-  REQUIRE(cluster.state.snapshot());
-  CHECK(cluster.state.snapshot()->generation == 0);
-  CHECK(cluster.state.snapshot()->shards.size() == 4);
+  REQUIRE(cluster.state.published_view());
+  CHECK(cluster.state.published_view()->generation == 0);
+  CHECK(cluster.state.published_view()->shards.size() == 4);
   CHECK(cluster.leader(0) == -1);
   CHECK(cluster.node(1).address == "b:1");
   CHECK(cluster.node(1).health == NodeHealth::unknown);
@@ -106,7 +106,7 @@ TEST_CASE("A view makes its node known and its claims believed") {
 
 TEST_CASE("A shard is listed as long as a node has it, with a leader or without") {
   Cluster cluster;
-  const auto listed = [&](std::uint32_t shard) { return cluster.state.snapshot()->shards[shard].listed; };
+  const auto listed = [&](std::uint32_t shard) { return cluster.state.published_view()->shards[shard].listed; };
   CHECK_FALSE(listed(1));
   cluster.show(0, {{1, "node0"}, {2, ""}});
   cluster.show(1, {{2, ""}});
@@ -296,7 +296,7 @@ TEST_CASE("The latest of view, hint and answer wins") {
   CHECK(cluster.leader(1) == 0);
   cluster.show(1, {{1, "node1"}});
   CHECK(cluster.leader(1) == 1);
-  CHECK(cluster.state.snapshot()->shards[1].source == LeaderSource::view);
+  CHECK(cluster.state.published_view()->shards[1].source == LeaderSource::view);
 }
 
 TEST_CASE("A shard beyond the configured number disproves it until the next stream, and harms no other shard") {
@@ -403,12 +403,12 @@ TEST_CASE("A claim for a node with a reused index is a change") {
 TEST_CASE("A change counts the generation up, a view without change gives a fresh snapshot of the same one") {
   Cluster cluster;
   cluster.show(0, {{1, "node0"}});
-  const auto before = cluster.state.snapshot();
+  const auto before = cluster.state.published_view();
   cluster.show(0, {{1, "node0"}});
-  CHECK(cluster.state.snapshot()->generation == before->generation);
-  CHECK(cluster.state.snapshot()->nodes[0].last_view > before->nodes[0].last_view);
+  CHECK(cluster.state.published_view()->generation == before->generation);
+  CHECK(cluster.state.published_view()->nodes[0].last_view > before->nodes[0].last_view);
   cluster.show(0, {{1, ""}});
-  CHECK(cluster.state.snapshot()->generation == before->generation + 1);
+  CHECK(cluster.state.published_view()->generation == before->generation + 1);
   CHECK(before->shards[1].leader == 0);  // an old snapshot is unchanged
 }
 
@@ -462,7 +462,7 @@ TEST_CASE("Whatever comes, each shard's changes form a chain that ends at its le
       leaders[leader.shard] = leader.after;
     }
     for (std::uint32_t each = 0; each < 4; ++each) {
-      const NodeView* leader = cluster.state.snapshot()->leader_of(each);
+      const NodeView* leader = cluster.state.published_view()->leader_of(each);
       REQUIRE((leader == nullptr ? "" : leader->address) == leaders[each]);
     }
   }
