@@ -165,7 +165,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   call.id = calls_.add(record, op.may_be_resent());
   if (record.opens) {
     openings_.set_shards(call.id, node, std::move(closed));
-    openings_.watch(call.id, now);
+    openings_.set_timer(call.id, now);
   }
   op.in_flight.add(call.id);
   op.wait_for(Waits::answer);
@@ -261,11 +261,11 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   if (op.is_probe()) return;
 
   const Request& request = op.request();
-  const bool is_admitted = !request.is_group && !request.is_poll();
+  const bool is_admitted = !request.is_group && !request.is_background();
   env_.out.deliveries.emplace_back(Completion{op.take_callback(), std::move(outcome),
                                               is_admitted ? std::optional{request.ticket} : std::nullopt,
                                               op.writes() ? std::optional{request.key} : std::nullopt});
-  if (!request.is_poll()) operations_.leave_generation(op);
+  if (!request.is_background()) operations_.leave_generation(op);
 }
 
 }  // namespace norikv::core

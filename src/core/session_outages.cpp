@@ -36,7 +36,7 @@ void Session::on_outage_end(const std::string& address, TimePoint now) {
 // --- fail_fast ---
 
 bool Session::fails_fast(const Request& request) const {
-  return is_failing_fast() && !request.is_poll() && !request.is_bulk_write();
+  return is_failing_fast() && !request.is_background() && !request.is_bulk_write();
 }
 
 Error Session::outage_error() const {

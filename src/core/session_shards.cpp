@@ -30,7 +30,7 @@ void Session::search_shard_count(TimePoint now) {
     fail(search_read_, ErrorCode::cancelled, "the search has gone on", now);
   }
   Request request;
-  request.origin = Request::Origin::poll;  // nothing waits for it
+  request.origin = Request::Origin::background;
   request.key = key_hash(*key);
   request.shard = jump_hash(request.key, total_shards_);
   request.payload = std::make_shared<const std::string>(wire::encode_get(*key));

@@ -82,7 +82,7 @@ void KeyWatches::poll(watch::Poller::Key& key, TimePoint now) {
 core::OpId KeyWatches::submit(client::Draft draft, GetCallback callback, TimePoint now) {
   const core::OpId id{next_operation_.fetch_add(1, std::memory_order_relaxed)};
   draft.request.id = id;
-  draft.request.origin = core::Request::Origin::poll;
+  draft.request.origin = core::Request::Origin::background;
   draft.request.payload = std::make_shared<const std::string>(draft.encode());
   session_.submit(std::move(draft.request), std::move(callback), now);
   return id;

@@ -39,8 +39,7 @@ class Openings {
     opening.shards = std::move(shards);
     for (const std::uint32_t shard : opening.shards) places_.insert({shard, node});
   }
-  /// Sets the request's timer.
-  void watch(CallId call, TimePoint now) {
+  void set_timer(CallId call, TimePoint now) {
     const TimerToken token{TimerKind::opening, static_cast<std::uint64_t>(call)};
     openings_.at(call).timer = env_.timers.schedule(now + env_.options.retry.attempt_timeout, token);
   }

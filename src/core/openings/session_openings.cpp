@@ -61,7 +61,7 @@ void Session::review_openings(TimePoint now) {
     openings_.set_shards(id, call.node, std::move(closed));
     if (std::exchange(call.opens, true)) continue;
     if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);
-    openings_.watch(id, now);
+    openings_.set_timer(id, now);
   }
   openings_.forget_waiters();
   for (const OpId id : operations_.ids()) resume_opening_waiter(id);
@@ -71,13 +71,13 @@ void Session::review_openings(TimePoint now) {
 void Session::on_opening_timer(CallId id, TimePoint now) {
   const CallRecord call = calls_.at(id);
   if (!call.runs_on()) return;
-  if (stalls_.is_transferring(call.node, now)) return openings_.watch(id, now);
+  if (stalls_.is_transferring(call.node, now)) return openings_.set_timer(id, now);
   const ClusterState& cluster = topology_.cluster();
   const bool is_needed = !shard_knowledge().may_open(call.node, call.shard, call.key).empty();
   if (!cluster.present(call.node) || (!is_needed && !call.operation))
     calls_.cancel(id);
   else
-    openings_.watch(id, now);
+    openings_.set_timer(id, now);
   if (is_needed && cluster.node_count() == 1 && cluster.present(call.node))
     return calls_.end_trial(id);  // a further attempt could only wait for this one
   if (is_needed) topology_.on_no_answer(call.shard, call.node, call.started, now);

@@ -47,7 +47,7 @@ class Operation {
   [[nodiscard]] std::uint32_t shard() const { return request_.shard; }
   [[nodiscard]] bool is_probe() const { return (static_cast<std::uint64_t>(id()) & probe_id_bit) != 0; }
   /// Whether it is a probe that ends with its leader search.
-  [[nodiscard]] bool only_finds_leader() const { return is_probe() && !request_.is_poll(); }
+  [[nodiscard]] bool only_finds_leader() const { return is_probe() && !request_.is_background(); }
   /// Whether it holds its place in the `WritePipeline`.
   [[nodiscard]] bool has_place() const { return write.has_place() && !is_requeued; }
   [[nodiscard]] bool writes() const { return request_.effect() == Effect::write; }

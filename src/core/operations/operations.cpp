@@ -15,8 +15,8 @@ Operation& Operations::add(Request&& request, Callback&& callback) {
   NORIKV_ASSERT(!operations_.contains(id));
   Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback)).first->second;
   link(op);
-  if (op.request().is_poll()) ++polls_;
-  if (op.is_probe() || op.request().is_poll()) return op;
+  if (op.request().is_background()) ++polls_;
+  if (op.is_probe() || op.request().is_background()) return op;
   op.links_.generation = join();
   return op;
 }
@@ -36,7 +36,7 @@ Operations::Taken Operations::take(OpId id) {
   const auto found = operations_.find(id);
   if (found == operations_.end()) return {};
   unlink(found->second);
-  if (found->second.request().is_poll()) --polls_;
+  if (found->second.request().is_background()) --polls_;
   return operations_.extract(found);
 }
 

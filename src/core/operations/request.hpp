@@ -53,8 +53,8 @@ struct Request {
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
   /// A group of combined writes has the origin `bulk` if any of its members has. Neither `drain` nor the loop waits for
-  /// the poll of a watched key.
-  enum class Origin : std::uint8_t { user, bulk, poll };
+  /// a `background` read, which polls a watched key or searches for the shard count.
+  enum class Origin : std::uint8_t { user, bulk, background };
   Origin origin = Origin::user;
   bool is_group = false;  ///< It stands for combined writes, which keep their own capacity.
   /// A bulk call starts it again with a new timeout if it ends unsent. That also holds for a group that contains an
@@ -76,7 +76,7 @@ struct Request {
   /// close.
   [[nodiscard]] bool is_new_work() const { return origin == Origin::user && !is_group; }
   [[nodiscard]] bool is_bulk_write() const { return origin == Origin::bulk && effect() == Effect::write; }
-  [[nodiscard]] bool is_poll() const { return origin == Origin::poll; }
+  [[nodiscard]] bool is_background() const { return origin == Origin::background; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "core/erase_waiter.hpp"
 #include "core/server_assumptions.hpp"
 
 namespace norikv::core {

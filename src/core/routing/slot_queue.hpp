@@ -6,6 +6,7 @@
 #include <deque>
 #include <vector>
 
+#include "core/erase_waiter.hpp"
 #include "core/ids.hpp"
 #include "util/assert.hpp"
 
