@@ -31,7 +31,8 @@ bool has_node_url(std::string_view text) {
   const std::string lower = util::lower_case(text);
   for (std::size_t end = lower.find("://"); end != lower.npos; end = lower.find("://", end + 1)) {
     const std::string_view before{lower.data(), end};
-    const std::string_view scheme = before.substr(before.find_last_not_of("abcdefghijklmnopqrstuvwxyz") + 1);
+    const std::string_view scheme =
+        before.substr(before.find_last_not_of("abcdefghijklmnopqrstuvwxyz0123456789+-.") + 1);
     if (scheme == "norikv" || scheme == "norikvs" || before.ends_with(",unix")) return true;
   }
   return false;
