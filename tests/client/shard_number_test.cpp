@@ -30,7 +30,7 @@ bool finds(Guest& guest, std::uint32_t shards) {
 TEST_CASE("A client with the default number or none stores everything, and opens each shard once") {
   const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 50ms, .opening = 50ms});
   const ShardCount mode = GENERATE(ShardCount::automatic, ShardCount::unknown);
-  Guest guest{{.nodes = cluster.addresses(), .shard_count = mode}};
+  Guest guest{{.nodes = cluster.addresses(), .writes = each_write_mode(), .shard_count = mode}};
   store(guest, 300);
   REQUIRE(finds(guest, 7));
   CHECK(cluster.counters().openings == 6);
@@ -41,7 +41,7 @@ TEST_CASE("A client with the default number or none stores everything, and opens
 TEST_CASE("A client without a number finds more shards than it assumes, on several nodes") {
   const Cluster cluster = start(
       {.nodes = 3, .total_shards = 1500, .profile = Profile::replicated, .election = 5ms, .view_interval = 100ms});
-  Guest guest{{.nodes = cluster.addresses(), .shard_count = ShardCount::unknown}};
+  Guest guest{{.nodes = cluster.addresses(), .writes = each_write_mode(), .shard_count = ShardCount::unknown}};
   store(guest, 100);
   REQUIRE(finds(guest, 1500));
   CHECK(guest->cluster()->shards.size() == 1500);
