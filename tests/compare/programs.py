@@ -2,6 +2,7 @@
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -16,10 +17,12 @@ from findings import Finding, reason_for
 FOLDERS = {"client": ["client", "connect", "url"], "conformance": ["conformance"], "public": ["public", "prometheus"]}
 HELPERS = ["tests/support/allocations.cpp", "tests/support/certificates.cpp", "tests/support/paths.cpp", "tests/client/process.cpp",
            "tests/transport/raw_peer.cpp", "tests/transport/scripted_server.cpp", "src/testing/server/rpc_server.cpp"]
-PACKAGES = ["libuv", "fmt", "catch2", "grpc++", "prometheus-cpp-core"]
+PACKAGES = ["libuv", "fmt", "catch2", "grpc++", "prometheus-cpp-core", "openssl", "libnghttp2", "zlib", "protobuf", "libxxhash"]
 EXAMPLE_PACKAGES = {"metrics": ["prometheus-cpp-pull"], "glib_loop": ["glib-2.0"],
                     "tracing": ["opentelemetry_trace", "opentelemetry_exporter_ostream_span"]}
 LIBRARIES = "-lnorikv-prometheus -lnorikv-testing -lnorikv"
+# These files also call a few internal functions, which only the static libraries of the layers have.
+WITH_INTERNALS = ["client/silence_test.cpp", "client/tls_test.cpp", "client/validation_test.cpp", "url/parse_test.cpp"]
 
 # How each kind of program names what has failed.
 CATCH = r"^-{79}\n((?:.+\n)+?)-{79}\n(?:(?!-{79}).*\n)*?.*FAILED:"
@@ -66,6 +69,15 @@ def add_examples(release: Release, programs: Programs) -> Suite:
     return Suite(script, [sys.executable, script, programs.folder, TODAY.command()], UNITTEST, release.source)
 
 
+def test_files(tests: Path) -> dict[str, list[Path]]:
+    """By the program that they are linked into."""
+    files = {"internals": [tests / name for name in WITH_INTERNALS]}
+    for program, folders in FOLDERS.items():
+        in_folders = {file for folder in folders for file in (tests / folder).glob("*_test.cpp")}
+        files[program] = sorted(in_folders.difference(files["internals"]))
+    return files
+
+
 def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
     """The examples and a suite for each file of tests; and the findings about what can't be compiled."""
     TODAY.make(f"src/package/libnorikv-prometheus.so.{TODAY.version}")
@@ -77,9 +89,11 @@ def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
     programs = Programs(release.folder / "programs", TODAY, packages, flags)
     common = [tests / "support/main.cpp", programs.unit("helpers", [source / name for name in HELPERS])]
     suites, found = [add_examples(release, programs)], []
-    for program, folders in FOLDERS.items():
+    layers = shlex.join(str(file) for folder in ("src", "proto") for file in sorted((TODAY.build / folder).rglob("*.a")))
+    for program, files in test_files(tests).items():
         sources = [tests / "conformance/endpoint.cpp"] if program == "conformance" else []
-        for file in sorted(file for folder in folders for file in (tests / folder).glob("*_test.cpp")):
+        libraries = f"{LIBRARIES} -Wl,--start-group {layers} -Wl,--end-group" if program == "internals" else LIBRARIES
+        for file in files:
             name = str(file.relative_to(source))
             left_out = Finding("programs", name, "not run")
             if reason_for(left_out, release.version):
@@ -87,7 +101,8 @@ def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
             else:
                 sources.append(file)
                 suites.append(Suite(name, [programs.folder / program, "--filenames-as-tags", f"[#{file.stem}]~[.]"], CATCH, source))
-        programs.add(program, [programs.unit(program, sources), *common], LIBRARIES)
+        programs.add(program, [programs.unit(program, sources), *common], libraries)
+    (programs.folder / "internals").unlink(missing_ok=True)  # Ninja does not see whether the layers have changed.
     try:
         programs.make()
     except subprocess.CalledProcessError as error:
