@@ -1,7 +1,7 @@
 // One task of a new client from a URL, so the time includes connecting and finding the number of shards. Prints one
 // JSON object. `put_many` writes the keys bench/0, bench/1 and so on; `get_many` and `get` expect them.
 //
-// usage: from_url URL put_many|get_many|get COUNT
+// usage: from_url URL put_many|get_many|get COUNT [DISTINCT-KEYS]
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -50,13 +50,14 @@ std::size_t get_singly(Client& client, const Keys& keys) {
 int main(int argc, char** argv) {
   const std::map<std::string, decltype(&put_many)> tasks{
       {"put_many", put_many}, {"get_many", get_many}, {"get", get_singly}};
-  const int count = argc == 4 ? std::atoi(argv[3]) : 0;
-  if (count <= 0 || !tasks.contains(argv[2])) {
-    std::cerr << "usage: from_url URL put_many|get_many|get COUNT\n";
+  const int count = argc == 4 || argc == 5 ? std::atoi(argv[3]) : 0;
+  const int distinct = argc == 5 ? std::atoi(argv[4]) : count;
+  if (count <= 0 || distinct <= 0 || !tasks.contains(argv[2])) {
+    std::cerr << "usage: from_url URL put_many|get_many|get COUNT [DISTINCT-KEYS]\n";
     return 2;
   }
   Keys keys(count);
-  for (int number = 0; number < count; ++number) keys[number] = "bench/" + std::to_string(number);
+  for (int number = 0; number < count; ++number) keys[number] = "bench/" + std::to_string(number % distinct);
 
   const auto started = Clock::now();
   const std::clock_t cpu_before = std::clock();

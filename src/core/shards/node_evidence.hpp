@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include <norikv/types.hpp>
@@ -38,8 +39,11 @@ class NodeEvidence {
   // Open shards.
   /// A key has been answered, with any status. It is in `shard` if the server has from `shard + 1` to `number` shards.
   void on_answer(std::uint32_t shard, std::uint32_t number, TimePoint asked);
-  void forget_answer(std::uint32_t shard) { open_with_up_to_.erase(shard); }
-  void forget_answers() { open_with_up_to_.clear(); }
+  /// Call it after `on_answer` for each possible shard of the key. Later requests for that key need not visit them.
+  void on_key_answered(std::uint64_t key, TimePoint asked);
+  [[nodiscard]] bool has_answered(std::uint64_t key) const { return answered_keys_.contains(key); }
+  void forget_answer(std::uint32_t shard);
+  void forget_answers();
   /// Whether the shard is known to be open, provided that the server has it and at most `number` shards.
   [[nodiscard]] bool is_open(std::uint32_t shard, std::uint32_t number) const;
   [[nodiscard]] bool lists(std::uint32_t shard) const { return shard < listed_.size() && listed_[shard]; }
@@ -66,6 +70,7 @@ class NodeEvidence {
   static constexpr std::size_t max_served = 1024;
   // Limits memory if the shard count is never found. To forget an answer only makes some requests wait for each other.
   static constexpr std::size_t max_answered = 65'536;
+  static constexpr std::size_t max_answered_keys = 4096;
 
   struct Served {
     TimePoint asked{};
@@ -84,6 +89,7 @@ class NodeEvidence {
   std::vector<bool> listed_;
   // For each shard that no view lists: the largest number of shards under which an answered key is in that shard.
   std::unordered_map<std::uint32_t, std::uint32_t> open_with_up_to_;
+  std::unordered_set<std::uint64_t> answered_keys_;
   std::unordered_map<std::uint64_t, Served> served_;  // by key
 };
 

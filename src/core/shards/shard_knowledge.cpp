@@ -76,8 +76,10 @@ void ShardKnowledge::on_answer(std::size_t index, std::uint32_t shard, std::uint
   Node& node = node_at(index);
   const ShardRange numbers = numbers_for_openings(node);
   if (numbers.is_only(total_)) return node.evidence.on_answer(shard, total_, asked);
+  if (node.evidence.has_answered(key)) return;
   for_shards_of(key, numbers,
                 [&](std::uint32_t each, std::uint32_t number) { node.evidence.on_answer(each, number, asked); });
+  node.evidence.on_key_answered(key, asked);
 }
 
 void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint asked, TimePoint now) {
@@ -180,7 +182,7 @@ std::vector<std::uint32_t> ShardKnowledge::may_open(std::size_t index, std::uint
   const ShardRange numbers = numbers_for_openings(node);
   if (numbers.is_only(total_))
     add_if_closed(shard, total_);
-  else
+  else if (!node.evidence.has_answered(key))
     for_shards_of(key, numbers, add_if_closed);
   return closed;
 }

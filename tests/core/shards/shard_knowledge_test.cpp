@@ -316,4 +316,18 @@ TEST_CASE("A key awaits the listing of its shard under the last known number, if
   CHECK_FALSE(world.number.awaits_listing(key, 1));
 }
 
+TEST_CASE("An answered key may open its shard again after any sign of a restart") {
+  World world{4, 1024, ShardCount::unknown};
+  const std::uint64_t key = key_hash("world");
+  const TimePoint asked = world.now;
+  world.serve(key);
+  REQUIRE(world.may_open(key).empty());
+  SECTION("a timeout") { world.number.on_timeout(0, 0); }
+  SECTION("the end of the stream, before a late answer") {
+    world.number.on_possible_restart(0, asked + 1s);
+    world.number.on_answer(0, jump_hash(key, 1024), key, asked);
+  }
+  CHECK_FALSE(world.may_open(key).empty());
+}
+
 }  // namespace norikv::shard_knowledge_test
