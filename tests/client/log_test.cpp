@@ -72,6 +72,18 @@ TEST_CASE("A node that stays unreachable is logged once, not for each attempt") 
   CHECK(lines.size() == 1);
 }
 
+TEST_CASE("The failing stream of a healthy node is logged once") {
+  Cluster cluster = start();
+  const auto fault = cluster.reply_with(testing::replies::unavailable(), {.method = testing::Method::watch});
+  Lines lines;
+  ClientOptions options = logging(cluster, lines, LogLevel::info);
+  options.connection.reconnect = {.base = 1ms, .cap = 20ms};
+  Guest guest{options};
+  for (int gets = 0; guest->stats().stream_reconnects < 10 && gets < 100'000; ++gets) REQUIRE(guest.get("key"));
+  CAPTURE(lines);
+  CHECK(std::ranges::count_if(lines, [](const auto& line) { return line.second.starts_with("topology stream"); }) == 1);
+}
+
 TEST_CASE("At level error the log does not tell what is wrong with a stream") {
   Cluster cluster = start();
   Lines lines;
