@@ -138,7 +138,7 @@ void Session::draw_on_budget(Operation& op, Decision& decision, TimePoint now) {
   if (decision.kind != Decision::Kind::reroute && !ends_round) return;
   const TimePoint wanted = std::max(decision.until, now);
   const TimePoint latest = std::min(latest_retry(op.request(), now), now + LeaderSearch::long_pause);
-  decision.until = budget_.take(wanted, latest, now);
+  decision.until = budget_.take_or_borrow(wanted, latest, now);
   if (decision.until > wanted) env_.counters.requests.budget_waits.add();
 }
 

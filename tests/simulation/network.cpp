@@ -60,7 +60,8 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
   Flight& flight = flights_[id];
   flight.method = call.method;
   flight.node = node;
-  if (keeps_log_) flight.logged = &log_.emplace_back(Logged{traced_in(call.metadata), node, agenda_.now()});
+  if (keeps_log_)
+    flight.logged = &log_.emplace_back(Logged{traced_in(call.metadata), node, servers_.running(node), agenda_.now()});
   flight.server_call = std::make_shared<ServerCall>();
   ServerCall& server_call = *flight.server_call;
   server_call.method = call.method;

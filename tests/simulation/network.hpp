@@ -72,6 +72,7 @@ class Network {
   struct Logged {
     std::optional<std::uint64_t> operation;  ///< None for a probe.
     std::size_t node = 0;
+    bool node_runs = true;
     TimePoint started{};
     std::optional<TimePoint> ended{};
   };

@@ -28,6 +28,14 @@ class RetryBudget {
     full_at_ = after;
     return std::max(wanted, after - depth_);
   }
+  /// As `take`, but a retry that is sent at `latest` counts too. Otherwise hundreds of searches that are all sent that
+  /// way would leave the whole budget to others, and double the load.
+  TimePoint take_or_borrow(TimePoint wanted, TimePoint latest, TimePoint now) {
+    const TimePoint after = std::max(full_at_, now) + interval_;
+    const TimePoint allowed = take(wanted, latest, now);
+    if (after - depth_ <= now + longest_debt) full_at_ = after;
+    return allowed;
+  }
   /// Takes a token only if there is one.
   [[nodiscard]] bool try_take(TimePoint now) {
     if (interval_ == Duration{0}) return true;
@@ -42,6 +50,9 @@ class RetryBudget {
   }
 
  private:
+  // An outage must not delay retries for long after it has ended.
+  static constexpr Duration longest_debt = std::chrono::seconds{2};
+
   Duration interval_;  // between tokens; 0 = unlimited
   Duration depth_;
   TimePoint full_at_{};

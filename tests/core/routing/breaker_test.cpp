@@ -99,6 +99,12 @@ TEST_CASE("A budget fills up by time and by success") {
   CHECK(budget.try_take(start + 100ms));
 }
 
+TEST_CASE("Searches that can't wait for the budget delay other retries, but by at most 2 s") {
+  core::RetryBudget budget{norikv::RetryBudget{.burst = 1, .per_second = 10}};
+  for (int i = 0; i < 100; ++i) CHECK(budget.take_or_borrow(start, start + 1s, start) <= start + 1s);
+  CHECK(budget.take(start, TimePoint::max(), start) == start + 2s + 100ms);
+}
+
 TEST_CASE("A budget holds no more than its burst, however many succeed") {
   core::RetryBudget budget{norikv::RetryBudget{.burst = 2, .per_second = 10}};
   for (int i = 0; i < 100; ++i) budget.on_success(start);

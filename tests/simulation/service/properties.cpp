@@ -77,11 +77,13 @@ void check_never_idle(Service& service, const Work& work) {
 
 // The requests of writes do not count, because read-backs and repetitions have rules of their own.
 void check_bounded_load(Service& service, TimePoint since) {
-  std::vector<TimePoint> further;
+  // These count separately, because the searches during the election after a restart do not wait for the budget.
+  std::vector<TimePoint> at_running_nodes, at_stopped_nodes;
   std::map<std::size_t, std::vector<TimePoint>> beside;  // by node
   std::map<std::uint64_t, std::vector<const Network::Logged*>> of_operation;
   for (const Network::Logged& request : service.network().log()) {
     if (request.started < since) continue;
+    std::vector<TimePoint>& further = request.node_runs ? at_running_nodes : at_stopped_nodes;
     if (!request.operation) further.push_back(request.started);
     if (!request.operation || service.guarantees().asked()[*request.operation].kind != OperationKind::get) continue;
     std::vector<const Network::Logged*>& earlier = of_operation[*request.operation];
@@ -93,8 +95,12 @@ void check_bounded_load(Service& service, TimePoint since) {
     earlier.push_back(&request);
   }
   const RetryBudget& budget = service.scenario().options.retry.budget;
-  check_rate(service, further, {static_cast<double>(budget.burst), static_cast<double>(budget.per_second)},
-             "further attempts and probes");
+  const Allowance of_budget{static_cast<double>(budget.burst), static_cast<double>(budget.per_second)};
+  check_rate(service, at_running_nodes, of_budget, "further attempts and probes");
+  // The budget only delays. If all operations wait for their 5 s, each still tries after 1, 2, 3, 4, 4.5 and 4.8 s.
+  constexpr double of_waiting_operations = 6 * (gets_per_second + puts_per_second);
+  check_rate(service, at_stopped_nodes, {of_budget.burst, of_waiting_operations},
+             "further attempts and probes at stopped nodes");
   for (const auto& [node, requests] : beside)
     check_rate(service, requests, beside_running_reads, "second attempts beside running reads at one node");
 }

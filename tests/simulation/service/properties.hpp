@@ -7,6 +7,10 @@
 // The three properties of docs/simulation.md. Each function throws a `Violation`.
 namespace norikv::simulation {
 
+/// The load of the service during the trouble.
+inline constexpr int gets_per_second = 100;
+inline constexpr int puts_per_second = 20;
+
 /// Judges all requests that the service has sent since this time.
 void check_bounded_load(Service& service, TimePoint since);
 

@@ -16,8 +16,6 @@ enum class Situation : std::uint8_t { peak, cut_off, new_route, congestion, rest
 constexpr std::array situation_names{"a peak",   "a node is cut off", "a new route", "congestion",    "a restart",
                                      "a freeze", "lost requests",     "many reads",  "many snapshots"};
 
-constexpr int gets_per_second = 100;
-
 FlowScenario draw_service(std::uint64_t seed, Situation situation, Dice& dice) {
   FlowScenario scenario;
   scenario.seed = seed;
@@ -56,7 +54,8 @@ void go_through_peak(Service& service, Dice& dice) {
   service.start_steadily(gets, OperationKind::get, 2 * capacity - gets_per_second, 1s + dice.up_to(1s));
   service.await(gets);
   check_bounded_load(service, began);
-  service.expect_success(gets, "bounded-load");
+  // Without views the shard count stays unknown, so a get can wait for several others that might open its shard.
+  if (service.scenario().options.connection.watch_topology) service.expect_success(gets, "bounded-load");
   service.servers().set_service_time(service.scenario().service_time);
 }
 
@@ -86,7 +85,7 @@ FlowScenario disturb(Service& service, Situation situation, Dice& dice) {
   const std::size_t node = dice.below(settled.cluster.nodes);
   Work& work = service.new_work("the work during the trouble");
   service.start_steadily(work, OperationKind::get, gets_per_second, time);
-  service.start_steadily(work, OperationKind::put, 20, time);
+  service.start_steadily(work, OperationKind::put, puts_per_second, time);
   if (situation == Situation::cut_off) {
     network.cut(node);
     service.pass(time);
@@ -131,6 +130,9 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
       Work& work = service.new_work("the work after the trouble");
       service.start_steadily(work, OperationKind::get, 20, time_to_recover);
       service.start_steadily(work, OperationKind::put, 5, time_to_recover);
+    } else if (situation == Situation::restart || situation == Situation::freeze) {
+      // Only requests can prove the shard count anew. The new client gets those in its warm-up.
+      service.start_steadily(service.new_work("gets after the trouble"), OperationKind::get, 20, 3s);
     }
     service.pass(time_to_recover);
     // Without views, an opening that has vanished looks like a slow one, and a second opening could lose data.
