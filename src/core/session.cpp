@@ -78,8 +78,9 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   env_.timers.cancel(op.timers.wake);
   leave_slot_queue(op);  // it waits for one thing at a time
   postpone_deadline(op.request(), now);
+  op.stopped_at_deadline = op.request().deadline <= now;
   // The next event is a reply to one of its two requests, or its deadline timer.
-  if (op.in_flight.two() || op.request().deadline <= now) return;
+  if (op.in_flight.two() || op.stopped_at_deadline) return;
   if (try_fail_fast(op, now)) return;
   const auto waited = admitted_at.has_value() ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
   if (op.writes() && !prepare_write(op, waited, now)) return;
@@ -95,8 +96,9 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
 // --- 3. send ---
 
 void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional<std::size_t> admitted_at) {
+  op.stopped_at_deadline = op.request().deadline <= now;
   // The pending reply or the deadline timer continues the operation.
-  if (router_.has_request_at(op, node) || op.request().deadline <= now) return;
+  if (router_.has_request_at(op, node) || op.stopped_at_deadline) return;
   if (!may_send(op, now)) return await_token(op);
   leave_slot_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);

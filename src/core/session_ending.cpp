@@ -139,8 +139,10 @@ void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, Ti
 void Session::on_deadline(OpId id, TimePoint now) {
   Operation* const op = operations_.find(id);
   if (op == nullptr) return;
-  if (postpone_deadline(op->request(), now)) return set_deadline_timer(*op);
-  interrupt(*op, Ending::out_of_time, verdict_of(ErrorCode::deadline_exceeded), now);
+  if (!postpone_deadline(op->request(), now))
+    return interrupt(*op, Ending::out_of_time, verdict_of(ErrorCode::deadline_exceeded), now);
+  set_deadline_timer(*op);
+  if (std::exchange(op->stopped_at_deadline, false) && !will_continue(*op)) operations_.resume(*op);
 }
 
 }  // namespace norikv::core

@@ -30,6 +30,9 @@ void check_service_seed(std::uint64_t seed) {
 
 // --- Faults of the client ---
 
+// The loop was blocked beyond the deadline of an entry, which sent nothing more although that deadline was postponed.
+TEST_CASE("Seed 22177: an entry goes on when its deadline is postponed late") { check_seed(22177); }
+
 // Each of the 1,024 assumed shards had its own search, and 100 gets a second caused 1,900 attempts.
 TEST_CASE("Seed 40: searches that reach no node stay within the retry budget") { check_service_seed(40); }
 
@@ -170,6 +173,9 @@ TEST_CASE("Seeds 45336 and 91611: a read that is given up during an opening has 
 
 // A cancelled write was acknowledged and overwritten within its commit, and the check took its key for unused.
 TEST_CASE("Seed 1459: the server knows the idempotency key of a write that was never visible") { check_seed(1459); }
+
+// The check compared the error of a bulk call with the losses of a skipped entry's shard.
+TEST_CASE("Seed 47332: a count of lost writes is about the shard that the error names") { check_seed(47332); }
 
 // The network delivered a view that a cut link had held back, before it reported the end of the outage.
 TEST_CASE("Seed 8175: the end of an outage precedes the node's views") { check_seed(8175); }

@@ -92,6 +92,8 @@ class Operation {
   bool has_recovered = false;  ///< Its latest reply was a success.
   /// A started write waits for its place in another lane. It may go on reading meanwhile.
   bool is_requeued = false;
+  /// It has sent nothing because its deadline had passed. It must go on if that deadline is postponed after all.
+  bool stopped_at_deadline = false;
   RetryPolicy retries;
   WriteFsm write;
   struct Timers {
