@@ -135,6 +135,10 @@ void Bulk::start(Job& job, Duration timeout, TimePoint now) {
   context_.submitter.submit(std::move(request), callback_of(item), now);
 }
 
+bool Bulk::has_started_all() const {
+  return source_ended_ && std::ranges::all_of(entries_, [](const Item& item) { return item.operation.has_value(); });
+}
+
 core::Callback Bulk::callback_of(Item& item) {
   if (writes()) {
     return PutCallback{[this, &item](Result<Written> written) {  // the outcome of a remove is a version too

@@ -101,9 +101,11 @@ bool BulkTable::try_cancel(std::uint64_t id, TimePoint now) {
   return true;
 }
 
+/// A call whose reads were all sent goes on, because a frozen server can still answer them.
 void BulkTable::fail_reads_fast(TimePoint now) {
   for (const auto& [id, pending] : pending_) {
-    if (pending.bulk->order().effect == core::Effect::read) pending.bulk->stop(context_.session.outage_error(), now);
+    if (pending.bulk->order().effect == core::Effect::read && !pending.bulk->has_started_all())
+      pending.bulk->stop(context_.session.outage_error(), now);
   }
 }
 
