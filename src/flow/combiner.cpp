@@ -189,7 +189,7 @@ void Combiner::run(TimePoint now) {
 
 void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint now) {
   if (outcome) key.obstacle.reset();
-  if (key.group.obstacle) key.obstacle = key.group.obstacle;
+  note_obstacle(key, key.group.obstacle, now);
   for (auto next = key.members.begin(); next != key.members.end();) {
     const auto member = next++;
     if (!member->grouped) {
@@ -216,7 +216,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
       error.message = reason_for(error.code);
       error.cause = ErrorCause::none;
     }
-    if (key.obstacle && !names_obstacle) core::explain_timeout(error, *key.obstacle);
+    if (!names_obstacle) explain_timeout(error, *member, key);
     member->request.ticket.refused = error.code == ErrorCode::overloaded;
     finish({&key, member}, tl::make_unexpected(std::move(error)));
   }
@@ -225,6 +225,17 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
     keys_.erase(keys_.find(key.name));
   else
     start_group(key, now);
+}
+
+void Combiner::note_obstacle(Key& key, const std::optional<core::Obstacle>& obstacle, TimePoint now) {
+  if (!obstacle) return;
+  key.obstacle = obstacle;
+  key.obstacle_seen = now;
+}
+
+/// The queue of a busy key can outlast an outage, which must not be blamed for writes that have come after it.
+void Combiner::explain_timeout(Error& error, const Member& member, const Key& key) {
+  if (key.obstacle && member.request.submitted <= key.obstacle_seen) core::explain_timeout(error, *key.obstacle);
 }
 
 /// A state that was overwritten within the group has no version, so that no condition can be built on it.
@@ -309,9 +320,7 @@ void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
   if (member->leaving) return;
   // If the group has just ended, the member waits for its result, which may have the cause.
   const std::optional<core::ErrorFacts> so_far = session_.facts_so_far(key->group.id, code, {});
-  if (so_far) {
-    if (std::optional<core::Obstacle> obstacle = core::obstacle_of(*so_far)) key->obstacle = std::move(obstacle);
-  }
+  if (so_far) note_obstacle(*key, core::obstacle_of(*so_far), now);
   if (!member->grouped && (so_far || code == ErrorCode::cancelled))
     return fail_alone(position, code, reason_for(code), now);
   if (so_far) {
@@ -346,7 +355,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     error.maybe_applied = member.stores || (member.has_stored && error.maybe_applied);
   }
   const bool names_obstacle = is_in_running_group && core::obstacle_of(*facts);
-  if (key.obstacle && !names_obstacle) core::explain_timeout(error, *key.obstacle);
+  if (!names_obstacle) explain_timeout(error, member, key);
   finish_alone(position, std::move(error), now);
 }
 

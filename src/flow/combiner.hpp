@@ -84,6 +84,7 @@ class Combiner {
     Members::iterator next = members.end();  // whose function runs next
     Group group;
     std::optional<core::Obstacle> obstacle;  // why its groups have failed since the last one that succeeded
+    TimePoint obstacle_seen{};
   };
   struct Position {
     Key* key;
@@ -101,6 +102,8 @@ class Combiner {
   bool postpone(Member& member, TimePoint now);
   void leave(Position position, ErrorCode code, TimePoint now);
   void fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);
+  static void note_obstacle(Key& key, const std::optional<core::Obstacle>& obstacle, TimePoint now);
+  static void explain_timeout(Error& error, const Member& member, const Key& key);
   void finish_alone(Position position, Error error, TimePoint now);
   void finish(Position position, core::Outcome outcome);
 

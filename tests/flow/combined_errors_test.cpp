@@ -67,4 +67,20 @@ TEST_CASE("A combined write that times out behind a write in flight has no cause
   CHECK_FALSE(behind->maybe_applied);
 }
 
+TEST_CASE("A combined write does not report an outage that had ended before it") {
+  World world{combining()};
+  world.serve = [](const Seen&) { return Service{1ms, refused_connection()}; };
+  std::vector<Error> errors;
+  const auto record = [&](const Error* error) { errors.push_back(*error); };
+  world.submit(core::Effect::write, {"0", "keeps the key busy"}, 60s, [](const Error*) {});
+  world.submit(core::Effect::write, {"0", "during"}, 100ms, record);
+  world.run_for(200ms);
+  world.serve = [](const Seen& seen) { return seen.method == wire::Method::get ? Service{} : Service{std::nullopt}; };
+  world.run_for(3s);
+  world.submit(core::Effect::write, {"0", "after"}, 100ms, record);
+  world.run_until([&] { return errors.size() == 2; });
+  CHECK(errors[0].cause == ErrorCause::connection_refused);
+  CHECK(errors[1].cause == ErrorCause::none);
+}
+
 }  // namespace norikv::flow_combined_errors_test
