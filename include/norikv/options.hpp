@@ -71,7 +71,7 @@ struct Backoff {
 /// A token bucket that limits the retry rate while many requests fail. Each retry takes a token, and each success
 /// returns one. Without a token the retry is delayed by at most half of the operation's remaining time or 1/16 of its
 /// total time, whichever is longer, and is skipped if that passes the deadline. A leader search takes tokens only
-/// after a hint to a node that it can't reach, and waits for each at most a second.
+/// if it reaches no node, or not the leader that the nodes name, and waits for each at most a second.
 struct RetryBudget {
   std::uint32_t burst = 1024;      ///< Bucket capacity; at least 1.
   std::uint32_t per_second = 512;  ///< Refill rate; 0 = retries are never delayed.

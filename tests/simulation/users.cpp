@@ -251,12 +251,21 @@ void Users::try_everything(Duration timeout) {
 void Users::check_recovered() const {
   // A shard that drops writes does so to the end. If the number of shards stays unknown, a snapshot must wait for the
   // writes of all shards, and all later writes for the snapshot.
-  const bool all_writes_wait = scenario_.faults.dropping_shard && scenario_.snapshots > 0 && scenario_.from_url &&
-                               !scenario_.options.connection.watch_topology;
+  const bool count_stays_unknown = scenario_.from_url && !scenario_.options.connection.watch_topology;
+  bool follows_dropped_write = false;
+  bool waits_with_snapshot = false;
   for (const std::uint64_t number : trials_) {
     const OperationRecord& trial = host_.policy().operation(number);
+    if (count_stays_unknown && follows_dropped_write && trial.is_snapshot()) waits_with_snapshot = true;
     if (trial.refused || (trial.error && trial.error->code == ErrorCode::overloaded)) continue;
-    if (trial.is_write() && (all_writes_wait || trial.lane() == scenario_.faults.dropping_shard)) continue;
+    if (trial.is_write() && trial.lane() == scenario_.faults.dropping_shard) {
+      follows_dropped_write = true;
+      continue;
+    }
+    const bool has_only_waited = trial.error && trial.error->code == ErrorCode::deadline_exceeded &&
+                                 trial.error->phase == Phase::queued &&
+                                 host_.guarantees().sender_of(trial).requests.empty();
+    if (trial.is_write() && waits_with_snapshot && has_only_waited) continue;
     // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
     const ObservedRequest* const write = host_.guarantees().sender_of(trial).latest_write();
     if (trial.error && trial.error->maybe_applied && write != nullptr && write->succeeded()) continue;

@@ -319,6 +319,10 @@ TEST_CASE("Writes in flight together keep a distance that grows when some are lo
     for (int i = 0; i < 100; ++i) writes.pipeline.on_kept({1, 1}, true);
     CHECK(send_interval() == at_first);
   }
+  SECTION("and late confirmations bring back only the initial rate") {
+    for (int i = 0; i < 1000; ++i) writes.pipeline.on_kept({1, 1}, true);
+    CHECK(send_interval() == at_first);
+  }
   SECTION("until the losses are a few seconds old") {
     CHECK(send_interval() > at_first);
     now += 3s;

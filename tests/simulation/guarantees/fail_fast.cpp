@@ -28,6 +28,10 @@ void Guarantees::check_failed_fast(const ObservedOperation& operation) const {
     fail("fail-fast", operation, "it should have waited for the nodes");
   if (!all_down_since_ && all_down_until_ < operation.begin)
     fail("fail-fast", operation, "its error says that every node is down, which was never so");
+  for (const ObservedRequest& request : operation.requests) {
+    if (!request.ended && !operation.is_write() && !operation.in_bulk)
+      fail("fail-fast", operation, "it has ended at once, although the server may still answer it");
+  }
   if (operation.error->maybe_applied) fail("fail-fast", operation, "it has ended at once, and may have been applied");
 }
 

@@ -108,8 +108,14 @@ void check_bounded_load(Service& service, TimePoint since) {
 void check_recovery(Service& running, Service& fresh) {
   const std::vector<Work> reference = measure_speed(fresh);
   const std::vector<Work> measured = measure_speed(running);
-  for (std::size_t index = 0; index < measured.size(); ++index)
-    check_not_slower(measured[index], reference[index], 1.5, "recovery", "in a new client");
+  for (std::size_t index = 0; index < measured.size(); ++index) {
+    const Work& work = measured[index];
+    check_not_slower(work, reference[index], 1.5, "recovery", "in a new client");
+    // Which writes collide on a link with jitter is chance.
+    if (work.unconfirmed <= 2 * reference[index].unconfirmed + 10) continue;
+    fail_property("recovery", fmt::format("{}: {} unknown outcomes, and {} in a new client", work.name,
+                                          work.unconfirmed, reference[index].unconfirmed));
+  }
 }
 
 void check_progress_beside_reads(Service& service) {

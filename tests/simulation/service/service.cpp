@@ -104,7 +104,7 @@ void Service::start_bulk(Work& work, OperationKind kind, std::size_t entries) {
       guarantees_.on_result(bulk, result, *found);
       if (result) return on_end(work, nullptr);
       const Error& error = result.error();
-      on_end(work, &error);
+      on_end(work, &error, Call::bulk);
     };
     host_.start(std::move(order));
   });
@@ -120,11 +120,16 @@ void Service::start_snapshot(Work& work, std::uint32_t shard) {
   });
 }
 
-void Service::on_end(Work& work, const Error* error) {
+void Service::on_end(Work& work, const Error* error, Call call) {
   --work.pending;
   work.took = now() - work.began;
+  if (error == nullptr) return;
   // It is documented that a write has an unknown outcome if the server loses it and the read-back comes late.
-  if (error == nullptr || (error->code == ErrorCode::aborted && error->cause == ErrorCause::write_unconfirmed)) return;
+  const bool is_repeatable = call == Call::bulk || scenario_.options.writes.repeatable;
+  if (!is_repeatable && error->code == ErrorCode::aborted && error->cause == ErrorCause::write_unconfirmed) {
+    ++work.unconfirmed;
+    return;
+  }
   if (work.failed++ == 0) work.first_error = error->describe();
 }
 

@@ -17,6 +17,7 @@ struct Work {
   TimePoint began{};
   Duration took{};  ///< Until its latest callback.
   std::size_t pending = 0, failed = 0;
+  std::size_t unconfirmed = 0;  ///< Single puts with an unknown outcome, which do not count as failed.
   std::string first_error{};
 };
 
@@ -59,7 +60,8 @@ class Service {
 
  private:
   void submit(Work& work, OperationKind kind, const Work* repeat_during);
-  void on_end(Work& work, const Error* error);
+  enum class Call : std::uint8_t { single, bulk };
+  void on_end(Work& work, const Error* error, Call call = Call::single);
   void throw_violation() const;
   [[nodiscard]] std::string new_key() { return "key" + std::to_string(++keys_); }
 

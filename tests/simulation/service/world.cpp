@@ -39,6 +39,10 @@ FlowScenario draw_service(std::uint64_t seed, Situation situation, Dice& dice) {
   ClientOptions& options = scenario.options;
   if (situation == Situation::reads) options.limits.in_flight_per_node = dice.between(8, 24);
   options.connection.watch_topology = dice.chance(situation == Situation::snapshots ? 0.5 : 0.85);
+  if (!options.connection.watch_topology && seed % 2 == 1) {  // as with `shards=N`, which the manual advises then
+    options.total_shards = cluster.total_shards;
+    options.shard_count = ShardCount::pinned;
+  }
   options.fail_fast = Dice{seed, 20}.chance(0.3);
   return scenario;
 }
@@ -54,9 +58,17 @@ void go_through_peak(Service& service, Dice& dice) {
   service.start_steadily(gets, OperationKind::get, 2 * capacity - gets_per_second, 1s + dice.up_to(1s));
   service.await(gets);
   check_bounded_load(service, began);
-  // Without views the shard count stays unknown, so a get can wait for several others that might open its shard.
-  if (service.scenario().options.connection.watch_topology) service.expect_success(gets, "bounded-load");
+  // If the shard count stays unknown, a get can wait for several others that might open its shard.
+  const ClientOptions& options = service.scenario().options;
+  if (options.connection.watch_topology || options.shard_count != ShardCount::unknown)
+    service.expect_success(gets, "bounded-load");
   service.servers().set_service_time(service.scenario().service_time);
+}
+
+/// After the end of its topology stream, a client needs requests to prove the shard count anew. The new client that it
+/// is compared with gets those in its warm-up.
+void read_after_reconnect(Service& service) {
+  service.start_steadily(service.new_work("gets after the reconnect"), OperationKind::get, 20, 3s);
 }
 
 void interrupt_node(Service& service, Situation situation, std::size_t node, Duration time) {
@@ -71,6 +83,7 @@ void interrupt_node(Service& service, Situation situation, std::size_t node, Dur
     service.servers().thaw(node);
   else
     service.servers().restart(node);
+  read_after_reconnect(service);
 }
 
 /// Returns the conditions that hold afterwards.
@@ -103,7 +116,10 @@ FlowScenario disturb(Service& service, Situation situation, Dice& dice) {
     settled.latency = 10ms + dice.up_to(dice.chance(0.7) ? 30ms : 90ms);
     settled.jitter = dice.up_to(settled.latency / 4);
     network.set_delay(settled.latency, settled.jitter);
-    if (dice.chance(0.5)) network.reset(node);
+    if (dice.chance(0.5)) {
+      network.reset(node);
+      read_after_reconnect(service);
+    }
   } else {
     interrupt_node(service, situation, node, time);
   }
@@ -130,9 +146,6 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
       Work& work = service.new_work("the work after the trouble");
       service.start_steadily(work, OperationKind::get, 20, time_to_recover);
       service.start_steadily(work, OperationKind::put, 5, time_to_recover);
-    } else if (situation == Situation::restart || situation == Situation::freeze) {
-      // Only requests can prove the shard count anew. The new client gets those in its warm-up.
-      service.start_steadily(service.new_work("gets after the trouble"), OperationKind::get, 20, 3s);
     }
     service.pass(time_to_recover);
     // Without views, an opening that has vanished looks like a slow one, and a second opening could lose data.
