@@ -70,6 +70,11 @@ foreach part : cmake_dir.split('/')
   prefix_from_config += part == '' ? [] : ['..']
 endforeach
 grpc_link_args = private_link_args.get('grpc', [])
+# The arguments of norikv_record_copy for each library of which a program must not have two versions.
+copies = ['"protobuf;USER;norikv::norikv;VERSION;@0@"'.format(protobuf_dep.version())]
+if grpc_dep.found()
+  copies += '"grpc;USER;norikv::@0@;VERSION;@1@"'.format(grpc_enabled ? 'norikv' : 'testing', grpc_dep.version())
+endif
 cmake_values = {
   'PREFIX_FROM_CONFIG': '/'.join(prefix_from_config),
   'INCLUDEDIR': get_option('includedir'),
@@ -85,9 +90,7 @@ cmake_values = {
   'NORIKV_LINK_ARGS': ';'.join([grpc_enabled ? grpc_link_args : [], private_link_args.get('protobuf', []),
                                 private_link_args.get('openssl', [])]),
   'TESTING_LINK_ARGS': ';'.join(grpc_enabled ? [] : grpc_link_args),
-  'PROTOBUF_VERSION': protobuf_dep.version(),
-  'GRPC_VERSION': grpc_dep.found() ? grpc_dep.version() : '',
-  'GRPC_USER': grpc_enabled ? 'norikv' : 'testing',
+  'COPIES': ' '.join(copies),
   'NODELETE': get_option('default_library') == 'static' ? ';'.join(nodelete) : '',
   'VERSION': meson.project_version(),
   'SOVERSION': soversion,
