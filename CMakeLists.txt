@@ -31,8 +31,7 @@ endif()
 include("${folder}/src/package/meson-facts.cmake")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS meson.build)
 if(NOT testing_file)
-  message(STATUS "norikv: there is no norikv::testing. It needs gRPC (Debian: libgrpc++-dev) for the same version of "
-    "protobuf, and the Meson option testing")
+  message(STATUS "norikv: there is no norikv::testing. It needs gRPC (Debian: libgrpc++-dev) and the Meson option testing")
 endif()
 
 foreach(name norikv testing prometheus)

@@ -139,9 +139,41 @@ class Conflicts(Project):
     def test_system_grpc(self) -> None:
         """the parent's protobuf is not mixed with a gRPC for another version, and the advice helps"""
         project = {"before": PROTOBUF + PROTOC, "links": "protobuf::libprotobuf"}
-        self.assertIn("Set NORIKV_GRPC to OFF", self.configure(**project, fails=True))
-        self.configure("-DNORIKV_GRPC=OFF", **project)
+        for grpc in ("ON", "OFF"):
+            self.assertRegex(self.configure(f"-DNORIKV_GRPC={grpc}", **project, fails=True), "NORIKV_GRPC to OFF.*-Dtesting=disabled")
+        self.configure(*LEAN, **project)
         self.assertNotIn("/libprotobuf", self.link_command())
+
+    def test_no_system_grpc(self) -> None:
+        """on a system without gRPC, the parent's protobuf is used without a further option"""
+        self.hide_modules("grpc++")
+        self.configure("-DNORIKV_GRPC=OFF", before=PROTOBUF + PROTOC, links="protobuf::libprotobuf")
+        self.assertNotIn("/libprotobuf", self.link_command())
+
+    def test_testing_stays(self) -> None:
+        """a parent whose own protobuf serves other programs has norikv::testing, with the system's protobuf"""
+        said = self.configure("-DNORIKV_GRPC=OFF", before=PROTOBUF + PROTOC, links="norikv::testing")
+        self.assertNotIn("Warning", said)
+        self.assertEqual(set(re.findall(r"lib\w*protobuf[-\w]*", self.link_command())), {"libprotobuf-lite"})
+
+    def test_inside_shared_library(self) -> None:
+        """a static protobuf inside a shared library, which can hide it, is only a warning unless a program links it too"""
+        after = PROTOBUF + """add_library(part SHARED empty.cpp)
+target_link_libraries(part PRIVATE protobuf::libprotobuf)
+add_executable(other main.cpp)
+target_link_libraries(other part norikv::norikv)"""
+        self.assertRegex(self.configure(*LEAN, after=after), "Warning.*other links two copies of protobuf")
+        self.assertRegex(self.configure(after=after, links="protobuf::libprotobuf", fails=True), "Error.*program links two copies")
+
+    def test_grpc_with_second_copy(self) -> None:
+        """the parent's gRPC is not used if it would bring BoringSSL, or a protobuf that norikv can't use"""
+        grpc = PROTOBUF + own("gRPC::grpc++", "1.83.1") + "target_link_libraries(own_grpc__ PUBLIC protobuf::libprotobuf)\n"
+        boring = "add_library(ssl empty.cpp)\ntarget_link_libraries(own_grpc__ PUBLIC ssl)\n"
+        for before, advice in ((grpc + PROTOC + boring, "gRPC_SSL_PROVIDER"), (grpc, "protobuf_BUILD_PROTOC_BINARIES")):
+            with self.subTest(advice):
+                said = self.configure(before=before)
+                self.assertNotIn("libown_", self.link_command())
+                self.assertIn(advice, said)
 
     def test_old(self) -> None:
         """a library that is too old gets a warning"""

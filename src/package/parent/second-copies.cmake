@@ -93,13 +93,19 @@ function(norikv_report_if_second name program item)
   elseif(NOT differ)
     return()
   endif()
-  # A static copy can have hidden symbols, which do not meet those that a shared norikv uses.
+  # A static copy can have hidden symbols, which meet those of norikv only if both are linked into the same file.
   norikv_is_static(static "${item}")
+  norikv_linked(direct DIRECTLY ${program})
   set(level WARNING)
   set(effect "which may not work together")
-  if(differ AND name MATCHES "protobuf|grpc" AND NOT (static AND our_SHARED))
-    set(level SEND_ERROR)
-    set(effect "whose versions crash a program together")
+  if(differ AND name MATCHES "protobuf|grpc")
+    if(NOT static OR (NOT our_SHARED AND item IN_LIST direct AND our_USER IN_LIST direct))
+      set(level SEND_ERROR)
+      set(effect "whose versions crash a program together")
+    elseif(NOT our_SHARED)
+      list(REMOVE_ITEM checked "${item}") # the caller's next program may link it directly
+      set(checked "${checked}" PARENT_SCOPE)
+    endif()
   endif()
   message(${level} "norikv: the target ${program} links two copies of ${name}, ${effect}:\n"
     "  ${item}: ${copy_version} ${copy_folder}\n"
