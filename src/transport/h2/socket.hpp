@@ -45,7 +45,7 @@ class Socket;
 
 /// It outlives its socket until libuv has closed it, so the close callback may use only `event_loop`.
 struct PollHandle : util::OwnedHandle<uv_poll_t, Socket> {
-  PollHandle(Socket& socket, norikv::loop::EventLoop& on) noexcept : OwnedHandle(socket), event_loop(on) {}
+  PollHandle(Socket& polled, norikv::loop::EventLoop& on) noexcept : OwnedHandle(polled), event_loop(on) {}
   norikv::loop::EventLoop& event_loop;
 };
 
