@@ -177,6 +177,15 @@ TEST_CASE("Seed 1459: the server knows the idempotency key of a write that was n
 // The check compared the error of a bulk call with the losses of a skipped entry's shard.
 TEST_CASE("Seed 47332: a count of lost writes is about the shard that the error names") { check_seed(47332); }
 
+// The check took a remove that the server had dropped for one that had replaced the expired value.
+TEST_CASE("Seed 64502: a kill brings back an expired value whose remove was lost") { check_seed(64502); }
+
+// The server reported a timeout shortly before the deadline, and the check expected that code.
+TEST_CASE("Seed 68316: a very short last attempt does not hide a refused connection") { check_seed(68316); }
+
+// The leader of an assumed shard had moved, and the check expected the client to know that.
+TEST_CASE("Seed 77880: views do not name the leaders of assumed shards") { check_seed(77880); }
+
 // The network delivered a view that a cut link had held back, before it reported the end of the outage.
 TEST_CASE("Seed 8175: the end of an outage precedes the node's views") { check_seed(8175); }
 

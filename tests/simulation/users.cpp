@@ -269,8 +269,11 @@ void Users::check_recovered() const {
     // If the acknowledgement or the read-back took too long, an unknown outcome is correct.
     const ObservedRequest* const write = host_.guarantees().sender_of(trial).latest_write();
     if (trial.error && trial.error->maybe_applied && write != nullptr && write->succeeded()) continue;
-    // So it is if a former leader refuses: without a topology stream, nothing has told the client of the change.
-    if (write != nullptr && write->meaning.may_follow_append && !scenario_.options.connection.watch_topology) continue;
+    // So it is if a former leader refuses, and no view has told the client of the change. Views say nothing about the
+    // shards that it only assumes.
+    const bool had_no_view =
+        !scenario_.options.connection.watch_topology || (trial.error && trial.error->shard_may_not_exist);
+    if (write != nullptr && write->meaning.may_follow_append && had_no_view) continue;
     if (trial.error)
       host_.policy().fail("recovery", trial, "it failed after all faults had ended: " + trial.error->describe());
   }

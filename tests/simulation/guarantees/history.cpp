@@ -21,6 +21,16 @@ bool writes_last(const ObservedOperation& operation, const ObservedRequest& requ
   return request.is_write() && request.value == operation.value && !operation.discarded(request);
 }
 
+bool has_read_only_missing(const ObservedOperation& operation) {
+  bool has_read = false;
+  for (const ObservedRequest& request : operation.requests) {
+    if (request.is_write() || !request.succeeded()) continue;
+    if (request.value != missing) return false;
+    has_read = true;
+  }
+  return has_read;
+}
+
 const char* name_of(Access::Kind kind) {
   constexpr const char* texts[] = {"put", "remove", "get", "replace", "insert", "remove_if", "mismatch", "revive"};
   return texts[static_cast<std::size_t>(kind)];
@@ -135,6 +145,9 @@ std::optional<Access> Histories::write_of(const ObservedOperation& operation) co
   const bool lost = operation.succeeded() && operation.applied() == 0;
   // The server deduplicated it by its idempotency key, or lost it and denied the read-back, or it would have expired.
   if (lost && (operation.shares_key || operation.read_denied() || operation.ttl)) return std::nullopt;
+  // No read can show that the remove of an expired value was lost, and a kill then brings that value back. The history
+  // has the remove's reads, so the key must still have been missing meanwhile.
+  if (lost && operation.method == wire::Method::remove && has_read_only_missing(operation)) return std::nullopt;
   if (operation.error && !may_be_open(operation)) {
     // If NoriKV 0.1.0 applies a retried write twice, the version changes but the value does not.
     const bool mismatch = operation.error->code == ErrorCode::precondition_failed && operation.error->mismatch &&

@@ -18,7 +18,8 @@ struct Allowance {
 };
 
 // For each node. The client earns 2 a second, and a tenth of its prompt answers, of which a service has up to 180.
-constexpr Allowance beside_running_reads{64, 20};
+// It saves up to 64, whose own answers earn a tenth again.
+constexpr Allowance beside_running_reads{72, 20};
 
 // Snapshots that are asked for together wait once for `WriteOptions::lane_settle`, and a lost write pauses briefly.
 constexpr Duration longest_idle_time = 1500ms;
