@@ -183,6 +183,9 @@ TEST_CASE("Seed 64502: a kill brings back an expired value whose remove was lost
 // The server reported a timeout shortly before the deadline, and the check expected that code.
 TEST_CASE("Seed 68316: a very short last attempt does not hide a refused connection") { check_seed(68316); }
 
+// The check forgot that prompt answers to second attempts earn further ones.
+TEST_CASE("Seed 66300: a burst of second attempts can exceed the saved tokens") { check_service_seed(66300); }
+
 // The leader of an assumed shard had moved, and the check expected the client to know that.
 TEST_CASE("Seed 77880: views do not name the leaders of assumed shards") { check_seed(77880); }
 

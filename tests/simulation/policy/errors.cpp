@@ -77,7 +77,7 @@ void Policy::check_code(const OperationRecord& operation) const {
       return;
     case ErrorCode::unavailable:
       if (now >= operation.deadline && found_no_connection(error)) return;
-      // An attempt that times out at once does not hide a failed connection, also if it ends just before the deadline.
+      // An attempt that times out at once does not hide a failed connection.
       if (found_no_connection(error) && ended_by_attempt(operation) &&
           error.attempts.back().outcome == ErrorCode::deadline_exceeded &&
           error.attempts.back().duration < std::chrono::milliseconds{100})
