@@ -91,7 +91,7 @@ class Judgement(unittest.TestCase):
 
     def test_exceptions(self) -> None:
         """an exception applies only to the releases that it names"""
-        finding = Finding("programs", "tests/url/parse_test.cpp", "not run")
+        finding = Finding("programs", "tests/connect/shard_search_test.cpp", "not run")
         self.assertIsNotNone(reason_for(finding, "0.4.0"))
         self.assertIsNone(reason_for(finding, "0.3.0"))
 
