@@ -136,7 +136,8 @@ void Bulk::start(Job& job, Duration timeout, TimePoint now) {
 }
 
 bool Bulk::has_started_all() const {
-  return source_ended_ && std::ranges::all_of(entries_, [](const Item& item) { return item.operation.has_value(); });
+  if (!source_ended_ || tally_.listed() > 0) return false;
+  return std::ranges::all_of(entries_, [](const Item& item) { return item.operation.has_value(); });
 }
 
 core::Callback Bulk::callback_of(Item& item) {

@@ -84,7 +84,7 @@ class Bulk final : private JobSource {
   /// Moves the entries to their new shards in the scheduler.
   void on_new_shard_count(TimePoint now);
 
-  /// Whether every entry has ended, or is an operation of the session.
+  /// Whether every entry has succeeded, or is an operation of the session.
   [[nodiscard]] bool has_started_all() const;
   [[nodiscard]] bool done() const { return (source_ended_ || stopped_) && entries_.empty(); }
   [[nodiscard]] BulkOrder& order() { return order_; }
