@@ -120,7 +120,8 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   // A node that has tried to serve the shard is its leader, so the search is complete.
   if (op.route.searching() && !op.only_finds_leader() && topology_.cluster().leader_is_confirmed(op.shard()))
     stop_searching(op);
-  const bool search_reaches_no_node = op.route.searching() && op.retries.reaches_none_of(cluster_state().node_count());
+  const bool search_reaches_no_node = verdict.failure == Failure::unavailable && op.route.searching() &&
+                                      op.retries.reaches_none_of(cluster_state().node_count());
   if (search_reaches_no_node || router_.hint_leads_nowhere(verdict, hint, now)) draw_on_budget(op, decision, now);
   apply_decision(op, call, decision, now);
 }
