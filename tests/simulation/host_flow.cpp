@@ -126,6 +126,7 @@ void Host::end_entry(const BulkCall& call, std::uint64_t index, const BulkResult
     last.seen = value_of(*found);
     last.version = (*found)->version;
   }
+  last.may_be_skipped = result.stopped || !result.not_tried.empty();
   report_end(last, std::move(error));
   if (!last.failed_without_effect()) return;
   for (OperationRecord* const each : starts) each->error->maybe_applied = false;

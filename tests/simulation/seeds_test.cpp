@@ -183,6 +183,9 @@ TEST_CASE("Seed 64502: a kill brings back an expired value whose remove was lost
 // The server reported a timeout shortly before the deadline, and the check expected that code.
 TEST_CASE("Seed 68316: a very short last attempt does not hide a refused connection") { check_seed(68316); }
 
+// One get waited for several others that might have opened its shard, and timed out.
+TEST_CASE("Seed 41400: without views and a shard count, few gets fail in a peak") { check_service_seed(41400); }
+
 // The check forgot that prompt answers to second attempts earn further ones.
 TEST_CASE("Seed 66300: a burst of second attempts can exceed the saved tokens") { check_service_seed(66300); }
 

@@ -45,6 +45,7 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
   [[nodiscard]] bool closing() const { return session_.is_closing(); }
   [[nodiscard]] bool has_room() const { return admission_.has_room(); }
   [[nodiscard]] flow::Flow& flow() { return flow_; }
+  [[nodiscard]] const core::Session& session() const { return session_; }
   [[nodiscard]] Network& network() { return network_; }
 
  private:

@@ -147,7 +147,10 @@ std::optional<Access> Histories::write_of(const ObservedOperation& operation) co
   if (lost && (operation.shares_key || operation.read_denied() || operation.ttl)) return std::nullopt;
   // No read can show that the remove of an expired value was lost, and a kill then brings that value back. The history
   // has the remove's reads, so the key must still have been missing meanwhile.
-  if (lost && operation.method == wire::Method::remove && has_read_only_missing(operation)) return std::nullopt;
+  const auto expires = [&](const ObservedOperation* other) { return other->ttl && other->key == operation.key; };
+  if (lost && operation.method == wire::Method::remove && has_read_only_missing(operation) &&
+      std::ranges::any_of(operations_, expires))
+    return std::nullopt;
   if (operation.error && !may_be_open(operation)) {
     // If NoriKV 0.1.0 applies a retried write twice, the version changes but the value does not.
     const bool mismatch = operation.error->code == ErrorCode::precondition_failed && operation.error->mismatch &&

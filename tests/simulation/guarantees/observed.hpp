@@ -78,7 +78,8 @@ struct ObservedOperation {
   std::uint64_t number = 0;  ///< Index among the operations of its client.
   std::size_t client = 0;
   Role role = Role::alone;
-  bool in_bulk = false;  ///< It is an entry of a bulk call, and gets its result when that call ends.
+  bool in_bulk = false;         ///< It is an entry of a bulk call, and gets its result when that call ends.
+  bool may_be_skipped = false;  ///< Its bulk call has stopped, or has skipped entries.
   wire::Method method{};
   std::uint32_t shard = 0;
   std::string key;                ///< For a snapshot, any key of the shard; for a vector, its id.

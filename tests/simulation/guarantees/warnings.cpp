@@ -44,7 +44,8 @@ void Guarantees::check_loss_count(const ObservedOperation& operation) const {
   if (end == std::string::npos) return;
   const std::size_t count = std::stoul(message.substr(message.rfind(' ', end - 1)));
   // An entry that its bulk call has skipped gets the call's error, which can name the shard of another entry.
-  const std::uint32_t shard = operation.in_bulk ? operation.error->shard.value_or(operation.shard) : operation.shard;
+  const std::uint32_t shard =
+      operation.may_be_skipped ? operation.error->shard.value_or(operation.shard) : operation.shard;
   if (count < many_losses || count > losses_in_a_row(shard, operation.begin, operation.end))
     fail("false-warning", operation, "its error has a wrong count: " + message);
 }

@@ -130,6 +130,8 @@ void Service::on_end(Work& work, const Error* error, Call call) {
     ++work.unconfirmed;
     return;
   }
+  if (error->code == ErrorCode::deadline_exceeded && error->cause == ErrorCause::shard_opening)
+    ++work.timed_out_at_opening;
   if (work.failed++ == 0) work.first_error = error->describe();
 }
 

@@ -17,7 +17,8 @@ struct Work {
   TimePoint began{};
   Duration took{};  ///< Until its latest callback.
   std::size_t pending = 0, failed = 0;
-  std::size_t unconfirmed = 0;  ///< Single puts with an unknown outcome, which do not count as failed.
+  std::size_t timed_out_at_opening = 0;  ///< Of those that have failed.
+  std::size_t unconfirmed = 0;           ///< Single puts with an unknown outcome, which do not count as failed.
   std::string first_error{};
 };
 
@@ -54,6 +55,7 @@ class Service {
   [[nodiscard]] TimePoint now() const { return agenda_.now(); }
   [[nodiscard]] const FlowScenario& scenario() const { return scenario_; }
   [[nodiscard]] const FlowGuarantees& guarantees() const { return guarantees_; }
+  [[nodiscard]] bool has_uncertain_openings() { return host_.session().shard_knowledge().has_uncertain_openings(); }
   [[nodiscard]] Servers& servers() { return servers_; }
   [[nodiscard]] Network& network() { return host_.network(); }
   [[nodiscard]] Trace& trace() { return trace_; }

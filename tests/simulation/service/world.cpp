@@ -60,15 +60,11 @@ void go_through_peak(Service& service, Dice& dice) {
   check_bounded_load(service, began);
   // If the shard count stays unknown, a get can wait for several others that might open its shard.
   const ClientOptions& options = service.scenario().options;
-  if (options.connection.watch_topology || options.shard_count != ShardCount::unknown)
-    service.expect_success(gets, "bounded-load");
+  const bool stays_unknown = !options.connection.watch_topology && options.shard_count == ShardCount::unknown;
+  constexpr std::size_t few = 5;  // of more than 1,000
+  if (stays_unknown) gets.failed -= std::min(gets.timed_out_at_opening, few);
+  service.expect_success(gets, "bounded-load");
   service.servers().set_service_time(service.scenario().service_time);
-}
-
-/// After the end of its topology stream, a client needs requests to prove the shard count anew. The new client that it
-/// is compared with gets those in its warm-up.
-void read_after_reconnect(Service& service) {
-  service.start_steadily(service.new_work("gets after the reconnect"), OperationKind::get, 20, 3s);
 }
 
 void interrupt_node(Service& service, Situation situation, std::size_t node, Duration time) {
@@ -83,7 +79,6 @@ void interrupt_node(Service& service, Situation situation, std::size_t node, Dur
     service.servers().thaw(node);
   else
     service.servers().restart(node);
-  read_after_reconnect(service);
 }
 
 /// Returns the conditions that hold afterwards.
@@ -116,14 +111,16 @@ FlowScenario disturb(Service& service, Situation situation, Dice& dice) {
     settled.latency = 10ms + dice.up_to(dice.chance(0.7) ? 30ms : 90ms);
     settled.jitter = dice.up_to(settled.latency / 4);
     network.set_delay(settled.latency, settled.jitter);
-    if (dice.chance(0.5)) {
-      network.reset(node);
-      read_after_reconnect(service);
-    }
+    if (dice.chance(0.5)) network.reset(node);
   } else {
     interrupt_node(service, situation, node, time);
   }
   return settled;
+}
+
+void reconnect(Service& service) {
+  for (std::size_t node = 0; node < service.scenario().cluster.nodes; ++node) service.network().reset(node);
+  service.pass(time_to_recover);
 }
 
 void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
@@ -142,7 +139,8 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
     FlowScenario settled = disturb(service, situation, dice);
     service.trace()("the conditions have settled");
     // A client must also forget the trouble if it has nothing to do.
-    if (dice.chance(0.5)) {
+    const bool is_idle = !dice.chance(0.5);
+    if (!is_idle) {
       Work& work = service.new_work("the work after the trouble");
       service.start_steadily(work, OperationKind::get, 20, time_to_recover);
       service.start_steadily(work, OperationKind::put, 5, time_to_recover);
@@ -153,6 +151,8 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
     check_bounded_load(service, began);
     Service fresh{std::move(settled), Tracing::off, report};
     fresh.warm_up();
+    // Only requests can prove the shard count after a reconnect, so the new client must not have that proof either.
+    if (is_idle && service.has_uncertain_openings() && !fresh.has_uncertain_openings()) reconnect(fresh);
     check_recovery(service, fresh);
   }
   service.close();
