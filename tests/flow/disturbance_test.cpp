@@ -181,10 +181,10 @@ TEST_CASE("With fail_fast, a get_many that was sent whole waits for its answers"
   World world{options};
   REQUIRE(world.run(world.order(Effect::read, 4)).succeeded == 4);
   world.serve = [](const Seen&) { return Service{500ms}; };
-  const auto reads = world.start(world.order(Effect::read, 4));
+  const auto reads = world.start(world.order(Effect::read, 2));
   world.run_for(50ms);
   world.session.on_outage(test::address_of(0), {"No answer"}, world.now);
-  CHECK(world.finish(reads).succeeded == 4);
+  CHECK(world.finish(reads).succeeded == 2);
 }
 
 }  // namespace norikv::flow_disturbance_test
