@@ -17,17 +17,17 @@ norikv::Change increment(const std::optional<norikv::Entry>& entry) {
   return norikv::Change::store(std::to_string(count + 1) + " by host-7");
 }
 
+// Returns the exit code.
+int report(const norikv::Error& error) {
+  std::cerr << error.describe() << '\n';
+  return 1;
+}
+
 int main() {
   auto cluster = norikv::testing::Cluster::start({.commit_delay = true});
-  if (!cluster) {
-    std::cerr << cluster.error().describe() << '\n';
-    return 1;
-  }
+  if (!cluster) return report(cluster.error());
   auto client = norikv::blocking::Client::from_url(cluster->plain_url());
-  if (!client) {
-    std::cerr << client.error().describe() << '\n';
-    return 1;
-  }
+  if (!client) return report(client.error());
 
   // The client pulls entries as it needs them. A vector or a map works too.
   const norikv::BulkResult result = client->put_many([n = -1]() mutable -> std::optional<norikv::KeyValue> {
@@ -38,16 +38,10 @@ int main() {
   std::cout << result.succeeded << " of " << result.taken << " entries stored\n";
   for (const auto& failed : result.failed)
     std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
-  if (result.stopped) {
-    std::cerr << result.stopped->describe() << '\n';
-    return 1;
-  }
+  if (result.stopped) return report(*result.stopped);
 
   // Create a counter before programs share it: two updates of a missing key can both succeed.
-  if (const auto created = client->put("visits", "0"); !created) {
-    std::cerr << created.error().describe() << '\n';
-    return 1;
-  }
+  if (const auto created = client->put("visits", "0"); !created) return report(created.error());
 
   // The client combines these updates, so they need a few commits instead of a thousand.
   for (int i = 0; i < 1000; ++i) {
@@ -57,10 +51,7 @@ int main() {
   }
   static_cast<void>(client->drain());
   const auto visits = client->get("visits");
-  if (!visits) {
-    std::cerr << visits.error().describe() << '\n';
-    return 1;
-  }
+  if (!visits) return report(visits.error());
   const std::string value = *visits ? (*visits)->value : "nothing";
   std::cout << "visits = " << value.substr(0, value.find(' ')) << '\n';
 }
