@@ -191,7 +191,8 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
     if (is_late && !takes_late_reply(*op, *call, reply, now)) op = nullptr;
   }
   if (call->opens) end_opening(reply.id, *call);
-  // A node that sends views has accepted a token, and may never be asked with the renewed one.
+  // A refused token does not make a node unready while its topology stream is connected. That stream has already been
+  // accepted, so if no further request went to the node, `wait_ready` would time out even with a renewed token.
   if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
     readiness_.on_refused(call->node);
   if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness();

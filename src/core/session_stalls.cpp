@@ -35,7 +35,7 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
 /// Whether requests of other shards keep the operation from sending its own. They can hold all slots of a working node.
 /// While the shard count is unknown, they can also open its shard there.
 bool Session::waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const {
-  // A search goes on with the other nodes, although the one that it leaves out may be the leader.
+  // A leader search skips a node at which it would wait for an opening. It is delayed all the same if that node leads.
   const bool needs_node = op.waits() == Waits::opening || op.route.searching();
   return std::ranges::any_of(working, [&](std::size_t node) {
     return op.queued_at() == node || (needs_node && openings_.precede(node, op.shard(), op.request().key) &&

@@ -96,9 +96,9 @@ class Admission {
     return counted() + beyond_.load(std::memory_order_relaxed) + spare_.load(std::memory_order_relaxed);
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  /// [any thread] Whether so many operations fit after `reserved` others and after those of `keep_for_jobs`, and at
-  /// least one write of any key. To require more of the write queues would let a few steady writers block a waiter for
-  /// good.
+  /// [any thread] Whether `operations` more fit beside `reserved` ones and those of `keep_for_jobs`. Each write queue
+  /// only needs room for one write beyond `reserved`. If it needed room for all, a few steady writers could keep a
+  /// caller of `when_room` waiting for ever.
   [[nodiscard]] bool has_room(std::size_t operations = 1, std::size_t reserved = 0) const {
     return has_room_without({}, operations + for_jobs(), reserved);
   }

@@ -24,7 +24,7 @@ bool Bulk::try_take(TimePoint now) {
 
 bool Bulk::try_pull(TimePoint now) {
   if (try_take(now)) return true;
-  // A call that has taken its last entry learns that here, however many entries it holds.
+  // Note the end of a container before the check of `wants_more`, which is false while the call holds many entries.
   const bool has_function = order_.next || order_.ask;
   if (!has_function && position_ == order_.entries.size()) source_ended_ = true;
   if (!wants_more() || is_asking_ || is_abandoned()) return false;

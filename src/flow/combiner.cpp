@@ -238,7 +238,8 @@ void Combiner::explain_timeout(Error& error, const Member& member, const Key& ke
   if (key.obstacle && member.request.submitted <= key.obstacle_seen) core::explain_timeout(error, *key.obstacle);
 }
 
-/// A state that was overwritten within the group has no version, so that no condition can be built on it.
+/// The result of one member. If a later member has overwritten its value, it gets an empty version. With the group's
+/// version, the user could make a conditional write that succeeds against a value which the user has never seen.
 core::Success Combiner::success_of(const Member& member, const Group& group, const core::Success& success) {
   if (!member.request.is_update()) return member.request.id == group.last ? success : Version{};
   Updated updated{Version{}, member.stores, member.request.conditional->rounds};

@@ -43,9 +43,9 @@ class Scheduler {
   void on_answer(Job& job, std::size_t reply_bytes, TimePoint now);
   /// A started job has failed. Returns whether that shows a stall.
   Stall on_failure(Job& job, const Error& error, TimePoint now);
-  /// Whether a started job has spent part of its timeout on a silence of its shard that has ended since. True only once
-  /// for a job, so that one which hangs ends nevertheless. If the job's shard is uncertain, so is that shard's
-  /// silence: then it gets the new timeout if any other job has been answered since its start.
+  /// Whether a started job that has run out of time gets a new timeout. It does if its shard was silent and has
+  /// answered again since the job's start, but only once, so that a job that hangs still ends. If its shard is
+  /// uncertain, an answer to any job since its start is enough.
   ///
   /// A write that its shard has lost again and again, while it stored others, gets a few new timeouts too.
   [[nodiscard]] bool try_grant_new_timeout(Job& job, const Error& error);

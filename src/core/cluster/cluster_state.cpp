@@ -199,7 +199,8 @@ ClusterState::Change ClusterState::on_health(std::size_t index, NodeHealth healt
     set_leader(shard, -1, LeaderSource::none, now, change);
     shards_[shard].went_down = static_cast<std::int32_t>(index);
   }
-  // Its claims count as new if a silent stream continues.
+  // Forget which shards the node has claimed for itself. Only a changed claim sets a leader, so the node would
+  // otherwise not get its shards back when its silent stream continues with the same view.
   std::ranges::replace(nodes_[index].claims, static_cast<std::int32_t>(index), nobody);
   return change;
 }

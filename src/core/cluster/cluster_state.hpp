@@ -21,8 +21,8 @@
 
 namespace norikv::core {
 
-/// How an answer shows a leader. `presumed`: the node has failed the request without looking at the shard, as for a
-/// token that only permits writing.
+/// How well an answer shows that a node leads a shard. It is only `presumed` if the node has refused the request
+/// without looking at the shard, for example a read with a token that only permits writing.
 enum class Evidence : std::uint8_t { proven, presumed };
 
 /// The client's knowledge of the cluster: its nodes, their health, and the leader of each shard.

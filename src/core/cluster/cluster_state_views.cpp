@@ -140,8 +140,8 @@ void ClusterState::learn_others(std::size_t index, const wire::LeaderView& view,
   }
 }
 
-/// A balancer can't lead to a node that has failed, so such a node does not count. A node that is dialled and has not
-/// sent a view has no id yet, so it can be any one of the view's nodes.
+/// Whether the client dials every node of the view. If not, its address may be that of a load balancer. Failed nodes
+/// are ignored, because they serve no keys. A dialled node whose id is not known yet may be any node of the view.
 bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
   const auto is_stranger = [this](const wire::Node& node) {
     return state_of_role(node.role) != MemberState::failed && !ids_.contains(node.id);

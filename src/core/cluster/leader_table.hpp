@@ -39,7 +39,7 @@ class LeaderTable {
     request.lane = jump_hash(request.key, range->least);
     return jump_hash(request.key, range->most) != *request.lane;
   }
-  /// The same for a new request, which keeps the answer.
+  /// Calls `locate` for a new request, and sets `has_uncertain_lane` if that returns true.
   void locate_new(Request& request) const {
     if (locate(request)) request.has_uncertain_lane = true;
   }

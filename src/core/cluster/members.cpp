@@ -11,9 +11,10 @@ namespace {
 
 /// Whether a report that went `from` one state `to` another is newer than the member's `current` state.
 bool supersedes(MemberState current, MemberState from, MemberState to) {
-  // A node lists every member as alive when it first hears of it.
+  // A node lists every member as alive when it first hears of it. So a newly listed member becomes alive only if it had
+  // left, and a reported recovery counts only for a member that has not left.
   if (to == MemberState::alive) return (from == MemberState::left) == (current == MemberState::left);
-  // The reporter has missed the member's answer to that suspicion.
+  // Ignore a suspicion that turns into a failure while the member is alive: the reporter has missed its recovery.
   if (to == MemberState::failed && from == MemberState::suspected && current == MemberState::alive) return false;
   return to > current;
 }
@@ -122,7 +123,7 @@ void Members::drop_unlisted(const std::string& reporter, TimePoint now) {
   const bool is_starting = now < source.first_view + server::gossip_delay && source.reports.size() <= max_per_view;
   for (auto place = source.reports.begin(); place != source.reports.end();) {
     const Report report = place->second;
-    // Nor does it have to hear of the member whose place it has taken.
+    // If the reporter has restarted under a new id, its entry for its former id is dropped without that delay.
     const bool is_replaced = report.is_own && !source.id.empty();
     if (report.view == source.views || (!report.of_this_stream && is_starting && !is_replaced)) {
       ++place;

@@ -13,8 +13,8 @@ using Kind = Conclusion::Kind;
 bool Confirmation::start(const WriteContext& context, bool starts_over) {
   // A put with an expected version needs no first read: the server compares it.
   const bool needs_before = is_of_key(request_.method) && !request_.expected && is_needed(context);
-  // A write that has once needed the read keeps it. One that has found its own bytes and still looked lost may have
-  // relied on a wrong offset, with which every repetition would look lost too.
+  // A write that starts over skips its first read only if the previous try did. It also reads if a try was judged lost
+  // although the key had its value: the shard's offset may be wrong, and would make every try look lost.
   const bool may_skip = !starts_over || (history_.offset && !has_found_own_bytes_);
   history_.offset = needs_before && may_skip ? context.confirmer.offset_for(request_, context.now) : std::nullopt;
   return needs_before ? !history_.offset : should_open_by_reading(context);
@@ -178,8 +178,8 @@ Conclusion Confirmation::look_for_proof(const WriteContext& context) {
   if (!collision || context.cluster.node_count() > 1) return {Kind::unknown};
   if (collision == Collision::certain) return on_lost(context, std::nullopt);
 
-  // Without a suspicion it waits only for the writes that are in flight. While the shard count is unknown, the writes
-  // of its shard can be in any lane, so being alone in its own lane proves nothing.
+  // Unless a collision is likely, the write waits only for the read-backs of other writes in flight, which may have its
+  // index. While several shard counts are possible, such writes can be in other lanes too.
   const bool has_others = context.pipeline.taken(request_.place().lane) > 1 || possible.least < possible.most;
   Duration longest_wait = has_others ? server::time_for_a_write : Duration{0};
   if (collision == Collision::likely) longest_wait = server::time_to_learn_shard_count;

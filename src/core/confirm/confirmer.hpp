@@ -58,8 +58,9 @@ class Confirmer {
   [[nodiscard]] std::uint32_t commits_to_spread(const Request& request, std::optional<std::size_t> leader,
                                                 std::uint32_t contention, TimePoint now) const;
 
-  /// The offset with which the write can do without its first read, if any. It must be repeatable, because its outcome
-  /// is unknown if the offset turns out to be outdated. An entry with a time to live can uncover one of any age.
+  /// The offset with which the write can skip its first read, if any. The write must be repeatable, because an outdated
+  /// offset makes its outcome unknown. It must have no time to live: after its expiry the server can return an older
+  /// entry, which would make the write look lost.
   [[nodiscard]] std::optional<ShardOffset::Steady> offset_for(const Request& request, TimePoint now) const;
 
   // The requests of a write.
@@ -126,8 +127,9 @@ class Confirmer {
     CollisionDetector::Write one, other;
     std::string node;
   };
-  // A bulk call loses so many writes that its samples can be too small, if another program loads the same entries. An
-  // update that relied on them would be applied twice, so conditional writes learn only from each other.
+  // If a write is lost while another program stores the same value, the measured offset can be too small. Bulk calls
+  // lose many writes, so they can spoil the estimate. An update would then take its own entry for another client's, and
+  // be applied twice. So conditional writes have their own estimate.
   struct Offsets {
     ShardOffset of_all;
     ShardOffset of_conditional;

@@ -31,7 +31,8 @@ void ShardOffset::learn(const Sample& sample) {
   if (sample.offset > value_) contested_until_ = sample.acknowledged + contest_lifetime;
 }
 
-/// No offset is below the lower bound, but a few samples at it may come from lost writes. That is no concern for 0.
+/// With few samples, an estimate that equals the lower bound is only likely: it can't be too large, but lost writes may
+/// have made it too small. If that estimate is 0, the offset before any restart, it counts as certain.
 ShardOffset::Certainty ShardOffset::certainty() const {
   if (support_ >= enough) return Certainty::certain;
   if (value_ != lower_bound_) return Certainty::unknown;
@@ -54,7 +55,8 @@ std::uint32_t ShardOffset::commits_against_lockstep(TimePoint now) const {
   // Competitors that do not know the offset yet learn it from the commits that this client skips.
   if (now < contested_until_) return 3;
   if (certainty() == Certainty::unknown) return 2;
-  // The estimate is too large if another client has followed each write so far. That takes a commit to share.
+  // The estimate is too large if another client has stored the same value just after each of our writes, in the same
+  // commit. A random delay changes that order. It is needed only if the server collects writes into commits.
   return waits_for_commits_ && value_ > lower_bound_ && support_ < enough_in_any_order ? 1 : 0;
 }
 

@@ -27,8 +27,9 @@ void Session::await_opening(Operation& op, TimePoint now) {
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
 
-/// While the shard count is uncertain, the answer for one key frees few other keys of its assumed shard. To check them
-/// all after each answer would block the loop when thousands of reads wait for a server that has just returned.
+/// Resumes the operations that wait for this opening. While the shard count is uncertain, those are only its noted
+/// waiters and the operations of its key. Most others of its assumed shard would have to wait again, and resuming
+/// thousands of them after each answer would block the loop.
 void Session::end_opening(CallId id, const CallRecord& call) {
   std::set<OpId> waiters = openings_.end(id);
   if (!shard_knowledge().has_uncertain_openings()) return resume_opening_waiters(call.shard, std::move(waiters));

@@ -80,7 +80,7 @@ class Operation {
   std::optional<std::size_t> leave_slot_queue() { return std::exchange(queued_at_, std::nullopt); }
   [[nodiscard]] Phase phase() const;
 
-  /// What the operation itself knows for its error. `Session::error_of` adds what the other parts know.
+  /// What the operation itself knows for its error. `Session::facts_of` adds what the other parts know.
   [[nodiscard]] ErrorFacts facts(Ending ending, Verdict verdict) const;
 
   /// Marks the node indices that the operation refers to.

@@ -97,7 +97,8 @@ Decision RetryPolicy::after_ambiguous(const FailedAttempt& attempt, Route& route
   return back_off(attempt, backoff, ambiguous_, pushback);
 }
 
-/// Counted per node, because two nodes that are asked at once may both refuse the first name.
+/// Retries once with the other name of the consistency level. Refusals are counted per node, or two nodes that both
+/// refuse the first name would end the operation before the second name was tried.
 Decision RetryPolicy::after_unknown_level(const FailedAttempt& attempt) {
   every_dialect_refused_ = std::ranges::count(level_refusals_, attempt.node) > 0;
   if (attempt.request.consistency_text || every_dialect_refused_) return give_up;

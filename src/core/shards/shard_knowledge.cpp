@@ -107,7 +107,8 @@ void ShardKnowledge::on_timeout(std::size_t index, std::uint32_t shard) {
 
 void ShardKnowledge::on_possible_restart(std::size_t node, TimePoint now) {
   if (has_view(node)) search_.reset();
-  // `connect` has found a trusted number, and that has been proof enough until now.
+  // `connect` sets `trusted` with the count that it has found. A restarted node may have another one, so from now on
+  // openings allow for every possible count until the count is proven again.
   if (has_view(node) && mode_ == ShardCount::trusted) is_found_ = true;
   node_at(node) = {NodeEvidence{now}};
   combine_evidence();

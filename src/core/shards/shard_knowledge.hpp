@@ -91,8 +91,9 @@ class ShardKnowledge {
   [[nodiscard]] bool has_uncertain_openings() const;
   /// Whether the node's current process has sent a view.
   [[nodiscard]] bool has_view(std::size_t node) const { return node_at(node).evidence.highest().has_value(); }
-  /// Whether any of the client's `nodes` may send views, and none has shown the key's shard to be open since it may
-  /// have restarted. The shard is that under the last number that was known, or that views have shown at least.
+  /// Whether the key's shard is not known to be open on any node, and a view may still list it. False if the topology
+  /// streams of all `nodes` are refused or silent. The shard is computed with the last known shard count, raised to
+  /// cover the shards that views have listed.
   [[nodiscard]] bool awaits_listing(std::uint64_t key, std::size_t nodes) const;
 
  private:

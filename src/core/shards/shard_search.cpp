@@ -9,8 +9,9 @@
 namespace norikv::core {
 namespace {
 
-// Its sequence has a shard between any two powers of two up to 2^17, among them 1, 3 and 1,023. So one read leaves at
-// most one power of two possible. It is the first key of this form with these properties.
+// As the shard count grows, this key moves through a shard between any two powers of two up to 2^17, among them 1, 3
+// and 1,023. So after one read of it, at most one power of two is still a possible shard count. It is the first key of
+// this form with these properties.
 constexpr std::string_view survey_key = "norikv-shards/98294950";
 
 // How many keys are tried for one that creates no needless shard; about a millisecond.

@@ -31,8 +31,8 @@ struct QueuedWrite {
   bool exclusive = false;
 };
 
-/// Until when a write that could succeed at once may repeat itself instead, although other writes wait for it. Each of
-/// them keeps the time for one write, and the most urgent one also that for a few conflicts of its own.
+/// Computes until when a replaced write may be sent again, so that the writes that wait behind it do not time out.
+/// Before their earliest deadline it leaves the time for one write for each of them, and for `spare` retries.
 class RepetitionLimit {
  public:
   /// Counts a waiting write. Returns false once more than `max_waiting` wait. `until` then allows no repetition,

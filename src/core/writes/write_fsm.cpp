@@ -285,7 +285,8 @@ WriteStep WriteFsm::succeed(Version version) const {
 step::Fail WriteFsm::fail_condition(std::optional<Version> found) const {
   step::Fail failure{verdict_of(ErrorCode::precondition_failed), Ending::condition_failed};
   failure.why.mismatch = VersionMismatch{request_.expected, found};
-  // Other conditions can be renewed by reading the key.
+  // Only a write that requires a missing key fails permanently. After a version mismatch, the user can read the current
+  // version and try again.
   failure.why.do_not_retry = found && request_.conditional && request_.conditional->kind == Conditional::Kind::absent;
   return failure;
 }

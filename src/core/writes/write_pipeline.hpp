@@ -140,12 +140,14 @@ class WritePipeline {
   [[nodiscard]] std::uint32_t contention(const Place& place, TimePoint now) const;
 
   [[nodiscard]] std::size_t queued(std::uint32_t lane) const { return lane_at(lane).queued; }
-  /// The number of the lane's writes that are in flight or settling.
+  /// The number of the lane's writes that have started and not ended, plus those that are settling: they keep their
+  /// place after an unknown outcome, because the server may still apply them.
   [[nodiscard]] std::size_t taken(std::uint32_t lane) const;
   /// The number of held places in all lanes.
   [[nodiscard]] std::size_t places() const { return places_.size(); }
 
-  /// The `RepetitionLimit` of the writes that wait for the key of a started write, or in shard order for its shard.
+  /// The latest time at which the started write of this place may be sent again after it was replaced. It leaves time
+  /// for the writes that wait for its key or, if it holds the whole shard, for that shard (`RepetitionLimit`).
   [[nodiscard]] TimePoint repeats_until(const Place& place) const;
   /// Whether most of the writes that are queued in the place's lane wait for its key.
   [[nodiscard]] bool is_key_busy(const Place& place) const;
