@@ -77,7 +77,8 @@ class NextEvent {
     const std::lock_guard lock{buffer_->mutex};
     if (buffer_->ended || !buffer_->events.empty()) return false;
     if (buffer_->waiting) std::terminate();  // the first coroutine would never resume
-    buffer_->waiting = coroutine_ = coroutine;
+    coroutine_ = coroutine;
+    buffer_->waiting = coroutine;
     return true;
   }
   std::optional<Event> await_resume() {

@@ -138,7 +138,7 @@ std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
 }
 
 bool Session::busy() const {
-  return !operations_.idle_except_for_polls() || !readiness_.empty() || !env_.out.deliveries.empty();
+  return !operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty();
 }
 
 Session::Held Session::held() const {

@@ -147,7 +147,8 @@ class Admission {
   [[nodiscard]] bool try_admit_bulk(Effect effect, std::size_t& bytes) {
     bytes = std::min(bytes, limits_.bytes / 2);
     const bool has_bytes = bulk_bytes_[static_cast<std::size_t>(effect)].fetch_add(bytes) < limits_.bytes;
-    return bulks_++ < limits_.operations && has_bytes;
+    const bool has_place = bulks_.fetch_add(1) < limits_.operations;
+    return has_place && has_bytes;
   }
   void release_bulk(Effect effect, std::size_t bytes) {
     --bulks_;

@@ -174,7 +174,8 @@ void Bulk::on_success(Item& item, std::size_t reply_bytes, TimePoint now) {
 
 void Bulk::on_error(Item& item, Error error, TimePoint now) {
   item.operation.reset();
-  item.maybe_applied = error.maybe_applied = error.maybe_applied || item.maybe_applied;
+  item.maybe_applied = item.maybe_applied || error.maybe_applied;
+  error.maybe_applied = item.maybe_applied;
   if (error.code == ErrorCode::closed) stop(was_closed(), now);
   const bool may_go_on = may_requeue(item, error);
   if (may_go_on && !stopped_) {

@@ -19,7 +19,8 @@ void BulkTable::add(BulkOrder order, TimePoint now) {
   }
   const std::uint64_t id = order.id;
   if (order.deadline) deadlines_.emplace(*order.deadline, id);
-  Pending& pending = pending_[id] = {std::make_unique<Bulk>(std::move(order), context_), context_.session.hold()};
+  pending_[id] = {std::make_unique<Bulk>(std::move(order), context_), context_.session.hold()};
+  Pending& pending = pending_.at(id);
   // The first entries of a container start before later operations do, as far as there is room.
   std::size_t taken = 0;
   while (taken < Scheduler::jobs_per_turn && pending.bulk->try_take(now)) ++taken;

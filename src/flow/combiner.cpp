@@ -162,7 +162,8 @@ void Combiner::on_updated(core::Decide updated, Result<Change> change, TimePoint
   if (!change) return fail_alone(found->second, change.error().code, change.error().message, now);
   Round& round = *found->second.key->group.round;
   if (change->value()) {
-    member.stores = member.has_stored = true;
+    member.stores = true;
+    member.has_stored = true;
     round.entry = Entry{*change->value(), Version{}};
     round.ttl = change->ttl();
     ++round.state;
@@ -204,7 +205,9 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
     if (member->request.is_update() && !member->has_stored) error.maybe_applied = false;
     const bool again = starts_over(*member, key.group, outcome.error());
     if (again && !member->leaving) {
-      member->grouped = member->stores = member->has_stored = false;
+      member->grouped = false;
+      member->stores = false;
+      member->has_stored = false;
       // The group was cancelled for another member. This one must not wait behind the shard's whole queue again.
       if (key.group.withdrawn) member->request.ordered_by_key = true;
       continue;

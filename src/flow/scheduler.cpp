@@ -67,7 +67,8 @@ std::size_t Scheduler::start_jobs(TimePoint now) {
     return 0;
   }
   std::size_t started = 0;
-  client_is_full_ = totals_[0].is_refused = totals_[1].is_refused = false;
+  client_is_full_ = false;
+  for (Total& total : totals_) total.is_refused = false;
   while (!rotation_.empty() && started < jobs_per_turn) {
     ShardQueue& queue = *rotation_.front();
     rotation_.pop_front();
@@ -81,7 +82,10 @@ std::size_t Scheduler::start_jobs(TimePoint now) {
       if (queue.sources.empty() && queue.running == 0) queues_.erase(key_of(queue.shard, queue.effect));
     } else {
       passed_over_.push_back(&queue);
-      if (choice == Choice::wait_for_client) client_is_full_ = total_of(queue.effect).is_refused = true;
+      if (choice == Choice::wait_for_client) {
+        client_is_full_ = true;
+        total_of(queue.effect).is_refused = true;
+      }
     }
   }
   rotation_.insert(rotation_.begin(), passed_over_.begin(), passed_over_.end());
@@ -156,7 +160,8 @@ void Scheduler::occupy(ShardQueue& queue, Job& job, TimePoint now) {
   Total& total = total_of(queue.effect);
   ++total.running;
   total.running_bytes += job.demand.bytes;
-  if (queue.running++ == 0 && queue.silence.at(shard_time(queue, now)) == Duration{0}) queue.answers_before = answers_;
+  ++queue.running;
+  if (queue.running == 1 && queue.silence.at(shard_time(queue, now)) == Duration{0}) queue.answers_before = answers_;
   update(queue, now);
 }
 

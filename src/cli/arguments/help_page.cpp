@@ -79,8 +79,8 @@ std::string help_options(const CommandDescription& command) {
   std::string options;
   for (const OptionDescription& option : command.options) {
     const bool has_value = !option.is_positional() && !option.type.empty();
-    (option.is_positional() ? arguments : options) +=
-        help_item(has_value ? option.name + ' ' + option.type : option.name, option.help, option_column);
+    std::string& section = option.is_positional() ? arguments : options;
+    section += help_item(has_value ? option.name + ' ' + option.type : option.name, option.help, option_column);
   }
   return fmt::format("{}{}\nOptions:\n{}", arguments.empty() ? "" : "\nArguments:\n", arguments, options);
 }

@@ -34,7 +34,8 @@ EntryFile::EntryFile(File file, InputOptions options, Work& work)
     return;
   }
   size_ = static_cast<std::uint64_t>(status.st_size);
-  offset_ = start_ = static_cast<std::uint64_t>(::lseek(::fileno(file_.get()), 0, SEEK_CUR));
+  start_ = static_cast<std::uint64_t>(::lseek(::fileno(file_.get()), 0, SEEK_CUR));
+  offset_ = start_;
 }
 
 void EntryFile::keep_copy() {

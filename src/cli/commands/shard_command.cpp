@@ -18,9 +18,11 @@ Outcome<void> run(const Shard& shard, Format format) {
     const std::uint32_t number = shard_of(shard.key_prefix + key.bytes, shard.shards);
     if (format == Format::json) {
       JsonObject json;
-      (shard.hex ? json.text("key_hex", key.given) : json.bytes("key", key.given))
-          .text("hash", fmt::to_string(hash))
-          .number("shard", number);
+      if (shard.hex)
+        json.text("key_hex", key.given);
+      else
+        json.bytes("key", key.given);
+      json.text("hash", fmt::to_string(hash)).number("shard", number);
       lines += json.str() + '\n';
     } else {
       lines += fmt::format("{} {} {}\n", stdout_is_terminal() ? printable(key.given) : key.given, hash, number);

@@ -23,7 +23,10 @@ struct Comparison {
   void add(const Record& record, const std::optional<Entry>& stored, Work& work) {
     ++compared;
     if (stored && stored->value == record.value) return;
-    ++(stored ? different : missing);
+    if (stored)
+      ++different;
+    else
+      ++missing;
     const char* const problem = stored ? "differs" : "missing";
     if (!work.prints_json()) return work.print(fmt::format("{} {}\n", problem, printable(record.key)));
     JsonObject json;

@@ -253,7 +253,8 @@ void ClusterState::set_leader(std::uint32_t shard, std::int32_t leader, LeaderSo
   Shard& entry = shards_[shard];
   const bool was_confirmed = leader_is_confirmed(shard);
   entry.changed = now;
-  entry.went_down = entry.timed_out = -1;
+  entry.went_down = -1;
+  entry.timed_out = -1;
   entry.evidence = Evidence::proven;
   const std::int32_t before = std::exchange(entry.view.leader, leader);
   entry.view.source = source;

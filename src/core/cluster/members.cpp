@@ -41,7 +41,8 @@ void Members::on_view(const std::string& reporter, std::span<const wire::Node> e
   for (const wire::Node& entry : entries.first(std::min(entries.size(), max_per_view))) {
     if (!entry.id.empty() && (&entry == self || entry.id != source.id)) on_entry(reporter, entry, now);
   }
-  source.is_down = source.is_removed = false;
+  source.is_down = false;
+  source.is_removed = false;
   drop_unlisted(reporter, now);
   if (has_returned) {
     std::erase_if(reporters_, [](const auto& each) { return each.second.is_removed; });

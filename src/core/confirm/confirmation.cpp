@@ -123,7 +123,9 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
 /// another one overwrote it in its own log.
 void Confirmation::discard_acknowledgement(const WriteContext& context) {
   if (context.cluster.node_count() > 1) lost_by_ = history_.node;
-  history_.answered = history_.interrupted = history_.leader_changed = false;
+  history_.answered = false;
+  history_.interrupted = false;
+  history_.leader_changed = false;
   history_.version = {};
 }
 

@@ -64,7 +64,10 @@ class InFlight {
 
   void add(CallId id) {
     NORIKV_ASSERT(!two());
-    (any() ? second_ : first_) = id;
+    if (any())
+      second_ = id;
+    else
+      first_ = id;
     ++total_;
   }
   void remove(CallId id) {
@@ -75,7 +78,11 @@ class InFlight {
     if (id == first_) first_ = second_;
     second_ = {};
   }
-  void clear() { first_ = second_ = late_ = {}; }
+  void clear() {
+    first_ = {};
+    second_ = {};
+    late_ = {};
+  }
   void make_late(CallId id) {
     remove(id);
     late_ = id;

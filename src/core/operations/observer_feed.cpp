@@ -51,7 +51,8 @@ void ObserverFeed::on_refusal(OperationKind kind, ErrorCode error, TimePoint now
 void ObserverFeed::count_end(const Operation& op, const Outcome& outcome, TimePoint now) {
   if (outcome) {
     counters_.operations.succeeded.add();
-    (op.writes() ? counters_.operations.writes : counters_.operations.reads).record(now - op.request().submitted);
+    auto& latencies = op.writes() ? counters_.operations.writes : counters_.operations.reads;
+    latencies.record(now - op.request().submitted);
     return;
   }
   count_failure(outcome.error().code);

@@ -15,7 +15,7 @@ Operation& Operations::add(Request&& request, Callback&& callback) {
   NORIKV_ASSERT(!operations_.contains(id));
   Operation& op = operations_.try_emplace(id, std::move(request), std::move(callback)).first->second;
   link(op);
-  if (op.request().is_background()) ++polls_;
+  if (op.request().is_background()) ++background_reads_;
   if (op.is_probe() || op.request().is_background()) return op;
   op.links_.generation = join();
   return op;
@@ -36,7 +36,7 @@ Operations::Taken Operations::take(OpId id) {
   const auto found = operations_.find(id);
   if (found == operations_.end()) return {};
   unlink(found->second);
-  if (found->second.request().is_background()) --polls_;
+  if (found->second.request().is_background()) --background_reads_;
   return operations_.extract(found);
 }
 
@@ -47,7 +47,10 @@ void Operations::link(Operation& op) {
 }
 
 void Operations::unlink(const Operation& op) {
-  (op.links_.newer != nullptr ? op.links_.newer->links_.older : by_shard_[op.shard()]) = op.links_.older;
+  if (op.links_.newer != nullptr)
+    op.links_.newer->links_.older = op.links_.older;
+  else
+    by_shard_[op.shard()] = op.links_.older;
   if (op.links_.older != nullptr) op.links_.older->links_.newer = op.links_.newer;
 }
 

@@ -57,7 +57,9 @@ class Operations {
     leave(static_cast<std::uint64_t>(hold));
   }
   [[nodiscard]] bool idle() const { return operations_.empty() && holds_ == 0; }
-  [[nodiscard]] bool idle_except_for_polls() const { return operations_.size() == polls_ && holds_ == 0; }
+  [[nodiscard]] bool has_only_background_reads() const {
+    return operations_.size() == background_reads_ && holds_ == 0;
+  }
 
   template <class Visit>
   void for_each(Visit visit) {
@@ -87,7 +89,7 @@ class Operations {
   std::deque<Generation> generations_{1};
   std::uint64_t first_generation_ = 0;
   std::size_t holds_ = 0;
-  std::size_t polls_ = 0;
+  std::size_t background_reads_ = 0;
 };
 
 }  // namespace norikv::core

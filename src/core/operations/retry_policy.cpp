@@ -31,7 +31,8 @@ Decision back_off(const FailedAttempt& attempt, const Backoff& backoff, std::uin
 }  // namespace
 
 Decision RetryPolicy::after(const FailedAttempt& attempt, Route& route) {
-  const Verdict& verdict = last_ = attempt.verdict;
+  last_ = attempt.verdict;
+  const Verdict& verdict = last_;
   route.on_failure(attempt.hint);
   if (verdict.pause > Duration{0}) route.on_pushback(attempt.node, attempt.now + verdict.pause);
   if (verdict.failure != Failure::unknown_level) std::erase(level_refusals_, attempt.node);

@@ -36,7 +36,8 @@ TimePoint LeaderSearch::end_round(std::uint32_t shard, TimePoint wanted, TimePoi
   Search& search = searches_[shard];
   if (++search.rounds <= server::rounds_of_an_election) return wanted;
   const auto more = std::chrono::duration_cast<Duration>(fraction * long_pause);
-  return search.next_round = std::max(wanted, now + long_pause + more);
+  search.next_round = std::max(wanted, now + long_pause + more);
+  return search.next_round;
 }
 
 void LeaderSearch::restart_rounds(std::uint32_t shard) {

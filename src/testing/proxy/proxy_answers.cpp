@@ -50,7 +50,8 @@ void Interceptor::on_request(std::uint32_t stream, std::vector<AnswerPlan>& plan
       continue;
     }
     ++*plan.hits;
-    (plan.requests.moment == Moment::before_applied ? client_ : server_).answers[stream] = answer_frame(plan, stream);
+    auto& side = plan.requests.moment == Moment::before_applied ? client_ : server_;
+    side.answers[stream] = answer_frame(plan, stream);
     return;
   }
 }
