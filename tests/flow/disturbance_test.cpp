@@ -187,4 +187,18 @@ TEST_CASE("With fail_fast, a get_many that was sent whole waits for its answers"
   CHECK(world.finish(reads).succeeded == 2);
 }
 
+TEST_CASE("With fail_fast, a get_many ends at an outage if one of its keys still waits in the session") {
+  ClientOptions options = combining();
+  options.fail_fast = true;
+  World world{options};
+  REQUIRE(world.run(world.order(Effect::read, 4)).succeeded == 4);
+  world.serve = [](const Seen&) { return Service{500ms}; };
+  const auto reads = world.start(world.order(Effect::read, 4));  // a new link admits only three reads at once
+  world.run_for(50ms);
+  world.session.on_outage(test::address_of(0), {"No answer"}, world.now);
+  world.run_for(1ms);
+  REQUIRE(reads->has_value());
+  CHECK((*reads)->succeeded == 0);
+}
+
 }  // namespace norikv::flow_disturbance_test

@@ -152,7 +152,9 @@ void run_service(std::uint64_t seed, Tracing tracing, Report& report) {
     Service fresh{std::move(settled), Tracing::off, report};
     fresh.warm_up();
     // Only requests can prove the shard count after a reconnect, so the new client must not have that proof either.
-    if (is_idle && service.has_uncertain_openings() && !fresh.has_uncertain_openings()) reconnect(fresh);
+    const bool may_have_reconnected = situation != Situation::peak && situation != Situation::congestion;
+    const bool has_lost_proof = service.has_uncertain_openings() && !fresh.has_uncertain_openings();
+    if (is_idle && may_have_reconnected && has_lost_proof) reconnect(fresh);
     check_recovery(service, fresh);
   }
   service.close();
