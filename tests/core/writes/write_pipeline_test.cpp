@@ -319,8 +319,13 @@ TEST_CASE("Writes in flight together keep a distance that grows when some are lo
     for (int i = 0; i < 100; ++i) writes.pipeline.on_kept({1, 1}, true);
     CHECK(send_interval() == at_first);
   }
-  SECTION("and late confirmations bring back only the initial rate") {
+  SECTION("and late confirmations of ordinary writes leave that rate as it is") {
+    const Duration after_losses = send_interval();
     for (int i = 0; i < 1000; ++i) writes.pipeline.on_kept({1, 1}, true);
+    CHECK(send_interval() == after_losses);
+  }
+  SECTION("and those of repeatable writes bring back only the initial rate") {
+    for (int i = 0; i < 1000; ++i) writes.pipeline.on_kept({1, 1}, true, WritePace::Loss::cheap);
     CHECK(send_interval() == at_first);
   }
   SECTION("until the losses are a few seconds old") {
