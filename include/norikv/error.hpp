@@ -117,7 +117,7 @@ struct Error {
   Phase phase = Phase::queued;              ///< The stage that the operation had reached.
   std::optional<VersionMismatch> mismatch;  ///< With `precondition_failed`, if the server reported them.
   std::vector<Attempt> attempts;            ///< The first and the most recent attempts, oldest first, at most 16.
-  std::uint32_t attempts_made = 0;          ///< Total number of attempts.
+  std::uint32_t attempts_made = 0;          ///< Total number of failed or abandoned attempts.
   bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
   ErrorCause cause = ErrorCause::none;      ///< The likely cause. Branch on this, not on the text of `message`.
   /// `shard` follows from a number of shards that is still in doubt, and the server may have no such shard. Then

@@ -116,7 +116,9 @@ TEST_CASE("(24) A cancelled operation ends at once, although the node does not a
 
 TEST_CASE(
     "(25) A write without an idempotency key that ran out of time was sent once, and says that it may be applied") {
-  Guest guest{endpoint().options()};
+  ClientOptions options = endpoint().options();
+  options.writes.confirm = GENERATE(Confirm::automatic, Confirm::never);
+  Guest guest{options};
   warm_up(guest);
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "before")) == "ok");
@@ -128,7 +130,13 @@ TEST_CASE(
   }
   CHECK(ended(written) == "deadline_exceeded");
   CHECK(written.error().attempts_made <= 1);
-  CHECK(written.error().maybe_applied == (written.error().attempts_made == 1));
+  // A confirmed write can also run out of time in its first read, or between its acknowledgement and its read-back.
+  if (options.writes.confirm == Confirm::never)
+    CHECK(written.error().maybe_applied == (written.error().attempts_made == 1));
+  if (!written.error().maybe_applied) {
+    guest.loop().run_for(300ms);  // two commits of the real server
+    CHECK(value_of(guest.get(key)) == "before");
+  }
   // The lane stays blocked until the write is applied or can no longer be, so the next write is ordered after it.
   REQUIRE(ended(guest.put(key, "last")) == "ok");
   CHECK(value_of(guest.get(key)) == "last");
