@@ -86,8 +86,12 @@ Figures burst(Client& client, const std::string& verb, int count) {
     return norikv::Change::store(std::to_string(entry ? std::stoi(entry->value) + 1 : 1));
   };
   const auto start = Clock::now();
-  for (int n = 1; n <= count; ++n)
-    verb == "puts" ? client.client().put(verb, std::to_string(n), note) : client.client().update(verb, increment, note);
+  for (int n = 1; n <= count; ++n) {
+    if (verb == "puts")
+      client.client().put(verb, std::to_string(n), note);
+    else
+      client.client().update(verb, increment, note);
+  }
   static_cast<void>(client.drain());
   return {{"seconds", seconds_since(start)},
           {"failed", failed},
@@ -209,12 +213,17 @@ class Part {
 
 int main(int count, char** arguments) {
   const Words words(arguments + 1, arguments + count);
-  if (words.size() == 6 && words[0] == "--child") return run_child(words), 0;
+  if (words.size() == 6 && words[0] == "--child") {
+    run_child(words);
+    return 0;
+  }
   const std::set<std::string> all{"bursts", "one", "three", "updates"};
   std::set<std::string> parts(words.begin(), words.end());
   const std::string transport = parts.erase("--h2") > 0 ? "h2" : "default";
-  if (!std::ranges::includes(all, parts))
-    return std::cerr << "usage: many_writes [--h2] [bursts] [one] [three] [updates]\n", 2;
+  if (!std::ranges::includes(all, parts)) {
+    std::cerr << "usage: many_writes [--h2] [bursts] [one] [three] [updates]\n";
+    return 2;
+  }
   double faults = 0;
   for (const std::string& name : parts.empty() ? all : parts) {
     Part part{transport, faults};

@@ -191,7 +191,10 @@ bool try_start_task(norikv::Client& client, Figures& figures, const std::string&
 int main(int count, char** arguments) {
   const Words words(arguments + 1, arguments + count);
   if (words == Words{"serve"}) return serve();
-  if (words.size() < 3) return std::cerr << "ycsb.py runs this program\n", 2;
+  if (words.size() < 3) {
+    std::cerr << "ycsb.py runs this program\n";
+    return 2;
+  }
   norikv::ClientOptions options = required(norikv::options_from_url(words[0]));
   if (words[1] == "plain") {
     options.writes = {};

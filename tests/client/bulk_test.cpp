@@ -129,7 +129,12 @@ TEST_CASE_METHOD(Loading, "An endless source of invalid keys is read over many t
   const TimePoint began = std::chrono::steady_clock::now();
   Duration took{};
   const auto source = [&] {
-    if (++pulled == 1) guest->post([&] { in_first_turn = pulled, took = std::chrono::steady_clock::now() - began; });
+    if (++pulled == 1) {
+      guest->post([&] {
+        in_first_turn = pulled;
+        took = std::chrono::steady_clock::now() - began;
+      });
+    }
     return std::string(2000, 'k');
   };
   guest->remove_many(source, {.max_failures = 1000}, callback_of(outcome));

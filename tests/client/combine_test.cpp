@@ -22,7 +22,10 @@ struct Combining {
                .total_shards = 4,
                .timeout = 30s,
                .writes = {.combine = true},
-               .around_callbacks = [this](const auto& run) { ++turns, run(); }}};
+               .around_callbacks = [this](const auto& run) {
+                 ++turns;
+                 run();
+               }}};
 
   /// The node answers nothing until all that `submit` has submitted is waiting.
   template <class Submit>
@@ -92,8 +95,14 @@ TEST_CASE_METHOD(Combining, "Combined updates end alone if they are cancelled, l
 TEST_CASE_METHOD(Combining, "An update that arrives during a read does not rely on it unless a write checks it") {
   const Outcome<Updated> later;
   std::string seen;
-  const auto look = [&](const std::optional<Entry>& entry) { return seen = entry ? entry->value : "", Change::keep(); };
-  const auto change_behind_the_read = [&](const auto&) { return cluster.seed("key", "new"), Change::keep(); };
+  const auto look = [&](const std::optional<Entry>& entry) {
+    seen = entry ? entry->value : "";
+    return Change::keep();
+  };
+  const auto change_behind_the_read = [&](const auto&) {
+    cluster.seed("key", "new");
+    return Change::keep();
+  };
   at_once([&] {
     guest->update("key", change_behind_the_read, {});
     guest->update("key", look, later.callback());

@@ -138,7 +138,11 @@ TEST_CASE("A scope, or the end of its coroutine, cancels a connect and releases 
 TEST_CASE("connect reports invalid options later, inside the host's hook") {
   LoopFixture loop;
   std::string calls;
-  const auto around = [&](const std::function<void()>& run) { calls += '(', run(), calls += ')'; };
+  const auto around = [&](const std::function<void()>& run) {
+    calls += '(';
+    run();
+    calls += ')';
+  };
   Client::connect(loop.loop(), {.around_callbacks = around},
                   [&](const Result<Client>& client) { calls += client ? "ok" : to_string(client.error().code); });
   CHECK(calls.empty());

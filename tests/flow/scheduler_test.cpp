@@ -123,9 +123,17 @@ TEST_CASE("A producer that follows has_room and a bulk call both make progress")
   int read = 0;
   bool waits = false;
   std::function<void()> fill = [&] {
-    while (world.admission.has_room()) world.submit(Effect::read, {"0", ""}, 5s, [&](const Error*) { ++read, fill(); });
+    while (world.admission.has_room()) {
+      world.submit(Effect::read, {"0", ""}, 5s, [&](const Error*) {
+        ++read;
+        fill();
+      });
+    }
     if (std::exchange(waits, true)) return;
-    world.flow.waiters().add(wanted, std::nullopt, [&](const Result<void>&) { waits = false, fill(); });
+    world.flow.waiters().add(wanted, std::nullopt, [&](const Result<void>&) {
+      waits = false;
+      fill();
+    });
   };
   fill();
   CHECK(world.run(world.order(Effect::write, 200)));
@@ -181,7 +189,10 @@ TEST_CASE("A bulk read goes on while a bulk write waits in a client that is full
 TEST_CASE("A source that computes leaves the loop responsive") {
   World world;
   flow::BulkOrder order = world.order(Effect::write, 1000);
-  order.next = [&, next = std::move(order.next)]() mutable { return world.now += 10ms, next(); };
+  order.next = [&, next = std::move(order.next)]() mutable {
+    world.now += 10ms;
+    return next();
+  };
   const BulkResult result = world.run(std::move(order));
   CHECK(result);
   CHECK(world.longest_turn <= 20ms);
@@ -192,7 +203,10 @@ TEST_CASE("A step takes no more entries than a turn completes") {
   World world;
   flow::BulkOrder order = world.order(Effect::write, 0);
   std::size_t taken = 0;
-  order.next = [&] { return ++taken, KeyValue{"0", "invalid"}; };
+  order.next = [&] {
+    ++taken;
+    return KeyValue{"0", "invalid"};
+  };
   world.start(std::move(order));
   world.run_until([] { return true; });
   CHECK(taken == flow::Scheduler::jobs_per_turn);

@@ -171,7 +171,10 @@ class World : private test::Driver::Host {
   void deliver(core::Delivery& delivery) override { driver_.deliver(delivery); }
   void on_overdue(core::CallId id) override {
     const std::optional<TimePoint> later = session.postpone_timeout(id, now);
-    later ? driver_.time_out_at(id, *later) : end(id, test::timed_out());
+    if (later)
+      driver_.time_out_at(id, *later);
+    else
+      end(id, test::timed_out());
   }
 
   void send(const core::Call& call) {

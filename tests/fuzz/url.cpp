@@ -78,7 +78,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string text{fuzz::text_of(data, size)};
   for (const std::string& given : {text, text + "s3cret"}) {
     const auto settings = url::parse(given);
-    settings ? check_accepted(*settings, given) : check_error(settings.error());
+    if (settings)
+      check_accepted(*settings, given);
+    else
+      check_error(settings.error());
   }
   return 0;
 }

@@ -58,7 +58,10 @@ void start_many(norikv::Client& client, const std::string& id, const std::string
     entries.emplace_back(keys.back(), keys.back());
   }
   const auto on_end = [id](const norikv::BulkResult& result) {
-    result ? succeed(id, std::to_string(result.succeeded)) : fail(id, result.error());
+    if (result)
+      succeed(id, std::to_string(result.succeeded));
+    else
+      fail(id, result.error());
   };
   if (verb == "put_many") client.put_many(entries, on_end);
   if (verb == "remove_many") client.remove_many(keys, on_end);
@@ -76,8 +79,18 @@ void start_many(norikv::Client& client, const std::string& id, const std::string
 void start(norikv::Client& client, const std::string& line, const std::string& warnings) {
   std::string id, verb, key, value;
   std::istringstream{line} >> id >> verb >> key >> value;
-  const auto on_write = [id](const auto& result) { result ? succeed(id, "") : fail(id, result.error()); };
-  const auto on_read = [id](const auto& found) { found ? succeed(id, value_of(*found)) : fail(id, found.error()); };
+  const auto on_write = [id](const auto& result) {
+    if (result)
+      succeed(id, "");
+    else
+      fail(id, result.error());
+  };
+  const auto on_read = [id](const auto& found) {
+    if (found)
+      succeed(id, value_of(*found));
+    else
+      fail(id, found.error());
+  };
   const auto append = [value](const auto& entry) { return norikv::Change::store(value_of(entry) + value); };
   if (verb == "get") client.get(key, on_read);
   if (verb == "put") client.put(key, value, on_write);
@@ -99,7 +112,10 @@ int main(int count, char** arguments) {
   for (int i = 1; i + 1 < count; i += 2) given[arguments[i]] = arguments[i + 1];
   std::string warnings;
   auto client = norikv::Client::create(options_from(given));
-  if (!client) return std::cerr << client.error().describe() << '\n', 2;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 2;
+  }
   const auto subscription = client->warnings().subscribe(
       [&](const norikv::WarningEvent& event) { warnings.append(to_string(event.kind)).append(" "); });
   const auto members = client->members().subscribe([print = given["print"] == "members"](const auto& event) {

@@ -15,7 +15,10 @@ int main(int count, char** arguments) {
                                                 .total_shards = static_cast<std::uint32_t>(std::stoul(arguments[1])),
                                                 .start_timeout = std::chrono::milliseconds{std::stoi(arguments[2])},
                                                 .stop_timeout = std::chrono::milliseconds{std::stoi(arguments[3])}});
-  if (!server) return std::cout << server.error().describe() << std::endl, 1;
+  if (!server) {
+    std::cout << server.error().describe() << std::endl;
+    return 1;
+  }
   const norikv::ClientOptions options = server->client_options();
   std::string command;
   do {

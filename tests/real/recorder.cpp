@@ -129,14 +129,20 @@ int main(int count, char** arguments) {
   const std::vector<std::string> words(arguments + 1, arguments + count);
   if (words.size() < 8) return 2;
   norikv::Result<norikv::ClientOptions> options = norikv::options_from_url(words[1]);
-  if (!options) return std::cerr << options.error().describe() << '\n', 2;
+  if (!options) {
+    std::cerr << options.error().describe() << '\n';
+    return 2;
+  }
   if (words[2] == "plain") {
     options->writes = {};
     options->shard_count = norikv::ClientOptions{}.shard_count;
   }
   if (words[3] == "never") options->writes.confirm = norikv::Confirm::never;
   auto client = norikv::blocking::Client::create(*options);
-  if (!client) return std::cerr << client.error().describe() << '\n', 2;
+  if (!client) {
+    std::cerr << client.error().describe() << '\n';
+    return 2;
+  }
 
   Recorder recorder{words[0], std::move(*client)};
   const Clock::time_point end = Clock::now() + std::chrono::seconds{std::stoi(words[4])};

@@ -40,7 +40,10 @@ class Loop {
     agenda_.at(at, [this, at] {
       if (turn_at_ != at) return;
       turn_at_.reset();
-      is_paused() ? wake(paused_until_) : turn();
+      if (is_paused())
+        wake(paused_until_);
+      else
+        turn();
     });
   }
 

@@ -110,7 +110,10 @@ class Driver {
   void fire_timers() {
     const TimePoint time = now_();
     host_.before_timers();
-    flow_ != nullptr ? flow_->advance_to(time) : session_.advance_to(time);
+    if (flow_ != nullptr)
+      flow_->advance_to(time);
+    else
+      session_.advance_to(time);
     while (!deadlines_.empty() && deadlines_.begin()->first <= time) {
       const core::CallId id = deadlines_.begin()->second;
       forget_deadline(id);

@@ -192,7 +192,10 @@ int main(int count, char** texts) {
   const Arguments arguments = parse(count, texts);
   if (arguments.words.at(0) == "fight") return Crowd{arguments}.run() ? 0 : 1;
   auto client = norikv::Client::create(uv_default_loop(), arguments.options);
-  if (!client) return std::fprintf(stderr, "%s\n", client.error().describe().c_str()), 2;
+  if (!client) {
+    std::fprintf(stderr, "%s\n", client.error().describe().c_str());
+    return 2;
+  }
   const bool fine = Writer{*client, arguments}.run();
   client->close();
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);

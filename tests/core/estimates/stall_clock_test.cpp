@@ -46,8 +46,14 @@ TEST_CASE("A link is transferring only while it moves bytes that prompt answers 
     return link.is_transferring(now);
   };
   CHECK(transfers_after([&] { traffic.received += 2000; }));
-  CHECK_FALSE(transfers_after([&] { traffic.received += 100'000, link.on_reply(100'000, 10ms); }));
-  CHECK(transfers_after([&] { traffic.received += 100'000, link.on_reply(100'000, 2s); }));
+  CHECK_FALSE(transfers_after([&] {
+    traffic.received += 100'000;
+    link.on_reply(100'000, 10ms);
+  }));
+  CHECK(transfers_after([&] {
+    traffic.received += 100'000;
+    link.on_reply(100'000, 2s);
+  }));
   CHECK_FALSE(transfers_after([&] { traffic.acknowledged += 2000; }));
   traffic.sending = true;
   CHECK(transfers_after([&] { traffic.acknowledged += 2000; }));

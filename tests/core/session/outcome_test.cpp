@@ -105,7 +105,10 @@ TEST_CASE("A write that its leader has lost may be stored on other nodes") {
   script.answer(script.expect(a_put, 0), written(4));
   script.answer(script.expect(a_get, 0), found("old", 3));
   REQUIRE(update.pending());
-  leader_changes ? script.claims(1, {1}) : script.cancel(update);
+  if (leader_changes)
+    script.claims(1, {1});
+  else
+    script.cancel(update);
   CHECK(update.error().maybe_applied);
 }
 

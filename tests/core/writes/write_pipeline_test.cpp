@@ -507,8 +507,12 @@ TEST_CASE("Random inputs agree with a plain model of one lane") {
 TEST_CASE("Repeatable writes keep a high rate while one in 6 is lost, and slow down with more losses") {
   const auto rate_with = [](int one_in) {
     WritePace pace;
-    for (int write = 1; write <= 100'000; ++write)
-      write % one_in == 0 ? pace.on_lost(WritePace::Loss::cheap) : pace.on_kept();
+    for (int write = 1; write <= 100'000; ++write) {
+      if (write % one_in == 0)
+        pace.on_lost(WritePace::Loss::cheap);
+      else
+        pace.on_kept();
+    }
     return 1s / pace.send_interval();
   };
   CHECK(rate_with(6) > 990);

@@ -200,7 +200,10 @@ void FlowHost::send(core::Call call) {
 void FlowHost::on_overdue(core::CallId id) {
   if (!network_.is_open(id)) return;
   const std::optional<TimePoint> later = mutated(session_.postpone_timeout(id, agenda_.now()));
-  later ? driver_.time_out_at(id, *later) : network_.time_out(id);
+  if (later)
+    driver_.time_out_at(id, *later);
+  else
+    network_.time_out(id);
 }
 
 }  // namespace norikv::simulation

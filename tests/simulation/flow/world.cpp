@@ -103,11 +103,18 @@ class FlowWorld {
 
   void interrupt(std::size_t node, bool freezes, Duration time) {
     if (!servers_.running(node) || servers_.frozen(node)) return;
-    freezes ? servers_.freeze(node) : servers_.stop(node);
-    if (!freezes) host_.network().reset(node);
+    if (freezes) {
+      servers_.freeze(node);
+    } else {
+      servers_.stop(node);
+      host_.network().reset(node);
+    }
     host_.network().publish_views();
     agenda_.after(time, [this, node, freezes] {
-      freezes ? servers_.thaw(node) : servers_.restart(node);
+      if (freezes)
+        servers_.thaw(node);
+      else
+        servers_.restart(node);
       host_.network().publish_views();
     });
   }

@@ -13,7 +13,10 @@ int main(int, char** arguments) {
   std::printf("grpc: %s\n", refused ? "accepted" : refused.error().describe().c_str());
 
   auto client = norikv::Client::create(uv_default_loop(), {.nodes = {arguments[1]}});
-  if (!client) return std::printf("%s\n", client.error().describe().c_str()), 1;
+  if (!client) {
+    std::printf("%s\n", client.error().describe().c_str());
+    return 1;
+  }
   client->put("user:alice", "hello", [&](norikv::Result<norikv::Written> written) {
     if (!written) return static_cast<void>(std::printf("%s\n", written.error().describe().c_str()));
     client->get("user:alice", [](norikv::Result<std::optional<norikv::Entry>> found) {
