@@ -72,7 +72,7 @@ TEST_CASE("A bulk load of combined writes does not queue behind reads") {
   CHECK(time_with(true) < time_with(false) * 3 / 2);
 }
 
-TEST_CASE("A bulk load starts fast, but a single put during it keeps its distance from the other writes") {
+TEST_CASE("A bulk load starts fast, but a single put during it is spaced from the other writes") {
   ClientOptions options = combining();
   options.total_shards = 1;
   World world{options};

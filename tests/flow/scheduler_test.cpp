@@ -70,18 +70,18 @@ TEST_CASE("Bulk calls use a quarter of the client, and read their sources only a
   const std::size_t size = GENERATE(10, 100'000);
   world.value_size = [size](const auto&) { return size; };
   flow::BulkOrder order = world.order(Effect::write, size == 10 ? 5000 : 200);
-  std::uint64_t taken = 0, ended = 0, most_ahead = 0;
+  std::uint64_t taken = 0, ended = 0, max_ahead = 0;
   order.next = [&, next = std::move(order.next)]() mutable {
-    most_ahead = std::max(most_ahead, ++taken - ended);
+    max_ahead = std::max(max_ahead, ++taken - ended);
     return next();
   };
   order.progress = [&](const BulkProgress& progress) { ended = progress.succeeded; };
   const BulkResult result = world.run(std::move(order));
   CHECK(result);
-  CHECK(world.most_in_flight <= 100);
+  CHECK(world.max_in_flight <= 100);
   const std::size_t ahead = std::min(flow::Bulk::entries_ahead, flow::Bulk::bytes_ahead / size + 1);
-  CHECK(most_ahead >= ahead);
-  CHECK(most_ahead <= ahead + world.most_in_flight);  // the progress is reported after the source was read
+  CHECK(max_ahead >= ahead);
+  CHECK(max_ahead <= ahead + world.max_in_flight);  // the progress is reported after the source was read
 }
 
 // --- fairness ---

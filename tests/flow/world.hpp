@@ -59,7 +59,7 @@ class World : private test::Driver::Host {
   std::function<std::size_t(const std::string& key)> value_size = [](const std::string&) { return 10; };
   double bytes_per_second = 1e12;
   std::map<std::string, std::string> stored;
-  std::size_t requests = 0, most_in_flight = 0;
+  std::size_t requests = 0, max_in_flight = 0;
   Duration slowest_request{}, longest_turn{};
 
   [[nodiscard]] Duration elapsed() const { return now - TimePoint{1h}; }
@@ -188,7 +188,7 @@ class World : private test::Driver::Host {
     link_free_ = std::max(link_free_, now) + std::chrono::duration_cast<Duration>(transfer);
     ++requests;
     in_flight_.emplace(call.id, now);
-    most_in_flight = std::max(most_in_flight, in_flight_.size());
+    max_in_flight = std::max(max_in_flight, in_flight_.size());
     driver_.time_out_at(call.id, call.deadline);
 
     const Service service = serve(seen);

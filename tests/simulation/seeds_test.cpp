@@ -101,7 +101,7 @@ TEST_CASE("Seed 96685: a bulk call stops when all shards and all topology stream
   check_flow_seed(96685);
 }
 
-// In doubt the writes of a shard are in another lane than its snapshot, and started beside it.
+// With an unknown shard count, the writes of a shard are in another lane than its snapshot, and started beside it.
 TEST_CASE("Seeds 8853, 21220 and 69847: a snapshot of an unlisted shard overlaps with no write") {
   for (const std::uint64_t seed : {8853U, 21220U, 69847U}) check_seed(seed);
 }

@@ -76,7 +76,7 @@ TEST_CASE("A collision ends the trust in a server with real terms: writes are re
   CHECK(script.quiet() == collide);
 }
 
-TEST_CASE("In doubt, equal versions suspend the trust until the number of shards shows whether they have collided") {
+TEST_CASE("With an unknown shard count, equal versions suspend the trust until the count can show a collision") {
   // Both keys are in shard 0 of 2. With 4 shards they are together or apart.
   const bool are_together = GENERATE(false, true);
   const auto key_in = [](std::uint32_t of_4, std::uint64_t key) {

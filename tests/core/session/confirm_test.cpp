@@ -497,7 +497,7 @@ TEST_CASE("A put of a new key that had to wait reads it again, because the serve
   script.expect(a_put);
   script.wait(5ms);
   script.before(missing());
-  CHECK(script.quiet());  // it keeps its distance from the write before it
+  CHECK(script.quiet());  // it waits for the interval after the write before it
   script.wait(15ms);
   script.before(found("other", 1));
   CHECK(second.failed_with(ErrorCode::precondition_failed));

@@ -26,9 +26,9 @@ class OneShard {
     show_view();
   }
 
-  /// A client from a URL, whose only view has not ended its doubt.
-  struct InDoubt {};
-  explicit OneShard(InDoubt /*tag*/)
+  /// A client from a URL, whose only view has not shown the shard count.
+  struct UnknownCount {};
+  explicit OneShard(UnknownCount /*tag*/)
       : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = pipelined, .shard_count = ShardCount::unknown}, 1) {
     session_.start(now_);
     settle();
@@ -219,7 +219,7 @@ TEST_CASE("A write that the server may still apply holds its key across a change
   CHECK(client.in_flight() == "second");
 }
 
-TEST_CASE("A request that is in flight when a doubt begins counts as the opening of its possible shards") {
+TEST_CASE("A request in flight when the shard count becomes unknown counts as the opening of its possible shards") {
   OneShard client;
   // An answer for this key proves only that the server has at most 5 shards.
   std::string vague = "vague";
@@ -287,7 +287,7 @@ TEST_CASE("Writes of a key keep their order when the topology stream is refused,
   }
 }
 
-TEST_CASE("A snapshot that waits in doubt is sent once when the topology stream is refused") {
+TEST_CASE("A snapshot that waits for the shard count is sent once when the topology stream is refused") {
   OneShard script{OneShard::WithoutView{}};
   std::string key = "key";
   for (int i = 0; shard_of(key, 1024) != 5; ++i) key = "key " + std::to_string(i);
@@ -305,7 +305,7 @@ TEST_CASE("A snapshot that waits in doubt is sent once when the topology stream 
   CHECK(script.in_flight() == "2");
 }
 
-TEST_CASE("In doubt, no write starts beside the snapshot of a shard that no view lists") {
+TEST_CASE("With an unknown shard count, no write starts beside the snapshot of a shard that no view lists") {
   OneShard script{OneShard::WithoutView{}};
   script.snapshot(5);
   script.put("key", "1");
@@ -370,9 +370,9 @@ TEST_CASE("Under a guessed number of shards, equal versions in one lane are no c
   CHECK(script.warnings.empty());
 }
 
-TEST_CASE("In doubt, a write to a trusted server opens its shard by a read, if the token permits one") {
+TEST_CASE("With an unknown shard count, a write to a trusted server opens its shard by a read, if it may read") {
   const bool may_read = GENERATE(true, false);
-  OneShard script{OneShard::InDoubt{}};
+  OneShard script{OneShard::UnknownCount{}};
   if (!may_read) script.answer_to_reads = test::status(7, "this token only writes");
   std::uint64_t index = 0;
   const auto reads_for = [&](const std::string& key) {

@@ -140,15 +140,15 @@ TEST_CASE("Writes collide only in one shard of one process, at one time") {
   CHECK(stored.collision_of(write, four) == Collision::none);
 }
 
-TEST_CASE("While the number of shards is in doubt, only keys with a certain shard certainly collide") {
+TEST_CASE("While the number of shards is unknown, only keys with a certain shard certainly collide") {
   const std::uint64_t stays = next_key(0, 2, false), moves = next_key(0, 2, true);
-  const core::ShardRange doubt{4, 1024};
+  const core::ShardRange possible_counts{4, 1024};
   StoredWrites stored;
   stored.add(write_of(stays), 0);
   stored.add(write_of(moves, 8), 0);
-  CHECK(stored.collision_of(write_of(next_key(stays, 2, false)), doubt) == Collision::certain);
-  CHECK(stored.collision_of(write_of(moves), doubt) == Collision::likely);
-  CHECK(stored.collision_of(write_of(stays, 8), doubt) == Collision::likely);
+  CHECK(stored.collision_of(write_of(next_key(stays, 2, false)), possible_counts) == Collision::certain);
+  CHECK(stored.collision_of(write_of(moves), possible_counts) == Collision::likely);
+  CHECK(stored.collision_of(write_of(stays, 8), possible_counts) == Collision::likely);
 }
 
 TEST_CASE("Only the latest stored writes are remembered") {

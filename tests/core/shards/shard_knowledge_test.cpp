@@ -151,7 +151,7 @@ TEST_CASE("No number is adopted while an address may be a balancer") {
   CHECK(world.number.total() == 4);
 }
 
-TEST_CASE("A restart raises no doubt, but the new process can prove another number") {
+TEST_CASE("A restart keeps the shard count, but the new process can prove another number") {
   World world{4, 1024, GENERATE(ShardCount::automatic, ShardCount::unknown)};
   for (const std::uint32_t shards : {4U, 16U, 2U, 2U, 7U}) {
     world.restart(shards);
@@ -162,7 +162,7 @@ TEST_CASE("A restart raises no doubt, but the new process can prove another numb
   }
 }
 
-TEST_CASE("A trusted 1,024 begins without doubt, and is corrected after a restart") {
+TEST_CASE("A trusted 1,024 counts as known at first, and is corrected after a restart") {
   World world{1024, 1024, ShardCount::trusted};
   CHECK_FALSE(world.number.is_count_unknown());
   world.restart(4);
@@ -269,7 +269,7 @@ TEST_CASE("After a restart a configured number still decides the openings, and a
   CHECK(found.searches == 0);
 }
 
-TEST_CASE("In doubt writes are queued by the smallest possible number, unless no views come") {
+TEST_CASE("With an unknown shard count, writes are queued by the smallest possible number, unless no views come") {
   World world{16, 1024, ShardCount::unknown};
   CHECK(world.number.queueing_range() == ShardRange{});
   world.open = {0, 5};
@@ -298,7 +298,7 @@ TEST_CASE("A pinned number is judged by the same evidence, and never changes") {
 
 TEST_CASE("A key awaits the listing of its shard under the last known number, if views come") {
   World world{4, 1024, ShardCount::unknown};
-  world.is_one_node = GENERATE(true, false);  // without it the doubt never ends
+  world.is_one_node = GENERATE(true, false);  // without it the shard count stays unknown
   std::uint64_t key = 1;
   while (jump_hash(key, 4) != 2) ++key;
   CHECK_FALSE(world.number.awaits_listing(key, 1));

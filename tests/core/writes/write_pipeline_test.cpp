@@ -292,7 +292,7 @@ TEST_CASE("A write whose start by spacing is past its deadline behind another on
   CHECK(writes.enter(3, start, start + 201ms) == Enter::queued);
 }
 
-TEST_CASE("Writes in flight together keep a distance that grows when some are lost and shrinks when they are kept") {
+TEST_CASE("Writes in flight together keep an interval that grows when some are lost and shrinks when they are kept") {
   Writes writes{Writes::Paced{pipelined}};
   TimePoint now = start;
   std::uint64_t next = 0;
@@ -349,18 +349,18 @@ TEST_CASE("Writes in flight together keep a distance that grows when some are lo
   }
 }
 
-TEST_CASE("The distance settles where few writes are lost") {
-  // What a server was measured to lose: by the distance of the writes of a shard, in milliseconds.
-  const auto lost_at = [](double distance) {
-    return distance > 10 ? 0.0 : std::min(0.5, 0.09 / (distance * distance));
+TEST_CASE("The interval settles where few writes are lost") {
+  // What a server was measured to lose: by the interval of the writes of a shard, in milliseconds.
+  const auto lost_at = [](double interval) {
+    return interval > 10 ? 0.0 : std::min(0.5, 0.09 / (interval * interval));
   };
   util::Random random{7};
   WritePace pace;
   const auto share_lost = [&](int writes) {
     int lost = 0;
     for (int i = 0; i < writes; ++i) {
-      const double distance = std::chrono::duration<double, std::milli>(pace.send_interval()).count();
-      if (random.unit() < lost_at(distance)) {
+      const double interval = std::chrono::duration<double, std::milli>(pace.send_interval()).count();
+      if (random.unit() < lost_at(interval)) {
         ++lost;
         pace.on_lost();
       } else {
@@ -554,7 +554,7 @@ TEST_CASE("A write that ends a fast start is spaced as if there had been none, a
   CHECK(writes.pipeline.next_send(1) < start + 10s + 2ms);
 }
 
-TEST_CASE("In doubt, the requests of two lanes are spaced if the assumed number gives them one shard") {
+TEST_CASE("With an unknown shard count, requests of two lanes are spaced if they have one assumed shard") {
   Writes writes{Writes::Paced{pipelined}};
   writes.pipeline.sent(1, start, 700);
   CHECK(writes.pipeline.next_send(2, 700) == start + 10ms);

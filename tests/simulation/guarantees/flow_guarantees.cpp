@@ -13,7 +13,7 @@ namespace {
 using Told = Asked::Outcome;
 
 // "A few thousand entries", as `Source` documents.
-constexpr std::uint64_t most_entries_ahead = 5000;
+constexpr std::uint64_t max_entries_ahead = 5000;
 
 Told told_by(const Error& error) { return error.maybe_applied ? Told::maybe_applied : Told::not_applied; }
 
@@ -92,7 +92,7 @@ void FlowGuarantees::on_supplied(std::size_t number, std::uint64_t entries) {
   Bulk& bulk = bulks_[number];
   // The progress does not count skipped entries, of which a healthy cluster has none.
   const std::uint64_t skipped = scenario_.health == FlowScenario::Health::healthy ? 0 : bulk.max_failures;
-  if (bulk.supplied > bulk.progress.succeeded + bulk.progress.failed + skipped + most_entries_ahead)
+  if (bulk.supplied > bulk.progress.succeeded + bulk.progress.failed + skipped + max_entries_ahead)
     fail("read-ahead", fmt::format("bulk call {} has read {} entries of its source", number, bulk.supplied));
   bulk.supplied += entries;
 }

@@ -15,10 +15,10 @@ namespace {
 ClusterConfig measured(std::uint64_t seed = 1) { return {.write_loss = WriteLoss::measured, .random_seed = seed}; }
 
 /// Writes different keys of shard 0 at a fixed interval, and returns which writes were acknowledged but lost.
-std::vector<int> lost_of_stream(const ClusterConfig& config, int count, Duration distance) {
+std::vector<int> lost_of_stream(const ClusterConfig& config, int count, Duration interval) {
   World world(config);
   std::vector<WriteTicket> tickets;
-  for (int i = 0; i < count; ++i, world.pass(distance))
+  for (int i = 0; i < count; ++i, world.pass(interval))
     tickets.push_back(world.begin(world.key_of(0, i % 100), std::to_string(i)));
   world.pass(1s);
   std::vector<int> lost;
@@ -33,32 +33,32 @@ std::vector<int> lost_of_stream(const ClusterConfig& config, int count, Duration
 
 }  // namespace
 
-TEST_CASE("Of two writes to one shard one is lost as often as on the real server, by their distance") {
+TEST_CASE("Of two writes to one shard one is lost as often as on the real server, by their interval") {
   const std::pair<Duration, int> measured_of_40[] = {{0us, 34}, {500us, 24}, {1ms, 20}, {2ms, 6}, {5ms, 1}, {10ms, 0}};
   constexpr int pairs = 20'000;
   AppendRace race(measured(), 7);
   TimePoint now{1h};
-  for (const auto& [distance, of_40] : measured_of_40) {
+  for (const auto& [interval, of_40] : measured_of_40) {
     int lost = 0;
     for (int i = 0; i < pairs; ++i, now += 1s) {
-      if (race.append(now) > now + distance) ++lost;
+      if (race.append(now) > now + interval) ++lost;
     }
-    INFO(distance.count() << " ns apart: " << lost << " of " << pairs);
+    INFO(interval.count() << " ns apart: " << lost << " of " << pairs);
     CHECK(std::abs(static_cast<double>(lost) / pairs - of_40 / 40.) < 0.015);
   }
 }
 
-TEST_CASE("Of many writes to one shard as many are lost as on the real server, by their distance") {
+TEST_CASE("Of many writes to one shard as many are lost as on the real server, by their interval") {
   struct Row {
-    Duration distance;
+    Duration interval;
     double least;
     double most;
   };
   // Measured loss rates: 1, 1, 0.3, 2 and 9 %; in a burst, all but a few writes.
   for (const Row& row : {Row{11ms, 0, 0.01}, Row{6100us, 0, 0.03}, Row{3700us, 0, 0.02}, Row{2470us, 0.01, 0.05},
                          Row{1550us, 0.06, 0.15}, Row{50us, 0.9, 0.99}}) {
-    const double lost = static_cast<double>(lost_of_stream(measured(), 5000, row.distance).size()) / 5000;
-    INFO(row.distance.count() << " ns apart: " << lost);
+    const double lost = static_cast<double>(lost_of_stream(measured(), 5000, row.interval).size()) / 5000;
+    INFO(row.interval.count() << " ns apart: " << lost);
     CHECK(lost >= row.least);
     CHECK(lost <= row.most);
   }
