@@ -14,10 +14,20 @@ struct Producer {
   int next = 0, stored = 0, failed = 0, pauses = 0;
   std::size_t most_in_flight = 0;
 
+  void count(const norikv::Result<norikv::Written>& written) {
+    if (written) {
+      ++stored;
+    } else {
+      ++failed;
+      std::cerr << written.error().describe() << '\n';
+    }
+  }
+
   void produce() {
     for (; next < 1000 && client.has_room(); ++next) {
-      client.put("item:" + std::to_string(next), "...",
-                 [this](norikv::Result<norikv::Written> written) { ++(written ? stored : failed); });
+      // Storing an item twice does no harm. So the client may send a put again if it can't tell whether it was lost.
+      client.put("item:" + std::to_string(next), "...", {.repeatable = true},
+                 [this](norikv::Result<norikv::Written> written) { count(written); });
     }
     most_in_flight = std::max(most_in_flight, client.stats().operations);
     if (next == 1000) return client.drain([this] { client.close(); });
