@@ -461,14 +461,18 @@ class Data(Case):
 
 
 class Unreachable(Case):
+    # The timeout includes the start of gRPC, which a sanitizer slows down. Without an attempt, the error names no node.
+    TIMEOUT_MS = 500 * int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
+    TIMEOUT = ("--timeout", f"{TIMEOUT_MS}ms")
+
     def test_nothing_listens(self):
         """when nothing listens every command ends with 3 in its time, and the line says how to start a server"""
         nodes = f"127.0.0.1:{free_port()}"
         for command in (["put", "k", "v"], ["get", "k"], ["del", "k"]):
             with self.subTest(command=command):
                 start = time.monotonic()
-                line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, "--timeout", "500ms")
-                self.assertLess(time.monotonic() - start, 5)
+                line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, *self.TIMEOUT)
+                self.assertLess(time.monotonic() - start, self.TIMEOUT_MS / 1000 + 4.5)
                 self.assertIn("`norikv serve`", line)
 
     def test_one_of_two(self):
@@ -484,7 +488,7 @@ class Unreachable(Case):
             silent.bind(("127.0.0.1", 0))
             silent.listen(16)
             nodes = f"127.0.0.1:{silent.getsockname()[1]}"
-            self.assert_failure(3, nodes, "get", "k", "--nodes", nodes, "--timeout", "500ms")
+            self.assert_failure(3, nodes, "get", "k", "--nodes", nodes, *self.TIMEOUT)
 
     def test_json(self):
         """an unreachable cluster in JSON names the error and whether the write may have been applied"""
