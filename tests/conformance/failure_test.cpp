@@ -128,7 +128,11 @@ TEST_CASE(
     CHECK(value_of(guest.get(key)) == "after");
     return;
   }
-  CHECK(ended(written) == "deadline_exceeded");
+  // A write that has waited until its answer could not arrive in time is not sent.
+  if (ended(written) == "overloaded")
+    CHECK_FALSE(written.error().maybe_applied);
+  else
+    CHECK(ended(written) == "deadline_exceeded");
   CHECK(written.error().attempts_made <= 1);
   // A confirmed write can also run out of time in its first read, or between its acknowledgement and its read-back.
   if (options.writes.confirm == Confirm::never)
