@@ -29,6 +29,11 @@ data = None
 # Far longer than any step takes; a test that reaches this limit fails.
 LIMIT = 20
 
+# A timeout includes the start of gRPC, which a sanitizer slows down. If it passes before the first attempt, the error
+# can't name a cause.
+SHORT_TIMEOUT_MS = 500 * int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
+SHORT_TIMEOUT = ("--timeout", f"{SHORT_TIMEOUT_MS}ms")
+
 
 def environment(variables):
     clean = {name: value for name, value in os.environ.items() if not name.startswith("NORIKV_") or name.endswith("_REPORT")}
@@ -461,18 +466,14 @@ class Data(Case):
 
 
 class Unreachable(Case):
-    # The timeout includes the start of gRPC, which a sanitizer slows down. Without an attempt, the error names no node.
-    TIMEOUT_MS = 500 * int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
-    TIMEOUT = ("--timeout", f"{TIMEOUT_MS}ms")
-
     def test_nothing_listens(self):
         """when nothing listens every command ends with 3 in its time, and the line says how to start a server"""
         nodes = f"127.0.0.1:{free_port()}"
         for command in (["put", "k", "v"], ["get", "k"], ["del", "k"]):
             with self.subTest(command=command):
                 start = time.monotonic()
-                line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, *self.TIMEOUT)
-                self.assertLess(time.monotonic() - start, self.TIMEOUT_MS / 1000 + 4.5)
+                line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, *SHORT_TIMEOUT)
+                self.assertLess(time.monotonic() - start, SHORT_TIMEOUT_MS / 1000 + 4.5)
                 self.assertIn("`norikv serve`", line)
 
     def test_one_of_two(self):
@@ -488,7 +489,7 @@ class Unreachable(Case):
             silent.bind(("127.0.0.1", 0))
             silent.listen(16)
             nodes = f"127.0.0.1:{silent.getsockname()[1]}"
-            self.assert_failure(3, nodes, "get", "k", "--nodes", nodes, *self.TIMEOUT)
+            self.assert_failure(3, nodes, "get", "k", "--nodes", nodes, *SHORT_TIMEOUT)
 
     def test_json(self):
         """an unreachable cluster in JSON names the error and whether the write may have been applied"""
@@ -935,7 +936,7 @@ class Tokens(Case):
             pipe = Path(folder, "pipe")
             os.mkfifo(pipe)
             start = time.monotonic()
-            self.assert_failure(3, str(pipe), "get", "k", "--token-in-plaintext", "--token-file", str(pipe), "--timeout", "500ms")
+            self.assert_failure(3, str(pipe), "get", "k", "--token-in-plaintext", "--token-file", str(pipe), *SHORT_TIMEOUT)
             self.assertLess(time.monotonic() - start, LIMIT / 2)
 
     def test_nodes(self):
