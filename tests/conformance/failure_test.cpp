@@ -122,17 +122,20 @@ TEST_CASE(
   warm_up(guest);
   const std::string key = fresh_key();
   REQUIRE(ended(guest.put(key, "before")) == "ok");
+  const auto start = std::chrono::steady_clock::now();
   // Shorter than a commit of the real server; a fast one may answer in time.
   const auto written = guest.put(key, "after", {.timeout = 20ms});
   if (written) {
     CHECK(value_of(guest.get(key)) == "after");
     return;
   }
-  // A write that has waited until its answer could not arrive in time is not sent.
-  if (ended(written) == "overloaded")
+  if (ended(written) == "overloaded") {
+    // A write that has waited for half of its time is not sent if the rest is too short for an answer.
+    CHECK(std::chrono::steady_clock::now() - start >= 10ms);
     CHECK_FALSE(written.error().maybe_applied);
-  else
+  } else {
     CHECK(ended(written) == "deadline_exceeded");
+  }
   CHECK(written.error().attempts_made <= 1);
   // A confirmed write can also run out of time in its first read, or between its acknowledgement and its read-back.
   if (options.writes.confirm == Confirm::never)
