@@ -8,6 +8,7 @@ names another one with 4 shards, NORIKV_TEST_ROUNDS how often each test is repea
 """
 
 import contextlib
+import math
 import os
 import random
 import statistics
@@ -120,11 +121,17 @@ class Writers(unittest.TestCase):
             self.assertGreaterEqual(succeeded, 0.9 * len(PROGRAMS) * UPDATES)
 
     def test_plain_counter(self):
-        """with plain numbers it misses at most 15 of 120, and counts none twice"""
+        """with plain numbers it misses few of 120, and counts none twice"""
+        missed = []
         for succeeded, unsure, counted in in_rounds(self.count, "--plain"):
-            self.assertGreaterEqual(counted, succeeded - 15)
             self.assertLessEqual(counted, succeeded + unsure)
             self.assertGreaterEqual(succeeded, 0.9 * len(PROGRAMS) * UPDATES)
+            missed.append(succeeded - counted)
+        # An update is missed if the random pauses of two programs end together, or if a client has not yet learned the
+        # shard's offset. A round misses about 6, with a standard deviation of 2.5. The mean may be 8 plus four standard errors.
+        self.assertLessEqual(statistics.mean(missed), 8 + 4 * 2.5 / math.sqrt(ROUNDS), missed)
+        # The mean would hide a single round in which the programs do not notice their conflicts.
+        self.assertLessEqual(max(missed), 24, missed)
 
     def fight(self, server):
         """How many updates of a crowd have succeeded, and what the counter counts."""
