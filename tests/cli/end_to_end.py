@@ -31,7 +31,8 @@ LIMIT = 20
 
 # A timeout includes the start of gRPC, which a sanitizer slows down. If it passes before the first attempt, the error
 # can't name a cause.
-SHORT_TIMEOUT_MS = 500 * int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
+TIMEOUT_FACTOR = int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
+SHORT_TIMEOUT_MS = 500 * TIMEOUT_FACTOR
 SHORT_TIMEOUT = ("--timeout", f"{SHORT_TIMEOUT_MS}ms")
 
 
@@ -654,7 +655,7 @@ class Status(Case):
     def test_unreachable(self):
         """status ends with 3 if no node can be reached, and with 2 if a node is named twice"""
         nodes = f"127.0.0.1:{free_port()}"
-        self.assert_failure(3, f"nothing listens at {nodes}", "status", "--nodes", nodes, "--timeout", "1s")
+        self.assert_failure(3, f"nothing listens at {nodes}", "status", "--nodes", nodes, "--timeout", f"{TIMEOUT_FACTOR}s")
         self.assert_failure(2, '--nodes: "a:1" is named twice', "status", "--nodes", "a:1,b:1,a:1")
 
     def test_watch_on_terminal(self):
@@ -806,7 +807,7 @@ class Bench(Case):
 
     def test_nobody_there(self):
         """bench fails like put if the cluster is unreachable"""
-        self.assert_failure(3, "nothing listens", "bench", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", "1s")
+        self.assert_failure(3, "nothing listens", "bench", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", f"{TIMEOUT_FACTOR}s")
 
 
 class Serve(Case):
@@ -988,7 +989,7 @@ class Security(unittest.TestCase):
                 for time in ["500ms", "4s", "16s"]:
                     code, _, err = run("get", *server.options, "--timeout", time, "k", *options, GRPC_VERBOSITY="NONE")
                     self.assertEqual(code, 3, err)
-                    if "no answer from" not in err:
+                    if "allow more time with --timeout" not in err:
                         break
                 self.assertIn(words, err)
             quick = [*server.options, "--timeout", "500ms", "k"]
