@@ -8,7 +8,8 @@ client_tests = executable('client_tests', assertions,
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
-test('client', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180)
+# It takes long and mostly waits, so it starts first, beside the tests that compute.
+test('client', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180, priority: 1)
 test('client at length', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180)
 
 # TLS and tokens, with certificates that the command `openssl` makes.
@@ -43,7 +44,7 @@ test('plain URL', plain_url_tests, suite: ['client', 'plain-url'], timeout: 180)
 
 if h2_enabled
   over_h2 = {'NORIKV_TEST_TRANSPORT': 'h2'}
-  test('client over h2', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180, env: over_h2)
+  test('client over h2', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180, priority: 1, env: over_h2)
   test('client at length over h2', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180, env: over_h2)
   test('security over h2', security_tests, suite: 'client', timeout: 180, env: over_h2)
   test('adapters over h2', adapter_tests, suite: 'client', timeout: 180, env: over_h2)
