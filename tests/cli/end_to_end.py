@@ -29,11 +29,16 @@ data = None
 # Far longer than any step takes; a test that reaches this limit fails.
 LIMIT = 20
 
-# A timeout includes the start of gRPC, which a sanitizer slows down. If it passes before the first attempt, the error
-# can't name a cause.
 TIMEOUT_FACTOR = int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
-SHORT_TIMEOUT_MS = 500 * TIMEOUT_FACTOR
-SHORT_TIMEOUT = ("--timeout", f"{SHORT_TIMEOUT_MS}ms")
+
+
+def scaled_timeout(milliseconds):
+    """The flag --timeout, for a test that expects the error to name a cause.
+
+    The error names none if the timeout passes before the first attempt. That timeout includes the start of gRPC, which
+    a sanitizer slows down.
+    """
+    return "--timeout", f"{milliseconds * TIMEOUT_FACTOR}ms"
 
 
 def environment(variables):
@@ -473,8 +478,8 @@ class Unreachable(Case):
         for command in (["put", "k", "v"], ["get", "k"], ["del", "k"]):
             with self.subTest(command=command):
                 start = time.monotonic()
-                line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, *SHORT_TIMEOUT)
-                self.assertLess(time.monotonic() - start, SHORT_TIMEOUT_MS / 1000 + 4.5)
+                line = self.assert_failure(3, f"nothing listens at {nodes}", *command, "--nodes", nodes, *scaled_timeout(500))
+                self.assertLess(time.monotonic() - start, 0.5 * TIMEOUT_FACTOR + 4.5)
                 self.assertIn("`norikv serve`", line)
 
     def test_one_of_two(self):
@@ -490,7 +495,7 @@ class Unreachable(Case):
             silent.bind(("127.0.0.1", 0))
             silent.listen(16)
             nodes = f"127.0.0.1:{silent.getsockname()[1]}"
-            self.assert_failure(3, nodes, "get", "k", "--nodes", nodes, *SHORT_TIMEOUT)
+            self.assert_failure(3, nodes, "get", "k", "--nodes", nodes, *scaled_timeout(500))
 
     def test_json(self):
         """an unreachable cluster in JSON names the error and whether the write may have been applied"""
@@ -655,7 +660,7 @@ class Status(Case):
     def test_unreachable(self):
         """status ends with 3 if no node can be reached, and with 2 if a node is named twice"""
         nodes = f"127.0.0.1:{free_port()}"
-        self.assert_failure(3, f"nothing listens at {nodes}", "status", "--nodes", nodes, "--timeout", f"{TIMEOUT_FACTOR}s")
+        self.assert_failure(3, f"nothing listens at {nodes}", "status", "--nodes", nodes, *scaled_timeout(1000))
         self.assert_failure(2, '--nodes: "a:1" is named twice', "status", "--nodes", "a:1,b:1,a:1")
 
     def test_watch_on_terminal(self):
@@ -807,7 +812,7 @@ class Bench(Case):
 
     def test_nobody_there(self):
         """bench fails like put if the cluster is unreachable"""
-        self.assert_failure(3, "nothing listens", "bench", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", f"{TIMEOUT_FACTOR}s")
+        self.assert_failure(3, "nothing listens", "bench", "--nodes", f"127.0.0.1:{free_port()}", *scaled_timeout(1000))
 
 
 class Serve(Case):
@@ -937,7 +942,7 @@ class Tokens(Case):
             pipe = Path(folder, "pipe")
             os.mkfifo(pipe)
             start = time.monotonic()
-            self.assert_failure(3, str(pipe), "get", "k", "--token-in-plaintext", "--token-file", str(pipe), *SHORT_TIMEOUT)
+            self.assert_failure(3, str(pipe), "get", "k", "--token-in-plaintext", "--token-file", str(pipe), *scaled_timeout(500))
             self.assertLess(time.monotonic() - start, LIMIT / 2)
 
     def test_nodes(self):

@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import end_to_end
-from end_to_end import LIMIT, Case, Running, environment, free_port, report, run, serving
+from end_to_end import LIMIT, Case, Running, environment, free_port, report, run, scaled_timeout, serving
 
 
 OLD = '{"key":"old","value":"","left_by":"norikv import"}\n'
@@ -428,7 +428,7 @@ class Warm(Case):
 
     def test_no_server(self) -> None:
         """warm ends with 3 if no server starts in its time"""
-        code, _, stderr = run("warm", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", "1s")
+        code, _, stderr = run("warm", "--nodes", f"127.0.0.1:{free_port()}", *scaled_timeout(1000))
         self.assertEqual(code, 3)
         self.assertIn("nothing listens", stderr)
 
