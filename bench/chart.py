@@ -24,8 +24,8 @@ def bar(left: int, share: float, label: str, colour: str) -> str:
 
 def draw(title: str, contestants: Sequence[Contestant]) -> str:
     """The chart has its own background, so that it can be read on dark pages too."""
-    most_ops = max(one.ops_per_s for one in contestants)
-    most_cpu = max(one.cpu_us_per_op for one in contestants)
+    max_ops = max(one.ops_per_s for one in contestants)
+    max_cpu = max(one.cpu_us_per_op for one in contestants)
     height = TOP + ROW * len(contestants) + 6
     lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" font-size="13">',
              '<rect width="100%" height="100%" rx="6" fill="white"/>',
@@ -35,6 +35,6 @@ def draw(title: str, contestants: Sequence[Contestant]) -> str:
     for index, one in enumerate(sorted(contestants, key=lambda one: -one.ops_per_s)):
         colour = OURS if one.name.startswith("norikv") else OTHERS
         lines.append(f'<g transform="translate(0 {TOP + ROW * index})"><text x="16" y="14">{escape(one.name)}</text>'
-                     + bar(RATE_LEFT, one.ops_per_s / most_ops, f"{one.ops_per_s:,.0f}", colour)
-                     + bar(CPU_LEFT, one.cpu_us_per_op / most_cpu, f"{one.cpu_us_per_op:,.1f} µs", colour) + "</g>")
+                     + bar(RATE_LEFT, one.ops_per_s / max_ops, f"{one.ops_per_s:,.0f}", colour)
+                     + bar(CPU_LEFT, one.cpu_us_per_op / max_cpu, f"{one.cpu_us_per_op:,.1f} µs", colour) + "</g>")
     return "\n".join([*lines, "</svg>", ""])
