@@ -49,10 +49,15 @@ class Limits(unittest.TestCase):
         ended = subprocess.run([*limited, *client], check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20, **more)
         output = ended.stdout + ended.stderr
         self.assertGreaterEqual(ended.returncode, 0, output)
+        # UndefinedBehaviorSanitizer exits with 1, which the command also does when it has found no key.
+        self.assertNotIn("runtime error:", output)
         if ended.returncode != success:
             self.assertRegex(output, missing)
         return ended.returncode == success
 
+    # The sanitizer opens a pipe to check a dynamic type, and reports "invalid vptr" for valid objects if that fails.
+    # A suppression is unreliable, because the sanitizer also needs a descriptor to read its options.
+    @unittest.skipIf(os.environ.get("NORIKV_TEST_SANITIZER") == "undefined", "UndefinedBehaviorSanitizer needs free descriptors")
     def test_descriptors(self):
         """without descriptors a client works or names them"""
         for transport in TRANSPORTS:
