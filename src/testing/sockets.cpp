@@ -3,15 +3,12 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <cerrno>
-
-#ifdef __linux__
-#include <linux/filter.h>
-#endif
 
 #include <uv.h>
 
@@ -106,20 +103,13 @@ void close_with_reset(int socket) {
   ::close(socket);
 }
 
-#ifdef __linux__
-bool drop_incoming(int socket) {
-  sock_filter drop_all[] = {{BPF_RET | BPF_K, 0, 0, 0}};
-  const sock_fprog program{1, drop_all};
-  return ::setsockopt(socket, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
-}
-
-void take_incoming(int socket) {
-  const int unused = 0;
-  ::setsockopt(socket, SOL_SOCKET, SO_DETACH_FILTER, &unused, sizeof unused);
-}
-#else
-bool drop_incoming(int) { return false; }
-void take_incoming(int) {}
+// The kernel discards a segment whose time to live is below the socket's minimum, before TCP sees it. A socket filter
+// has the same effect, but newer kernels let only a privileged process attach one to a TCP socket.
+void set_incoming([[maybe_unused]] int socket, [[maybe_unused]] Incoming incoming) {
+#ifdef IP_MINTTL
+  const int minimum = incoming == Incoming::dropped ? MAXTTL : 0;
+  ::setsockopt(socket, IPPROTO_IP, IP_MINTTL, &minimum, sizeof minimum);
 #endif
+}
 
 }  // namespace norikv::testing::sockets

@@ -26,8 +26,10 @@ void drain(int pipe);
 /// Closes it with RST.
 void close_with_reset(int socket);
 
-/// Makes the kernel drop all incoming packets, until `take_incoming`. Returns false if unsupported.
-bool drop_incoming(int socket);
-void take_incoming(int socket);
+enum class Incoming : std::uint8_t { taken, dropped };
+
+/// Tells the kernel what to do with the packets that arrive, including connection attempts. It needs no privilege. The
+/// packets are taken anyway on macOS, and if the system sends with a time to live of 255.
+void set_incoming(int socket, Incoming incoming);
 
 }  // namespace norikv::testing::sockets

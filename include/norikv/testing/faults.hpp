@@ -91,8 +91,9 @@ namespace replies {
 /// How a node that is isolated looks to its clients.
 enum class Isolation : std::uint8_t {
   /// Packets are dropped: open connections carry nothing, and connection attempts get no answer. After healing TCP
-  /// retransmits with its own backoff, so a longer isolation takes longer to recover from. On systems other than Linux,
-  /// connections are accepted and only requests and replies are held.
+  /// retransmits with its own backoff, so a longer isolation takes longer to recover from. This needs no privilege.
+  /// On macOS, and on Linux if `net.ipv4.ip_default_ttl` is 255, no packet is dropped. Connections are then accepted
+  /// and pings are answered, and only requests and replies are held.
   silent,
   refused,  ///< Connections are reset and new ones refused.
 };

@@ -20,7 +20,8 @@ enum class Ending : std::uint8_t {
   fin,
   rst,  ///< Reset.
   /// Black hole: neither side is notified or receives anything, not even a reset, as when a NAT gateway or load
-  /// balancer drops the connection's state. Lasts until the proxy is destroyed.
+  /// balancer drops the connection's state. Lasts until the proxy is destroyed. This needs no privilege. Where
+  /// `Isolation::silent` drops no packets, TCP still acknowledges the bytes, but nobody reads them.
   forgotten,
 };
 

@@ -315,7 +315,7 @@ void Relay::end(Connection& connection, Ending ending) {
         break;
       case Ending::forgotten:
         // If the system can't drop incoming packets, the data is left unread.
-        sockets::drop_incoming(side->socket);
+        sockets::set_incoming(side->socket, sockets::Incoming::dropped);
         forgotten_.push_back(std::exchange(side->socket, -1));
         break;
     }

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "platform/posix/descriptors.hpp"
-#include "testing/sockets.hpp"
 
 namespace norikv::testing {
 
@@ -35,7 +34,7 @@ bool Listener::open() {
   if (socket_ >= 0) return true;
   const int listening = sockets::listen(port_);
   if (listening < 0) return false;
-  if (silent_) sockets::drop_incoming(listening);
+  sockets::set_incoming(listening, incoming_);
   socket_ = listening;
   wake();
   return true;
@@ -61,19 +60,11 @@ void Listener::cut_all() {
   for (const Connection& connection : connections_) platform::reset_connection(connection.socket);
 }
 
-bool Listener::silence() {
+void Listener::set_incoming(sockets::Incoming incoming) {
   const std::lock_guard lock(mutex_);
-  silent_ = socket_ < 0 || sockets::drop_incoming(socket_);
-  if (!silent_) return false;
-  for (const Connection& connection : connections_) sockets::drop_incoming(connection.socket);
-  return true;
-}
-
-void Listener::end_silence() {
-  const std::lock_guard lock(mutex_);
-  if (!std::exchange(silent_, false)) return;
-  if (socket_ >= 0) sockets::take_incoming(socket_);
-  for (const Connection& connection : connections_) sockets::take_incoming(connection.socket);
+  incoming_ = incoming;
+  if (socket_ >= 0) sockets::set_incoming(socket_, incoming);
+  for (const Connection& connection : connections_) sockets::set_incoming(connection.socket, incoming);
 }
 
 void Listener::wake() const {
@@ -132,6 +123,7 @@ void Listener::accept_all() {
       if (socket_ < 0 || closing_) return;
       accepted = sockets::accept(socket_);
       if (accepted < 0) return;
+      sockets::set_incoming(accepted, incoming_);  // It may have been queued before the last change.
       connections_.push_back({sockets::duplicate(accepted), sockets::peer_port(accepted)});
     }
     sink_(accepted);

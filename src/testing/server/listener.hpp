@@ -9,6 +9,8 @@
 
 #include <norikv/unique_function.hpp>
 
+#include "testing/sockets.hpp"
+
 namespace norikv::testing {
 
 /// Accepts and tracks a node's connections, so that they can be reset or silenced independently of the gRPC server.
@@ -34,10 +36,8 @@ class Listener {
   void cut(std::uint16_t peer_port);
   void cut_all();
 
-  /// Drops all incoming packets, including connection attempts, until `end_silence`. Returns false if the operating
-  /// system does not support this.
-  bool silence();
-  void end_silence();
+  /// Applies to connection attempts, and to all present and future connections.
+  void set_incoming(sockets::Incoming incoming);
 
  private:
   struct Connection {
@@ -58,7 +58,7 @@ class Listener {
   int socket_ = -1;  ///< Only `thread_` closes it: the kernel keeps listening while it is being polled.
   bool closing_ = false;
   bool stopping_ = false;
-  bool silent_ = false;
+  sockets::Incoming incoming_ = sockets::Incoming::taken;
   std::vector<Connection> connections_;
   std::thread thread_;
 };

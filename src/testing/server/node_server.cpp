@@ -121,7 +121,7 @@ void NodeServer::isolate(Isolation how) {
     isolated_ = true;
   }
   if (how == Isolation::silent) {
-    listener_.silence();
+    listener_.set_incoming(sockets::Incoming::dropped);
   } else {
     listener_.close();
     listener_.cut_all();
@@ -140,7 +140,7 @@ void NodeServer::reconnect(Isolation how) {
     isolated_ = silent_ + refused_ > 0;
     if (!isolated_) held.swap(held_);
   }
-  if (end_silence) listener_.end_silence();
+  if (end_silence) listener_.set_incoming(sockets::Incoming::taken);
   // The port is still available: the cluster reserves it.
   if (listen) running_ = listener_.open();
   for (UniqueFunction<void()>& task : held) task();
@@ -171,6 +171,11 @@ void NodeServer::on_call(std::shared_ptr<Exchange> call, UniqueFunction<void()> 
 }
 
 void NodeServer::on_request(std::shared_ptr<Exchange> call) {
+  // A request can reach an isolated node if it was already in the socket, or if the system can't drop packets.
+  when_reachable([this, call = std::move(call)]() mutable { take_request(std::move(call)); });
+}
+
+void NodeServer::take_request(std::shared_ptr<Exchange> call) {
   const std::optional<Method> method = Services::method_of(call->path());
   if (!method) return services_.refuse_unknown(std::make_shared<FaultyExchange>(*this, std::move(call), Treatment()));
   parts_.engine.count_arrival(node_, *method, call->peer());
@@ -188,7 +193,7 @@ void NodeServer::on_request(std::shared_ptr<Exchange> call) {
     this->carry_out(method, call, std::move(treatment));
   };
   if (delay > Duration{0}) return parts_.timer.at(in(delay), std::move(carry_out));
-  when_reachable(std::move(carry_out));
+  carry_out();
 }
 
 void NodeServer::carry_out(Method method, const std::shared_ptr<Exchange>& call, Treatment treatment) {

@@ -2,6 +2,7 @@
 #include <future>
 
 #include "support/catch.hpp"
+#include "support/privileges.hpp"
 #include "support/resources.hpp"
 #include "testing/cluster_stub.hpp"
 
@@ -21,6 +22,7 @@ ClusterConfig quiet() {
 }  // namespace
 
 TEST_CASE("An isolated node is silent to its clients, and answers when it heals") {
+  [[maybe_unused]] const norikv::test::WithoutPrivileges ordinary_user;
   Fixture on(instant());
   REQUIRE(on.node().put("key", "v").ok());
   {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <fstream>
 #include <future>
 
 #include <arpa/inet.h>
@@ -14,6 +15,7 @@
 #include <norikv/testing/proxy.hpp>
 
 #include "support/catch.hpp"
+#include "support/privileges.hpp"
 #include "support/resources.hpp"
 #include "testing/cluster_stub.hpp"
 
@@ -34,6 +36,12 @@ sockaddr_in loopback(std::uint16_t port) {
 
 std::uint16_t port_of(const std::string& address) {
   return static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1)));
+}
+
+/// Whether this is one of the systems on which `Isolation::silent` promises to drop packets.
+bool system_drops_packets() {
+  int time_to_live = 0;
+  return std::ifstream("/proc/sys/net/ipv4/ip_default_ttl") >> time_to_live && time_to_live < 255;
 }
 
 /// One end of a TCP connection.
@@ -237,6 +245,7 @@ TEST_CASE("A connection is cut after exactly so many bytes of one direction") {
 }
 
 TEST_CASE("A forgotten connection gets no answer and no reset, and new ones work") {
+  [[maybe_unused]] const norikv::test::WithoutPrivileges ordinary_user;
   Pair on;
   REQUIRE(on.client.send("x"));
   REQUIRE(on.server.read(1) == "x");
@@ -248,7 +257,11 @@ TEST_CASE("A forgotten connection gets no answer and no reset, and new ones work
   CHECK(on.client.read(1, 50ms, &error).empty());
   CHECK(on.server.read(1, 50ms, &error).empty());
   CHECK(error == -1);
-  CHECK(on.client.under_way() == 8);  // Not even TCP acknowledged the bytes.
+  if (system_drops_packets()) {
+    CHECK(on.client.under_way() == 8);  // Not even TCP acknowledged the bytes.
+  } else {
+    norikv::test::skip("this system can't drop packets, so TCP acknowledges the bytes");
+  }
   CHECK(on.proxy.counters().cut == 1);
   CHECK(on.proxy.counters().open == 0);
 
@@ -256,6 +269,20 @@ TEST_CASE("A forgotten connection gets no answer and no reset, and new ones work
   const Peer accepted = on.listener.accept();
   REQUIRE(next.send("x"));
   CHECK(accepted.read(1) == "x");
+}
+
+TEST_CASE("An isolated node acknowledges no bytes, also for a user without privileges") {
+  if (!system_drops_packets()) return norikv::test::skip("this system can't drop packets");
+  [[maybe_unused]] const norikv::test::WithoutPrivileges ordinary_user;
+  Fixture on(instant());
+  const Peer client(on.cluster.addresses()[0]);
+  REQUIRE_FALSE(client.read(1).empty());  // The server's settings show that it has accepted the connection.
+  Fault fault = on.cluster.isolate(0);
+  REQUIRE(client.send("PRI"));
+  std::this_thread::sleep_for(100ms);  // Real time: TCP delays an acknowledgement by up to 40 ms.
+  CHECK(client.under_way() == 3);
+  fault.heal();
+  CHECK(eventually([&] { return client.under_way() == 0; }));
 }
 
 TEST_CASE("A connection that is forgotten after so many bytes brings exactly those") {
