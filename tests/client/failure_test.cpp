@@ -1,4 +1,5 @@
 #include "client/guest.hpp"
+#include "support/lateness.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
 
@@ -52,10 +53,11 @@ ClientOptions unconfirmed(const Cluster& cluster) {
 TEST_CASE("With all nodes unreachable an operation ends within its time and lists the attempts") {
   const RawPeer one{Form::ipv4}, two{Form::ipv4};  // ports on which nobody listens
   Guest guest{{.nodes = {one.address(), two.address()}, .total_shards = 4, .timeout = 400ms}};
+  const Lateness lateness;
   const auto begin = std::chrono::steady_clock::now();
   const auto written = guest.put("key", "value");
   const auto found = guest.get("key");
-  CHECK(std::chrono::steady_clock::now() - begin < 5s);
+  CHECK(std::chrono::steady_clock::now() - begin < 5s + 10 * lateness.worst());
   for (const Error& error : {written.error(), found.error()}) {
     INFO(error.describe());
     CHECK((error.code == ErrorCode::unavailable || error.code == ErrorCode::deadline_exceeded));
@@ -98,6 +100,7 @@ TEST_CASE("The deadline covers a node that takes requests and stays silent") {
   Guest guest{unconfirmed(cluster)};
   REQUIRE(ended(guest.put(key_of(0), "value")) == "ok");
   cluster.freeze(0);
+  const Lateness lateness;
   const auto begin = std::chrono::steady_clock::now();
   const PutOutcome write, behind;
   const GetOutcome read;
@@ -108,7 +111,7 @@ TEST_CASE("The deadline covers a node that takes requests and stays silent") {
   REQUIRE(guest.wait(behind));
   REQUIRE(guest.wait(read));
   CHECK(std::chrono::steady_clock::now() - begin >= 300ms);
-  CHECK(std::chrono::steady_clock::now() - begin < 5s);
+  CHECK(std::chrono::steady_clock::now() - begin < 5s + 10 * lateness.worst());
   CHECK(ended(write) == "deadline_exceeded");
   CHECK(write.error().maybe_applied);
   CHECK(write.error().phase == Phase::sent);

@@ -1,4 +1,5 @@
 #include "client/guest.hpp"
+#include "support/lateness.hpp"
 
 namespace norikv::options_test {
 
@@ -94,6 +95,7 @@ TEST_CASE("An operation ends at its time-out, wherever it waits") {
   // Real time: the deadline is what is tested. The shard would elect its leader much later.
   const Cluster cluster = start({.election = 10s});
   Guest guest{cluster};
+  const Lateness lateness;
   const auto begin = std::chrono::steady_clock::now();
   const PutOutcome first, second;
   guest->put(key_of(1), "value", {.timeout = 200ms}, first.callback());   // waits for a leader
@@ -104,7 +106,7 @@ TEST_CASE("An operation ends at its time-out, wherever it waits") {
   REQUIRE(guest.wait(second));
   REQUIRE(guest.wait(read));
   CHECK(std::chrono::steady_clock::now() - begin >= 200ms);
-  CHECK(std::chrono::steady_clock::now() - begin < 5s);
+  CHECK(std::chrono::steady_clock::now() - begin < 5s + 10 * lateness.worst());
   CHECK(ended(first) == "deadline_exceeded");
   CHECK(ended(second) == "deadline_exceeded");
   CHECK(ended(read) == "deadline_exceeded");

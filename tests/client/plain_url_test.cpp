@@ -67,7 +67,9 @@ struct Watcher {
 struct Producer {
   void produce() {
     for (; submitted < total && client.has_room(); ++submitted) {
-      client.put("item " + std::to_string(submitted), "value", [this](const Result<Written>& written) {
+      // On a busy machine a read-back can come too late to prove a loss. Only a repeatable put is sent again then.
+      const std::string key = "item " + std::to_string(submitted);
+      client.put(key, "value", {.repeatable = true}, [this](const Result<Written>& written) {
         ++answered;
         if (!written && failed++ == 0) first_error = written.error().describe();
       });

@@ -18,16 +18,24 @@ class Lateness {
   }
   Lateness(const Lateness&) = delete;
   Lateness& operator=(const Lateness&) = delete;
-  [[nodiscard]] std::chrono::nanoseconds worst() const { return worst_; }
+  /// It includes the present delay, because after a pause of the process the caller may run before that thread does.
+  [[nodiscard]] std::chrono::nanoseconds worst() const {
+    const std::chrono::nanoseconds present = Clock::now() - due_.load();
+    return std::max(worst_.load(), present);
+  }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
+  std::atomic<Clock::time_point> due_{Clock::now()};
   std::atomic<bool> stop_{false};
   std::atomic<std::chrono::nanoseconds> worst_{std::chrono::nanoseconds{0}};
   std::thread pulse_{[this] {
     while (!stop_) {
-      const auto due = std::chrono::steady_clock::now() + std::chrono::milliseconds{1};
-      std::this_thread::sleep_until(due);
-      worst_ = std::max(worst_.load(), std::chrono::nanoseconds{std::chrono::steady_clock::now() - due});
+      std::this_thread::sleep_until(due_.load());
+      const Clock::time_point now = Clock::now();
+      worst_ = std::max(worst_.load(), std::chrono::nanoseconds{now - due_.load()});
+      due_ = now + std::chrono::milliseconds{1};
     }
   }};
 };

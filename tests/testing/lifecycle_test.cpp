@@ -2,6 +2,7 @@
 #include <future>
 
 #include "support/catch.hpp"
+#include "support/lateness.hpp"
 #include "support/resources.hpp"
 #include "testing/cluster_stub.hpp"
 
@@ -9,11 +10,12 @@ namespace norikv::lifecycle_test {
 
 using namespace cluster_tests;
 using norikv::test::lasting_threads;
+using norikv::test::Lateness;
 using norikv::test::NewDescriptors;
 
 namespace {
 
-/// Far below what is waited for in these tests, and enough for a busy machine.
+/// Far below what is waited for in these tests.
 constexpr Duration soon = 1s;
 
 /// Writes are not answered in the time of a test.
@@ -50,9 +52,10 @@ TEST_CASE("A node stops while requests wait for their commit, without delay") {
     });
   }
   REQUIRE(eventually([&] { return on.cluster.counters().puts == 50; }));
+  const Lateness lateness;
   const auto start = Clock::now();
   on.cluster.stop(0);
-  CHECK(Clock::now() - start < soon);
+  CHECK(Clock::now() - start < soon + 10 * lateness.worst());
   for (std::thread& client : clients) client.join();
   CHECK(broken == 50);
 }
@@ -63,9 +66,10 @@ TEST_CASE("A node stops while streams are open, and they end") {
   Fixture on(config);
   Watch watch(on.node(0));
   REQUIRE(watch.next());
+  const Lateness lateness;
   const auto start = Clock::now();
   on.cluster.stop(0);
-  CHECK(Clock::now() - start < soon);
+  CHECK(Clock::now() - start < soon + 10 * lateness.worst());
   CHECK(eventually([&] { return !watch.next(); }));
 }
 
@@ -74,9 +78,10 @@ TEST_CASE("A frozen node with held requests stops without delay") {
   on.cluster.freeze(0);
   auto held = std::async(std::launch::async, [&] { return on.node().get("key"); });
   REQUIRE(eventually([&] { return on.cluster.counters().gets == 1; }));
+  const Lateness lateness;
   const auto start = Clock::now();
   on.cluster.stop(0);
-  CHECK(Clock::now() - start < soon);
+  CHECK(Clock::now() - start < soon + 10 * lateness.worst());
   CHECK(held.get().code == grpc::UNAVAILABLE);
 }
 
@@ -228,9 +233,10 @@ TEST_CASE("A cluster is gone soon after it is destroyed, whatever is open") {
   }
   REQUIRE(eventually([&] { return on.cluster.counters().puts == 30; }));
   std::optional<Cluster> destroyed(std::move(on.cluster));
+  const Lateness lateness;
   const auto start = Clock::now();
   destroyed.reset();
-  CHECK(Clock::now() - start < soon);
+  CHECK(Clock::now() - start < soon + 10 * lateness.worst());
   for (std::thread& client : clients) client.join();
 }
 

@@ -8,10 +8,12 @@
 #include <uv.h>
 
 #include "support/catch.hpp"
+#include "support/lateness.hpp"
 
 namespace norikv::loop_runner_test {
 
 using namespace std::chrono_literals;
+using norikv::test::Lateness;
 using norikv::testing::LoopRunner;
 using Clock = std::chrono::steady_clock;
 
@@ -33,10 +35,11 @@ TEST_CASE("LoopRunner: a condition that another thread meets ends the run of an 
 
 TEST_CASE("LoopRunner: a condition that is never met ends at the limit") {
   LoopRunner runner;
+  const Lateness lateness;
   const auto start = Clock::now();
   CHECK_FALSE(runner.run_until([] { return false; }, 30ms));
   CHECK(Clock::now() - start >= 30ms);
-  CHECK(Clock::now() - start < 1s);
+  CHECK(Clock::now() - start < 1s + 10 * lateness.worst());
 }
 
 TEST_CASE("LoopRunner: what is on the loop runs") {
@@ -61,9 +64,10 @@ TEST_CASE("LoopRunner: a run for some time takes this time, with an idle loop to
 
 TEST_CASE("LoopRunner: an idle loop returns at once") {
   LoopRunner runner;
+  const Lateness lateness;
   const auto start = Clock::now();
   CHECK(runner.run_until_idle());
-  CHECK(Clock::now() - start < 1s);
+  CHECK(Clock::now() - start < 1s + 10 * lateness.worst());
 }
 
 TEST_CASE("LoopRunner: a loop that something keeps alive is not idle at the limit, and is once that ends") {

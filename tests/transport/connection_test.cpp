@@ -70,17 +70,19 @@ TEST_CASE("a node that comes back on its port is reached again within its back-o
 TEST_CASE("a refused connection fails the call immediately, not at the deadline") {
   RawPeer refusing(Form::ipv4);
   TestClient client(each_kind(), {refusing.address()});
+  const Lateness lateness;
   const TimePoint start = std::chrono::steady_clock::now();
   CHECK(client.call(refusing.address(), {.timeout = 10s}).status == unavailable);
-  CHECK(std::chrono::steady_clock::now() - start < 2s);
+  CHECK(std::chrono::steady_clock::now() - start < 2s + 10 * lateness.worst());
 }
 
 TEST_CASE("a peer that accepts and stays silent is given up after the connect timeout") {
   RawPeer mute(Form::ipv4, [](RawConnection& connection) { connection.read_to_end(); });
   TestClient client(each_kind(), {mute.address()}, {.connect_timeout = 200ms});
+  const Lateness lateness;
   const TimePoint start = std::chrono::steady_clock::now();
   CHECK(client.call(mute.address(), {.timeout = 10s}).status == unavailable);
-  CHECK(std::chrono::steady_clock::now() - start < 2s);
+  CHECK(std::chrono::steady_clock::now() - start < 2s + 10 * lateness.worst());
 }
 
 TEST_CASE("a call that runs out of time says whether it waited for a connection or for an answer") {

@@ -58,6 +58,7 @@ core::CallId TestClient::start(const std::string& address, CallSpec spec) {
   call.payload = std::make_shared<const std::string>(std::move(spec.body));
   call.suffix = std::move(spec.suffix);
   call.deadline = std::chrono::steady_clock::now() + spec.timeout;
+  if (spec.server_timeout) call.latest = std::chrono::steady_clock::now() + *spec.server_timeout;
   if (spec.connect_within) call.connect_by = std::chrono::steady_clock::now() + *spec.connect_within;
   call.metadata = std::move(spec.metadata);
   return start(std::move(call));

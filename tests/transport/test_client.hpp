@@ -35,6 +35,7 @@ struct CallSpec {
   core::Metadata metadata{};
   wire::Method method = wire::Method::put;
   std::optional<Duration> connect_within{};
+  std::optional<Duration> server_timeout{};  ///< What the server is told, if that is more than `timeout`.
 };
 
 /// A transport on a uv loop of its own, and everything that it reports. Its destructor closes both and ends the process

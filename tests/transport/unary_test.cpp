@@ -7,6 +7,7 @@
 #include <norikv/version.hpp>
 
 #include "support/catch.hpp"
+#include "support/lateness.hpp"
 #include "support/patience.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
@@ -240,13 +241,15 @@ TEST_CASE("requests carry the client's user agent") {
 TEST_CASE("a call ends at its deadline when the server stays silent") {
   ScriptedServer server(silent());
   TestClient client(each_kind(), {server.address()});
+  const Lateness lateness;
   const TimePoint start = std::chrono::steady_clock::now();
-  const Reply reply = client.call(server.address(), {.timeout = 100ms});  // real time: it is what a deadline is about
+  // Real time, because that is what a deadline is about. The server is told a later deadline, so that only the client's
+  // timer can end the call. On a busy machine gRPC's server ends calls before their deadline.
+  const Reply reply = client.call(server.address(), {.timeout = 100ms, .server_timeout = 1h});
   CHECK(reply.status == deadline_exceeded);
   CHECK(reply.sent == Sent::unknown);
-  // The server counts too, and gRPC 1.51 does so in whole milliseconds of a clock of its own: 0.4 ms early was seen.
-  CHECK(elapsed_since(start) >= 99ms);
-  CHECK(elapsed_since(start) < 1s);
+  CHECK(elapsed_since(start) >= 100ms);
+  CHECK(elapsed_since(start) < 1s + 10 * lateness.worst());
 }
 
 TEST_CASE("the server is told how long a call may take") {

@@ -328,6 +328,17 @@ TEST_CASE("The epoch counts intervals since the process started") {
   CHECK(world.model().view_epoch(0, world.now()) == 0);
 }
 
+TEST_CASE("Each view that falls due has the next epoch") {
+  World world(one_node());
+  for (std::uint64_t epoch = 1; epoch <= 5; ++epoch) {
+    world.pass(999ms);
+    CHECK(world.model().view_epoch(0, world.now()) == epoch - 1);
+    CHECK(world.model().next_view(0, world.now()) == world.now() + 1ms);
+    world.pass(1ms);
+    CHECK(world.model().view_epoch(0, world.now()) == epoch);
+  }
+}
+
 TEST_CASE("Several nodes never find a leader") {
   ClusterConfig config;
   config.nodes = 3;

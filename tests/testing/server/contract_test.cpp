@@ -258,15 +258,21 @@ TEST_CASE("The vector service returns UNIMPLEMENTED without a message") {
 
 TEST_CASE("WatchCluster sends a view at once and then one per interval, each with the next epoch") {
   ClusterConfig config;
-  config.view_interval = 250ms;  // Epochs follow the clock: a process that stands still for longer skips one.
+  config.view_interval = 250ms;
   Fixture on(config);
-  Watch watch(on.node());
   const norikv::test::Lateness lateness;
-  const std::uint64_t first = watch.next().value().epoch();
   const auto start = Clock::now();
-  for (std::uint64_t i = 1; i <= 5; ++i) CHECK(watch.next().value().epoch() == first + i);
+  Watch watch(on.node());
+  // Epochs follow the clock, so a process that is paused skips one. The test of the model checks the exact step.
+  const std::uint64_t first = watch.next().value().epoch();
+  std::uint64_t last = first;
+  for (int i = 0; i < 5; ++i) {
+    const std::uint64_t epoch = watch.next().value().epoch();
+    CHECK(epoch > last);
+    last = epoch;
+  }
   const auto taken = Clock::now() - start;  // Real time: the cadence is what is tested.
-  CHECK(taken > 750ms);
+  CHECK(taken > static_cast<int>(last - first - 1) * config.view_interval);
   CHECK(taken < 5s + 10 * lateness.worst());
 }
 

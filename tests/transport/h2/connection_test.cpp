@@ -13,6 +13,7 @@
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
+#include "support/lateness.hpp"
 #include "support/patience.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
@@ -707,6 +708,7 @@ TEST_CASE("h2: a large view is taken in bit by bit, and a reply behind it does n
 
 TEST_CASE("h2: a look-up that has no answer holds neither the loop nor the end of a client") {
   const std::string name = std::string(no_answer) + ":1";
+  const Lateness lateness;
   const TimePoint start = std::chrono::steady_clock::now();
   TestClient client(h2, {name});
   client.watch(name);
@@ -716,7 +718,7 @@ TEST_CASE("h2: a look-up that has no answer holds neither the loop nor the end o
   CHECK(reply.message.find("looked up") != std::string::npos);
   CHECK(client.runs_out());
   client.close();
-  CHECK(std::chrono::steady_clock::now() - start < 2s);
+  CHECK(std::chrono::steady_clock::now() - start < 2s + 10 * lateness.worst());
 }
 
 TEST_CASE("h2: a name server that is silent about one family of addresses does not hide the other") {

@@ -15,6 +15,7 @@
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
+#include "support/lateness.hpp"
 #include "support/resources.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
@@ -193,6 +194,7 @@ TEST_CASE("h2: while its name server is silent a node that restarts is reached a
   TestClient client(h2, {node});
   REQUIRE(client.call(node, {.timeout = 5s}).status == 0);
 
+  const Lateness lateness;
   const TimePoint start = std::chrono::steady_clock::now();
   testing::Fault down = proxy.refuse();
   proxy.cut();
@@ -206,7 +208,7 @@ TEST_CASE("h2: while its name server is silent a node that restarts is reached a
   down.heal();
   CHECK(client.run_until([&] { return client.call(node).status == 0; }));
   // The look-up takes three seconds.
-  CHECK(std::chrono::steady_clock::now() - start < 2s);
+  CHECK(std::chrono::steady_clock::now() - start < 2s + 10 * lateness.worst());
 }
 
 TEST_CASE("h2: the next address is not dialled for a cancelled call") {
