@@ -152,13 +152,22 @@ class Members(Case):
 
         self.start("node3", fourth.port)
         self.step("node3", "joined", "Member joined: node3")
-        # A probe that was sent just before the restart can time out after it. The nodes then suspect node2 anew.
-        count = len(self.expected["node2"])
+        self.check_later_changes("node2", restarted_at)
+
+    def check_later_changes(self, member, restarted_at):
+        """A probe that was sent before a restart can time out after it, and the nodes then suspect the member or fail it anew.
+
+        The clients may report that only as often as the nodes have logged it.
+        """
+        count = len(self.expected[member])
         for name, watcher in self.watchers.items():
-            changes = [change for change, _ in watcher.events["node2"]]
-            suspected_anew = any(at > restarted_at for node in self.listed for at in node.times_of("Member suspected: node2"))
-            self.assertEqual(changes[:count], self.expected["node2"], name)
-            self.assertEqual(changes[count:], ["suspected", "recovered"][: len(changes) - count] if suspected_anew else [], name)
+            changes = [change for change, _ in watcher.events[member]]
+            self.assertEqual(changes[:count], self.expected[member], name)
+            for before, change in zip(changes[count - 1:], changes[count:]):
+                self.assertIn(change, {"suspected", "failed", "recovered"} - {before}, f"{name}: {changes}")
+            for change, role in ("suspected", "suspect"), ("failed", "failed"):
+                logged = [at for node in self.listed for at in node.times_of(f"{member} role to {role}") if at > restarted_at]
+                self.assertLessEqual(changes[count:].count(change), len(logged), f"{name}: {changes}")
 
 
 if __name__ == "__main__":
