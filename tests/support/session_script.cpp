@@ -162,8 +162,7 @@ Submitted Script::submit(core::Request request, Duration timeout, std::string ke
   request.trace = trace;
   if (request.key == 0) request.key = key_hash(key);
   // The session takes the hash of a served key as evidence of the number of shards, so it must fit the shard.
-  while (jump_hash(request.key, options_.total_shards) != request.shard)
-    request.key = key_hash(std::to_string(request.key));
+  while (jump_hash(request.key, options_.total_shards) != request.shard) ++request.key;
   submitted_.push_back(submitted);
   core::Callback callback = callback_of(submitted);
   if (request.is_update()) {
@@ -459,8 +458,12 @@ void Script::check_start(const core::Call& call, const OnWire& request) const {
   const Submitted::State& state = *submitted_.at(static_cast<std::uint64_t>(request.about) - 1).state_;
   if (!request.probe) REQUIRE(state.told == 0);
   if (request.opens()) {
-    for (const auto& [id, other] : on_wire_)
-      REQUIRE_FALSE((other.opens() && other.node == request.node && other.shard == request.shard));
+    // One assertion for all requests, because each assertion is slow.
+    std::size_t openings = 0;
+    for (const auto& [id, other] : on_wire_) {
+      if (other.node == request.node && other.shard == request.shard && other.opens()) ++openings;
+    }
+    REQUIRE(openings == 0);
     return;
   }
   if (!request.probe) REQUIRE(call.deadline <= state.deadline);

@@ -433,12 +433,14 @@ TEST_CASE("Random inputs agree with a plain model of one lane") {
     return options.in_flight_per_shard == 1 || one.key == other.key;
   };
   const auto next_to_start = [&] {  // the first in the queue that waits for no place
-    return std::find_if(queue.begin(), queue.end(), [&](const Write& write) {
-      const auto before = [&](const auto& other) { return same_place(write, other); };
-      const auto own = std::find_if(queue.begin(), queue.end(), [&](const Write& each) { return each.id == write.id; });
-      return std::none_of(running.begin(), running.end(), before) &&
-             std::none_of(settling.begin(), settling.end(), before) && std::none_of(queue.begin(), own, before);
-    });
+    auto write = queue.begin();
+    const auto before = [&](const auto& other) { return same_place(*write, other); };
+    for (; write != queue.end(); ++write) {
+      if (std::none_of(running.begin(), running.end(), before) &&
+          std::none_of(settling.begin(), settling.end(), before) && std::none_of(queue.begin(), write, before))
+        break;
+    }
+    return write;
   };
   const auto lane_takes = [&](const Write& write) {
     if (!running.empty() && running.front().exclusive) return false;
