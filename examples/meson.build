@@ -47,11 +47,18 @@ foreach name, needed : example_programs
 endforeach
 
 # http_service/meson.build is a project of its own.
-http_parser_dep = meson.get_compiler('cpp').find_library('http_parser', has_headers: 'http_parser.h', required: false)
+llhttp_dep = dependency('libllhttp', required: false, allow_fallback: false)
+http_parser_dep = llhttp_dep.found() ? declare_dependency(dependencies: llhttp_dep, compile_args: '-DWITH_LLHTTP') : llhttp_dep
+# The compiler is asked directly, because Meson would remember a failed has_header or find_library after the package has
+# been installed.
+if not llhttp_dep.found() and not for_windows and run_command(cpp.cmd_array(), get_option('cpp_args'), '-E', '-xc++',
+    '-include', 'http_parser.h', '/dev/null', check: false).returncode() == 0
+  http_parser_dep = cpp.find_library('http_parser', required: false)
+endif
 if http_parser_dep.found() and not for_windows
   http_service_parts = static_library('http_service_parts',
-    'http_service/http_connection.cpp', 'http_service/http_server.cpp', 'http_service/service.cpp',
-    dependencies: [norikv_user_dep, http_parser_dep], override_options: example_options)
+    'http_service/http_connection.cpp', 'http_service/http_server.cpp', 'http_service/request_parser.cpp',
+    'http_service/service.cpp', dependencies: [norikv_user_dep, http_parser_dep], override_options: example_options)
   examples += {'http_service': executable('example_http_service', 'http_service/main.cpp', link_with: http_service_parts,
     dependencies: norikv_user_dep, override_options: example_options)}
 endif

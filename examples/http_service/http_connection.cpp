@@ -14,6 +14,8 @@ constexpr std::chrono::seconds longest_idle_time{75};
 constexpr std::size_t largest_body = 100'000;
 constexpr std::size_t largest_backlog = 1'000'000;
 
+constexpr int no_content = 204;
+
 /// libuv needs the bytes until the write has ended.
 struct Write {
   uv_write_t request{};
@@ -21,10 +23,10 @@ struct Write {
 };
 
 std::string head_of(const Response& response, bool is_last) {
-  const char* const reason = http_status_str(static_cast<http_status>(response.status));
-  std::string head = "HTTP/1.1 " + std::to_string(response.status) + " " + reason + "\r\n";
+  // The reason phrase after the status is optional.
+  std::string head = "HTTP/1.1 " + std::to_string(response.status) + " \r\n";
   head += is_last ? "Connection: close\r\n" : "Connection: keep-alive\r\n";
-  if (response.status != HTTP_STATUS_NO_CONTENT) {
+  if (response.status != no_content) {
     head += "Content-Type: " + response.content_type + "\r\n";
     if (!response.stream) head += "Content-Length: " + std::to_string(response.body.size()) + "\r\n";
   }
@@ -36,8 +38,6 @@ std::string head_of(const Response& response, bool is_last) {
 
 void Connection::start(uv_stream_t* listener, std::function<void()> on_closed) {
   on_closed_ = std::move(on_closed);
-  http_parser_init(&parser_, HTTP_REQUEST);
-  parser_.data = this;
   uv_tcp_init(listener->loop, &socket_);
   socket_.data = this;
   if (uv_accept(listener, stream()) != 0) return close();
@@ -66,24 +66,20 @@ void Connection::on_read(ssize_t size) {
   if (state_ == State::idle || state_ == State::receiving) parse();
 }
 
-http_parser_settings Connection::parser_callbacks() {
-  http_parser_settings callbacks{};
-  callbacks.on_message_begin = [](http_parser* parser) {
+RequestParser::Callbacks Connection::parser_callbacks() {
+  RequestParser::Callbacks callbacks{};
+  callbacks.on_message_begin = [](RequestParser::State* parser) {
     of(parser->data).enter(State::receiving);
     return 0;
   };
-  callbacks.on_url = [](http_parser* parser, const char* bytes, std::size_t size) {
+  callbacks.on_url = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
     of(parser->data).request_.path.append(bytes, size);
     return 0;
   };
-  callbacks.on_body = [](http_parser* parser, const char* bytes, std::size_t size) {
+  callbacks.on_body = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
     // The rest of a body that is too large is read and dropped, so that the caller gets to read the refusal.
     std::string& body = of(parser->data).request_.body;
     if (body.size() <= largest_body) body.append(bytes, size);
-    return 0;
-  };
-  callbacks.on_message_complete = [](http_parser* parser) {
-    http_parser_pause(parser, 1);  // the next request waits until this one is answered
     return 0;
   };
   return callbacks;
@@ -91,19 +87,17 @@ http_parser_settings Connection::parser_callbacks() {
 
 void Connection::parse() {
   if (unparsed_.empty()) return;  // the parser would take that for the end of the connection
-  static const http_parser_settings callbacks = parser_callbacks();
-  const std::size_t parsed = http_parser_execute(&parser_, &callbacks, unparsed_.data(), unparsed_.size());
-  unparsed_.erase(0, parsed);
-  if (parser_.http_errno == HPE_OK) return;
-  enter(State::answering);
-  if (parser_.http_errno == HPE_PAUSED) return on_request();
+  const RequestParser::Outcome outcome = parser_.parse(unparsed_);
+  if (outcome == RequestParser::Outcome::incomplete) return;
+  enter(State::answering);  // the next request waits until this one is answered
+  if (outcome == RequestParser::Outcome::complete) return on_request();
   is_last_request_ = true;
   respond({400, "malformed request\n"});
 }
 
 void Connection::on_request() {
-  if (http_should_keep_alive(&parser_) == 0 || parser_.upgrade != 0) is_last_request_ = true;
-  request_.method = http_method_str(static_cast<http_method>(parser_.method));
+  if (parser_.is_last_request()) is_last_request_ = true;
+  request_.method = parser_.method();
   request_.path = request_.path.substr(0, request_.path.find('?'));
   if (request_.body.size() > largest_body) return respond({413, "the body is too large\n"});
 
@@ -162,7 +156,7 @@ void Connection::on_written(int status) {
   scope_.end();
   request_ = {};
   enter(State::idle);
-  http_parser_pause(&parser_, 0);
+  parser_.resume();
   parse();
 }
 

@@ -5,10 +5,10 @@
 #include <memory>
 #include <string>
 
-#include <http_parser.h>
 #include <uv.h>
 
 #include "http.hpp"
+#include "request_parser.hpp"
 
 namespace http {
 
@@ -26,7 +26,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   enum class State { idle, receiving, answering, streaming, closed };
 
   static Connection& of(void* data) { return *static_cast<Connection*>(data); }
-  static http_parser_settings parser_callbacks();
+  static RequestParser::Callbacks parser_callbacks();
   static norikv::coro::Task<> run_handler(std::shared_ptr<Connection> self);
 
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
@@ -42,7 +42,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const Handler& handler_;
   std::function<void()> on_closed_;
   uv_tcp_t socket_{};
-  http_parser parser_{};
+  RequestParser parser_{parser_callbacks(), this};
   std::array<char, 4096> read_buffer_{};
   std::string unparsed_;
   State state_ = State::idle;

@@ -1,9 +1,14 @@
 project('http_service', 'cpp', default_options: ['cpp_std=c++20'])
 
 needs = [dependency('norikv'), dependency('libuv')]
-http_parser = meson.get_compiler('cpp').find_library('http_parser')
+parser = dependency('libllhttp', required: false)
+if parser.found()
+  add_project_arguments('-DWITH_LLHTTP', language: 'cpp')
+else
+  parser = meson.get_compiler('cpp').find_library('http_parser')
+endif
 executable('http_service', 'main.cpp', 'service.cpp', 'http_server.cpp', 'http_connection.cpp',
-  dependencies: needs + http_parser)
+  'request_parser.cpp', dependencies: needs + parser)
 
 testing = dependency('norikv-testing', required: false)
 if testing.found()

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from commands import ROOT, WORK, install_tools, library_headers, run
 
 BUILD = ROOT / "build"
-LIBRARIES = "CLI absl fmt google grpc grpcpp http_parser.h nghttp2 nlohmann openssl prometheus tl uv uv.h xxhash.h zconf.h zlib.h"
+LIBRARIES = "CLI absl fmt google grpc grpcpp http_parser.h llhttp.h nghttp2 nlohmann openssl prometheus tl uv uv.h xxhash.h zconf.h zlib.h"
 
 
 def compile_all():
