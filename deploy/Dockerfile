@@ -1,6 +1,7 @@
 # The image for compose.yaml and kubernetes.yaml. Put two programs next to this file: your norikv-server, and the
 # command norikv (dist/norikv-linux-x64 of the package for Node, which needs only glibc and libstdc++).
-FROM debian:bookworm-slim
+# A program needs a glibc at least as new as that of the system where it was built, so this is the newest stable Debian.
+FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends haproxy && rm -rf /var/lib/apt/lists/* \
   && useradd --uid 1000 norikv && install -d -o norikv -g norikv /var/lib/norikv
 COPY norikv-server norikv norikv-start /usr/local/bin/

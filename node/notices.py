@@ -26,7 +26,7 @@ LICENSES = {
     "fmtlib": ["MIT"], "grpc": ["Apache-2.0", "BSD-3-Clause", "MIT"], "libuv1": ["MIT", "ISC", "BSD-2-Clause"], "nghttp2": ["MIT"],
     "nlohmann-json3": ["MIT"], "openssl": ["Apache-2.0"], "protobuf": ["BSD-3-Clause"], "re2": ["BSD-3-Clause", "dtoa"],
     "tl-expected": ["CC0-1.0"], "xxhash": ["BSD-2-Clause"], "zlib": ["Zlib"], "libz-mingw-w64": ["Zlib"],
-    "mingw-w64": ["ZPL-2.1", "MIT", "BSD-3-Clause"],
+    "mingw-w64": ["ZPL-2.1", "MIT", "BSD-3-Clause"], "libzstd": ["BSD-3-Clause"],
 }
 # Debian's binary packages lack these. The Apache licence requires NOTICE files; Abseil and OpenSSL have none.
 UPSTREAM_FILES = {"grpc": ["NOTICE.txt", "third_party/upb/third_party/utf8_range/LICENSE"]}

@@ -44,7 +44,7 @@ if [[ ! -f pkgconfig/libnghttp2.pc ]]; then
   fetch nghttp2
   # Version 1.52 does not link if it finds both clock_gettime and the clock of Windows.
   archive nghttp2-*/ nghttp2_static nghttp2 -DENABLE_LIB_ONLY=ON -DENABLE_STATIC_LIB=ON -DENABLE_SHARED_LIB=OFF \
-    -DHAVE_CLOCK_GETTIME=0
+    -DBUILD_STATIC_LIBS=ON -DBUILD_SHARED_LIBS=OFF -DBUILD_TESTING=OFF -DHAVE_CLOCK_GETTIME=0
   mkdir -p include/nghttp2
   cp nghttp2-*/lib/includes/nghttp2/nghttp2.h build-nghttp2/lib/includes/nghttp2/nghttp2ver.h include/nghttp2
   describe libnghttp2 "$version" -lnghttp2 -DNGHTTP2_STATICLIB

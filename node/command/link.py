@@ -29,12 +29,17 @@ def output(*command: str | Path, cwd: Path | None = None) -> str:
     return subprocess.run(command, cwd=cwd, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
+def archive_of(flag: str) -> str:
+    """The archive that a linker flag means, which is either -lNAME or -l:FILE."""
+    return flag.removeprefix("-l:") if flag.startswith("-l:") else f"lib{flag.removeprefix('-l')}.a"
+
+
 def link(build: Path, libraries: Path, program: Path) -> set[Path]:
     """Returns the archives that the linker has read, except those of the runtime."""
     # These include the objects of the shared libraries that the ordinary command loads.
     objects = [name for name in output("ninja", "-t", "inputs", "src/cli/norikv", cwd=build).split() if name.endswith(".o")]
     flags = output("pkg-config", "--static", "--libs", *MODULES).split()
-    archives = sorted({f"lib{flag[2:]}.a" for flag in flags if flag.startswith("-l") and flag not in RUNTIME})
+    archives = sorted({archive_of(flag) for flag in flags if flag.startswith("-l") and flag not in RUNTIME})
     read = output("c++", "-s", "-pthread", "-Wl,--gc-sections,--as-needed,--trace", "-o", program, *OLDER_WAIT, *objects,
                   "-Wl,--start-group", libraries / "lib" / "libfmt.a", *(f"-l:{name}" for name in archives), "-Wl,--end-group",
                   cwd=build)
