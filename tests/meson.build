@@ -5,8 +5,11 @@ catch_dep = dependency('catch2', version: '>=2.13')
 # Test code has to compile quickly, not to run quickly: without optimisation, and many files together, because most of the
 # time goes into headers and templates that they share. So each file has a namespace of its own.
 test_options = ['optimization=0', 'unity_size=36'] + (meson.is_subproject() ? ['unity=on'] : [])
-# For tests that only compute: they run beside those that wait, and must not delay them.
+# For tests that only compute: they run beside those that wait, and must not delay them. The suite `library` does without
+# it, because on a busy machine such a test would take ten times as long.
 nice = find_program('nice')
+# A test that takes long is registered once for each part of its cases, and the parts run in parallel (support/main.cpp).
+test_parts = ['NORIKV_TEST_PART=1/3', 'NORIKV_TEST_PART=2/3', 'NORIKV_TEST_PART=3/3']
 catch_main = static_library('catch_main', 'support/main.cpp', include_directories: tests_include,
   dependencies: catch_dep, override_options: test_options + ['warning_level=0', 'werror=false'], build_by_default: false)
 # In the cross build for Node, `libuv` is only the headers (node/static_libraries.sh).
@@ -25,10 +28,12 @@ test_paths = static_library('test_paths', 'support/paths.cpp', include_directori
              '-DNORIKV_DESCRIPTORS="@0@"'.format(proto_descriptors.full_path())])
 test_paths_dep = declare_dependency(link_with: test_paths)
 
+# `./dev test` runs the suite `library`, and only --all, --real or a name runs the suite `long` (README.md).
 subdir('unit')
 subdir('platform')
 subdir('loop')
 if not for_windows
+  subdir('not_built')
   subdir('build')
   subdir('compare')
   subdir('deploy')

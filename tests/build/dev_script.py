@@ -1,23 +1,50 @@
 #!/usr/bin/env python3
-"""What ./dev demands on a system without apt, and where it stops. Meson and Ninja are replaced by scripts."""
+"""What ./dev demands on a system without apt, where it stops, and what it runs. Meson and Ninja are replaced by scripts."""
 
+import json
 import os
+import signal
+import subprocess
 
 from parent_project import ROOT, ParentProject, run
 from without_grpc import report
+
+LOGGED_TEST = json.dumps({"name": "norikv:library / unit", "result": "OK", "stdout": "2 passed, 0 failed"})
+MESON = f"""#!/bin/sh
+case $1 in
+  --version) echo "${{MESON_VERSION:-1.0.0}}" ;;
+  setup) echo "$@" >>configured; mkdir -p build-node build-address build-undefined build-thread; touch build/build.ninja ;;
+  test)
+    case "$*" in *--list*) [ "$8" != unit ] || echo 'norikv:library / unit'; exit ;; esac
+    echo "$@" >>tested
+    env -0 >environment
+    mkdir -p "$3/meson-logs"
+    echo '{LOGGED_TEST}' >"$3/meson-logs/testlog.json" ;;
+esac
+"""
+# Each has the fault of one sanitizer, and then exits as the command does when it has found no key.
+FAULTS = {"address": "int* p = new int; delete p; *p = 1;", "undefined": "volatile int most = 2147483647; most = most + 1;",
+          "thread": "static int shared; std::thread other([] { ++shared; }); ++shared; other.join();"}
 
 
 class Dev(ParentProject):
     def setUp(self) -> None:
         super().setUp()
         self.dev = self.write("dev", (ROOT / "dev").read_text())
-        self.hide_programs("apt-get", "h2load", "grpc_cpp_plugin")
-        self.write("programs/meson", '#!/bin/sh\necho "$@" >>configured\nmkdir -p build-node\ntouch build/build.ninja\n')
+        self.write("tests/summary.py", (ROOT / "tests" / "summary.py").read_text())
+        self.hide_programs("apt-get", "h2load", "grpc_cpp_plugin", "dpkg-source")
+        self.write("programs/meson", MESON)
         self.write("programs/pkg-config", '#!/bin/sh\ncase " $MISSING " in *" $2 "*) exit 1 ;; esac\n')
         for name in ("c++", "cmake", "ninja", "node", "npm", "openssl", "protoc"):
             self.write(f"programs/{name}", "#!/bin/sh\n")
+        os.environ.pop("CXX", None)
         self.write("build/examples/norikv-demo", "#!/bin/sh\necho demonstration\n")
         os.environ["MISSING"] = "catch2 benchmark glib-2.0 nlohmann_json prometheus-cpp-core"
+
+    def install_all(self) -> None:
+        os.environ["MISSING"] = ""
+        for name in ("grpc_cpp_plugin", "dpkg-source"):
+            self.write(f"programs/{name}", "#!/bin/sh\n")
 
     def test_demo(self) -> None:
         """the demonstration needs only the libraries, and Meson is not asked for parts whose packages it would download"""
@@ -28,7 +55,8 @@ class Dev(ParentProject):
         """a command lists the packages that it uses, and no others"""
         wanted = {"cli": "nlohmann-json3-dev", "example glib_loop": "libglib2.0-dev", "simulate": "protobuf-compiler-grpc catch2",
                   "bench": "protobuf-compiler-grpc nghttp2-client", "bench --micro": "protobuf-compiler-grpc libbenchmark-dev",
-                  "test": "nlohmann-json3-dev protobuf-compiler-grpc catch2 prometheus-cpp-dev libglib2.0-dev"}
+                  "test": "protobuf-compiler-grpc catch2", "node --native": "nlohmann-json3-dev dpkg-dev",
+                  "test --rest": "nlohmann-json3-dev protobuf-compiler-grpc catch2 prometheus-cpp-dev libglib2.0-dev"}
         for command, packages in wanted.items():
             said = run(self.dev, *command.split(), fails=True)
             self.assertEqual([line.split()[0] for line in said.splitlines() if line.startswith("  ")], packages.split(), command)
@@ -42,10 +70,77 @@ class Dev(ParentProject):
 
     def test_failed_step(self) -> None:
         """the package for Node is not made if its licences are refused"""
-        os.environ["MISSING"] = ""
+        self.install_all()
         self.write("node/static_libraries.sh", "#!/bin/sh\n")
         self.write("node/notices.py", "raise SystemExit('unknown licence')")
         self.assertEqual(run(self.dev, "node", "--native", fails=True).splitlines()[-1], "unknown licence")
+
+    def test_library(self) -> None:
+        """the tests of the library, and repeating one of them, need neither Node nor CMake"""
+        self.install_all()
+        for name in ("cmake", "node", "npm"):
+            (self.folder / "programs" / name).unlink()
+        remark, counts = run(self.dev, "test").splitlines()[-2:]
+        self.assertIn(".ci/run", remark)
+        self.assertEqual(counts, "2 passed, 0 failed")
+        run(self.dev, "test", "unit")
+        self.assertIn("  cmake ", run(self.dev, "test", "cmake", fails=True))
+
+    def test_without_http_parser(self) -> None:
+        """the tests go on without a parser for the HTTP example, and say so"""
+        self.install_all()
+        os.environ["MISSING"] = "libllhttp"
+        self.write("programs/c++", "#!/bin/sh\n! grep -q http_parser\n")
+        self.assertRegex(run(self.dev, "test", "--rest"), "(?s)http_service is left out.*2 passed")
+
+    def test_old_tools(self) -> None:
+        """a tool that is too old is named, with what to do"""
+        os.environ["MESON_VERSION"] = "0.61.2"
+        self.assertRegex(run(self.dev, "demo", fails=True), r"Meson 0\.61\.2 is too old: 1\.0 .*pipx install meson")
+        del os.environ["MESON_VERSION"]
+        for macros, old in (("__GNUC__ 11", "g++ 11"), ("__GNUC__ 4\n#define __clang_major__ 13", "clang 13"),
+                            ("__GNUC__ 12", None), ("__GNUC__ 4\n#define __clang_major__ 14", None)):
+            self.write("programs/c++", f"#!/bin/sh\necho '#define {macros}'\n")
+            (self.folder / "build" / "build.ninja").unlink(missing_ok=True)
+            said = run(self.dev, "demo")
+            if old:
+                self.assertIn(f"{old} is too old", said)
+            else:
+                self.assertNotIn("too old", said)
+        self.write("programs/node", "#!/bin/sh\necho v12.22.9\n")
+        self.assertIn("Node v12.22.9 is too old", run(self.dev, "node", fails=True))
+
+    def test_sanitizers(self) -> None:
+        """with the options of ./dev sanitize, a report ends a program with a signal"""
+        self.install_all()
+        for name in ("lsan", "tsan"):
+            self.write(f"tests/support/{name}.supp", "")
+        for kind, fault in FAULTS.items():
+            with self.subTest(kind):
+                run(self.dev, "sanitize", kind)
+                variables = dict(entry.split("=", 1) for entry in (self.folder / "environment").read_text().split("\0") if entry)
+                source = self.write("fault.cpp", f"#include <thread>\nint main() {{ {fault} return 1; }}\n")
+                compiler = ["c++", f"-fsanitize={kind}", "-pthread", source, "-o", self.folder / "fault"]
+                if subprocess.run(compiler, check=False, capture_output=True, env={"PATH": os.defpath}).returncode != 0:
+                    self.skipTest(f"the compiler has no sanitizer {kind}")
+                ended = subprocess.run([self.folder / "fault"], check=False, capture_output=True, text=True, env=variables)
+                if "unexpected memory mapping" in ended.stderr:
+                    self.skipTest("ThreadSanitizer does not support this kernel's address space")
+                self.assertRegex(ended.stderr, "Sanitizer: |runtime error: ")
+                self.assertEqual(ended.returncode, -signal.SIGABRT, ended.stderr)
+
+    def test_ci(self) -> None:
+        """.ci/run runs each step although one fails, and ends with the sum"""
+        self.install_all()
+        ci = self.write(".ci/run", (ROOT / ".ci" / "run").read_text())
+        self.write("programs/clang-format-14", "#!/bin/sh\n")
+        self.write("programs/clang-tidy-19", "#!/bin/sh\n")
+        self.write("ensurepip.py", "")
+        self.write(".ci/lint.py", "raise SystemExit('a finding')")
+        self.assertEqual(run(ci, fails=True).splitlines()[-3:], ["  repeat: ./dev lint --new", "", "6 passed, 1 failed"])
+        self.assertRegex((self.folder / "tested").read_text(), "--suite library\n.*--no-suite library --no-suite long\n.*without grpc")
+        self.write(".ci/lint.py", "")
+        self.assertEqual(run(ci).splitlines()[-1], "6 passed, 0 failed")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,12 @@
 python = find_program('python3')
 
 test('layers', python, args: files('layers.py'), suite: 'build')
-test('words', python, args: files('no_foreign_words.py'), suite: 'build')
-test('counting', python, args: files('counting.py'), suite: 'build')
+sample_cases = executable('sample_cases', 'sample_cases.cpp', include_directories: tests_include, dependencies: catch_dep,
+  build_by_default: false, override_options: test_options)
+test('counting', python, args: [files('counting.py'), sample_cases], suite: 'build')
 test('dev', python, args: files('dev_script.py'), suite: 'build', timeout: 120)
+test('dev in any order', nice, args: [python.full_path(), files('dev_order.py')], suite: 'build', timeout: 180)
+test('node packaging', python, args: files('node_packaging.py'), suite: 'build')
 test('microsoft dialect', python, args: files('microsoft_dialect.py'), suite: ['build', 'long'], timeout: 180)
 test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: 180)
 test('headers alone', nice, args: [python.full_path(), files('headers.py'), 'Alone'], suite: ['build', 'long'], timeout: 180)

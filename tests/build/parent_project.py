@@ -66,9 +66,12 @@ class ParentProject(unittest.TestCase):
         os.environ["PKG_CONFIG_LIBDIR"] = self.mirror("modules", str(variable("pkg-config", "pc_path")), hidden)
 
     def hide_expected(self) -> None:
-        """Makes CXX a compiler that lacks the system's tl-expected."""
+        self.hide_headers("tl")
+
+    def hide_headers(self, *names: str) -> None:
+        """Makes CXX a compiler that lacks these entries of /usr/include."""
         places = re.findall(r"^ (/\S+)$", run("c++", "-xc++", "-E", "-v", os.devnull), re.MULTILINE)
-        places[places.index("/usr/include")] = self.mirror("headers", "/usr/include", ("tl",))
+        places[places.index("/usr/include")] = self.mirror("headers", "/usr/include", names)
         flags = " ".join(f"-idirafter {place}" for place in places)
         os.environ["CXX"] = str(self.write("compiler", f'#!/bin/sh\nexec c++ -nostdinc {flags} "$@"\n'))
 

@@ -8,8 +8,9 @@ client_tests = executable('client_tests', assertions,
         'topology_test.cpp', 'validation_test.cpp', 'vectors_test.cpp', '../transport/raw_peer.cpp', '../transport/scripted_server.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
-# It takes long and mostly waits, so it starts first, beside the tests that compute.
-test('client', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180, priority: 1)
+foreach part : test_parts
+  test('client', client_tests, args: '~[slow]~[.]', suite: ['client', 'library'], timeout: 180, priority: 1, env: part)
+endforeach
 test('client at length', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180)
 
 # TLS and tokens, with certificates that the command `openssl` makes.
@@ -18,13 +19,13 @@ security_tests = executable('security_tests', assertions,
         '../support/certificates.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_url_dep, norikv_tls_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
-test('security', security_tests, suite: 'client', timeout: 180)
+test('security', security_tests, suite: ['client', 'library'], timeout: 180)
 
 # On their own: small and quickly built.
 client_fault_tests = executable('client_fault_tests', assertions, files('faults_test.cpp', 'opening_test.cpp', 'outage_test.cpp', 'write_outcome_test.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
-test('client faults', client_fault_tests, suite: 'client', timeout: 180)
+test('client faults', client_fault_tests, suite: ['client', 'library'], timeout: 180)
 
 # Bulk calls, combined writes, watched keys, connect, coroutines, futures and blocking calls. It counts allocations.
 adapter_tests = executable('adapter_tests', assertions,
@@ -34,22 +35,25 @@ adapter_tests = executable('adapter_tests', assertions,
         '../connect/connect_test.cpp', '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_connect_dep, norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
-test('adapters', adapter_tests, suite: 'client', timeout: 180)
+test('adapters', adapter_tests, suite: ['client', 'library'], timeout: 180)
 
 # Clients that do not know the number of shards. tests/conformance adds its list to this suite.
 plain_url_tests = executable('plain_url_tests', assertions, 'plain_url_test.cpp',
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_url_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
-test('plain URL', plain_url_tests, suite: ['client', 'plain-url'], timeout: 180)
+test('plain URL', plain_url_tests, suite: ['client', 'plain-url', 'library'], timeout: 180)
 
 if h2_enabled
-  over_h2 = {'NORIKV_TEST_TRANSPORT': 'h2'}
-  test('client over h2', client_tests, args: '~[slow]~[.]', suite: 'client', timeout: 180, priority: 1, env: over_h2)
+  over_h2 = 'NORIKV_TEST_TRANSPORT=h2'
+  foreach part : test_parts
+    test('client over h2', client_tests, args: '~[slow]~[.]', suite: ['client', 'library'], timeout: 180, priority: 1,
+      env: [over_h2, part])
+  endforeach
   test('client at length over h2', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180, env: over_h2)
-  test('security over h2', security_tests, suite: 'client', timeout: 180, env: over_h2)
-  test('adapters over h2', adapter_tests, suite: 'client', timeout: 180, env: over_h2)
-  test('plain URL over h2', plain_url_tests, suite: ['client', 'plain-url'], timeout: 180, env: over_h2)
-  test('client faults over h2', client_fault_tests, suite: 'client', timeout: 180, env: over_h2)
+  test('security over h2', security_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
+  test('adapters over h2', adapter_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
+  test('plain URL over h2', plain_url_tests, suite: ['client', 'plain-url', 'library'], timeout: 180, env: over_h2)
+  test('client faults over h2', client_fault_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
 endif
 
 # Not with sanitizers, which report what a running client holds at the exit.

@@ -8,9 +8,9 @@ conformance_tests = executable('conformance_tests',
 if not testing_enabled
   subdir_done()  # the program then needs NORIKV_TEST_NODES
 endif
-test('conformance', conformance_tests, suite: 'conformance', timeout: 300)
+test('conformance', conformance_tests, suite: ['conformance', 'library'], timeout: 300)
 if h2_enabled
-  test('conformance over h2', conformance_tests, suite: 'conformance', timeout: 300,
+  test('conformance over h2', conformance_tests, suite: ['conformance', 'library'], timeout: 300,
     env: {'NORIKV_TEST_NODES': '', 'NORIKV_TEST_TRANSPORT': 'h2'})
 endif
 # The points about keys, values and their options, with clients from a plain URL.
@@ -19,7 +19,7 @@ foreach profile : ['norikv', 'restarted']
     is_quick = (profile == 'norikv') == (transport == 'grpc') or not h2_enabled
     test('conformance - plain URL, ' + profile + ' over ' + transport, conformance_tests, timeout: 300,
       args: ['--filenames-as-tags', '[#cold_test],[#storage_test],[#options_test]'],
-      suite: ['conformance', 'plain-url'] + (is_quick ? [] : ['long']),
+      suite: ['conformance', 'plain-url', is_quick ? 'library' : 'long'],
       env: {'NORIKV_TEST_NODES': '', 'NORIKV_TEST_PLAIN_URL': '1', 'NORIKV_TEST_PROFILE': profile,
             'NORIKV_TEST_TRANSPORT': transport})
   endforeach

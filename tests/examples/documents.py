@@ -43,7 +43,7 @@ def read(path):
 
 
 def documents():
-    return [*ROOT.glob("*.md"), *DOCS.glob("*.md")]
+    return [*ROOT.glob("*.md"), *DOCS.glob("*.md"), ROOT / "tests" / "README.md"]
 
 
 def section(path, heading):

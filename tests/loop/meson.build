@@ -10,5 +10,5 @@ loop_tests = executable('loop_tests',
   include_directories: tests_include, dependencies: [norikv_loop_dep, catch_dep],
   link_args: '-Wl,--wrap=' + ',--wrap='.join(loop_seams), build_by_default: false,
   override_options: test_options)
-test('loop', loop_tests, suite: 'loop', timeout: 120)
-test('loop - the fixture fails a test that leaks a handle', loop_tests, args: '[leak]', suite: 'loop', should_fail: true)
+test('loop', loop_tests, suite: ['loop', 'library'], timeout: 120)
+test('loop - the fixture fails a test that leaks a handle', loop_tests, args: '[leak]', suite: ['loop', 'library'], should_fail: true)

@@ -1,12 +1,18 @@
-// The main function of every test program; with Catch2 version 2 also Catch2 itself, compiled once. Its last line is
-// the one that tests/summary.py counts: "N passed, N failed".
+// The main function of every test program; with Catch2 version 2 also Catch2 itself, compiled once. It prints the lines
+// that tests/summary.py reads. Two variables narrow the cases that the arguments select:
+//
+//   NORIKV_TEST_CASE=NAME   only the case of this name
+//   NORIKV_TEST_PART=I/N    only the I-th of N parts, so that several processes can share cases that mostly wait
 #define CATCH_CONFIG_RUNNER
 #include "support/catch.hpp"
 
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
+#include <set>
+#include <sstream>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -36,6 +42,40 @@ class OneThreadAsserts : public Listener {
   }
 };
 
+/// Describes each failed assertion at once, because the program may not reach the end of the case.
+class PrintsFailures : public Listener {
+ public:
+  using Listener::Listener;
+  void testCaseStarting(const Catch::TestCaseInfo& test) override {
+    Listener::testCaseStarting(test);
+    case_ = test.name;
+  }
+#if CATCH_VERSION_MAJOR < 3
+  bool assertionEnded(const Catch::AssertionStats& stats) override {
+    print_if_failed(stats);
+    return true;
+  }
+#else
+  void assertionEnded(const Catch::AssertionStats& stats) override { print_if_failed(stats); }
+#endif
+
+ private:
+  void print_if_failed(const Catch::AssertionStats& stats) const {
+    const Catch::AssertionResult& result = stats.assertionResult;
+    if (result.isOk()) return;
+    std::stringstream text;
+    text << result.getSourceInfo() << ": " << result.getExpressionInMacro() << '\n';
+    if (result.hasExpandedExpression()) text << "with expansion: " << result.getExpandedExpression() << '\n';
+    for (const Catch::MessageInfo& info : stats.infoMessages) text << info.message << '\n';
+    std::printf("\nfailed: %s\n", case_.c_str());
+    for (std::string line; std::getline(text, line);) std::printf("  %s\n", line.c_str());
+    std::printf("\n");
+    std::fflush(stdout);
+  }
+
+  std::string case_;
+};
+
 std::optional<std::string> skip_reason;  // of the current case
 
 struct Cases {
@@ -57,9 +97,59 @@ class CountsCases : public Listener {
   }
 };
 
+/// Removes the variable, because the processes that a case starts run other cases of this program.
+std::string take_variable(const char* name) {
+  const char* const found = std::getenv(name);
+  std::string value = found == nullptr ? "" : found;
+#ifdef _WIN32
+  _putenv_s(name, "");
+#else
+  ::unsetenv(name);
+#endif
+  return value;
+}
+
+std::set<std::string> selected_cases(Catch::Config& config) {
+  std::set<std::string> names;
+  for (const auto& test : Catch::filterTests(Catch::getAllTestCasesSorted(config), config.testSpec(), config))
+    names.insert(test.getTestCaseInfo().name);
+  return names;
+}
+
+/// Catch2's expression for exactly this case.
+std::string filter_for(const std::string& name) {
+  std::string filter;
+  for (const char character : name) {
+    if (std::string_view{",[]\"~\\"}.find(character) != std::string_view::npos) filter += '\\';
+    filter += character;
+  }
+  return filter;
+}
+
+/// Applies the variables. Returns false if they leave no case for this process.
+bool narrow(Catch::Session& session) {
+  const std::string wanted = take_variable("NORIKV_TEST_CASE");
+  std::size_t part = 1;
+  std::size_t parts = 1;
+  char slash = 0;
+  std::istringstream(take_variable("NORIKV_TEST_PART")) >> part >> slash >> parts;
+  if (wanted.empty() && parts <= 1) return true;
+
+  std::string filters;
+  std::size_t number = 0;
+  for (const std::string& name : wanted.empty() ? selected_cases(session.config()) : std::set{wanted}) {
+    if (number++ % parts == part - 1) filters += (filters.empty() ? "" : ",") + filter_for(name);
+  }
+  Catch::ConfigData data = session.configData();
+  data.testsOrTags = {filters};
+  session.useConfigData(data);
+  return !filters.empty();
+}
+
 }  // namespace
 
 CATCH_REGISTER_LISTENER(OneThreadAsserts)
+CATCH_REGISTER_LISTENER(PrintsFailures)
 CATCH_REGISTER_LISTENER(CountsCases)
 
 void norikv::test::skip(const std::string& reason) {
@@ -68,8 +158,14 @@ void norikv::test::skip(const std::string& reason) {
 }
 
 int main(int count, char** arguments) {
+  Catch::Session session;
+  if (session.applyCommandLine(count, arguments) != 0) return EXIT_FAILURE;
+  if (!narrow(session)) {
+    std::printf("0 passed, 0 failed\n");
+    return EXIT_SUCCESS;
+  }
   // Catch2's own status may be the number of failures, and Meson takes 77 for "skipped".
-  const bool good = Catch::Session().run(count, arguments) == 0;
+  const bool good = session.run() == 0;
   if (!cases) return good ? EXIT_SUCCESS : EXIT_FAILURE;
   std::printf("%zu passed, %zu failed", cases->passed, cases->failed);
   if (cases->skipped > 0) std::printf(", %zu skipped", cases->skipped);

@@ -8,7 +8,9 @@ transport_tests = executable('transport_tests',
   include_directories: [public_include, source_include, tests_include], cpp_args: [foreign_enum_args, transport_args],
   build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_tls_dep, norikv_testing_dep, catch_dep, grpc_dep, uv_dep, threads_dep])
-test('transport', transport_tests, args: '~[slow]~[.]', timeout: 180)
+foreach part : test_parts
+  test('transport', transport_tests, args: '~[slow]~[.]', suite: 'library', timeout: 180, priority: 1, env: part)
+endforeach
 test('transport at length', transport_tests, args: '[slow]', timeout: 180, suite: 'long')
 
 if cli_enabled

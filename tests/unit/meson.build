@@ -106,10 +106,10 @@ unit_tests = executable('unit_tests', unit_test_files,
   include_directories: tests_include, build_by_default: false, link_depends: proto_descriptors,
   override_options: test_options,
   dependencies: [test_paths_dep, norikv_flow_dep, norikv_watch_dep, norikv_wire_dep, norikv_util_dep, norikv_tcp_dep, h2_enabled ? [norikv_h2_dep] : [], proto_dep, protobuf_full_dep, catch_dep, threads_dep])
-test('unit', nice, args: [unit_tests, '~[slow]~[.]'], timeout: 240, priority: 1)
+test('unit', unit_tests, args: '~[slow]~[.]', suite: 'library', timeout: 240, priority: 1)
 
 # A program of its own: it replaces the global operator new.
 allocation_tests = executable('allocation_tests', files('allocation_test.cpp', '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_core_dep, norikv_wire_dep, norikv_util_dep, catch_dep])
-test('allocations', allocation_tests)
+test('allocations', allocation_tests, suite: 'library')

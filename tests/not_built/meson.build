@@ -1,0 +1,27 @@
+# Tests that this configuration does not build count as skipped. A row has: whether they are built, the names under which
+# they are reported, their suites, and the reason.
+has_http_service = examples_enabled and 'http_service' in examples
+no_http_service = 'the example http_service is not built; it needs llhttp or http-parser'
+without_sanitizer = get_option('b_sanitize') == 'none'
+optional_tests = [
+  [testing_enabled, ['client'], ['library'], 'all tests that start a server need norikv-testing'],
+  [h2_enabled, ['client over h2'], ['library'], 'all tests of the transport h2 need nghttp2, zlib and the option h2'],
+  [host_machine.system() != 'darwin', ['loop'], ['library'], 'the linker of macOS has no --wrap'],
+  [cli_enabled, ['cli'], ['cli'], 'all tests that run the command need the option cli'],
+  [examples_enabled, ['examples', 'documents'], ['examples'], 'they need the option examples'],
+  [has_http_service, ['HTTP service', 'handlers of the HTTP service'], ['examples'], no_http_service],
+  [has_http_service, ['real service over grpc', 'real service over h2'], ['real', 'long'], no_http_service],
+  [prometheus_enabled, ['prometheus', 'released functions'], [], 'they need prometheus-cpp and the option prometheus'],
+  [host_machine.system() == 'linux', ['start script', 'start script safety'], ['deploy'], 'the script needs Linux'],
+  [without_sanitizer, ['exits', 'poll of macos'], [], 'they do not work with a sanitizer'],
+  [get_option('b_sanitize') in ['none', 'undefined'], ['limits'], [], 'this sanitizer needs threads and descriptors of its own'],
+  [benchmarks_enabled, ['bench'], ['bench', 'long'], 'it needs the option benchmarks, both transports and no sanitizer'],
+  [get_option('default_library') != 'static', ['exports'], ['build'], 'it needs shared libraries'],
+]
+
+foreach row : optional_tests
+  foreach name : row[0] ? [] : row[1]
+    # Meson takes the exit code 77 for "skipped".
+    test(name, find_program('sh'), args: ['-c', 'echo "skipped: not built: $0"; exit 77', row[3]], suite: row[2])
+  endforeach
+endforeach
