@@ -11,6 +11,7 @@ constexpr std::chrono::seconds time_to_answer{3};
 // These limits keep a slow or faulty caller from holding memory, or from delaying a shutdown for ever.
 constexpr std::chrono::seconds longest_transfer{10};
 constexpr std::chrono::seconds longest_idle_time{75};
+constexpr std::size_t longest_path = 64'000;
 constexpr std::size_t largest_body = 100'000;
 constexpr std::size_t largest_backlog = 1'000'000;
 
@@ -73,7 +74,8 @@ RequestParser::Callbacks Connection::parser_callbacks() {
     return 0;
   };
   callbacks.on_url = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
-    of(parser->data).request_.path.append(bytes, size);
+    std::string& path = of(parser->data).request_.path;
+    if (path.size() <= longest_path) path.append(bytes, size);
     return 0;
   };
   callbacks.on_body = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
@@ -98,6 +100,7 @@ void Connection::parse() {
 void Connection::on_request() {
   if (parser_.is_last_request()) is_last_request_ = true;
   request_.method = parser_.method();
+  if (request_.path.size() > longest_path) return respond({414, "the path is too long\n"});
   request_.path = request_.path.substr(0, request_.path.find('?'));
   if (request_.body.size() > largest_body) return respond({413, "the body is too large\n"});
 

@@ -65,6 +65,10 @@ class Service(Case):
                               request("PUT", "/keys/a", "x" * 200_000) + b"not HTTP\r\n")
         self.assertEqual(statuses(self.answers(caller).read()), [400, 404, 405, 413, 400])
 
+    def test_long_path(self) -> None:
+        """a path that is too long is refused, although llhttp has no limit of its own"""
+        self.assertEqual(self.service.call("GET", "/ready?" + "x" * 70_000)[0], 414)
+
     def test_outage(self) -> None:
         """readiness and the stream of members show an outage, also after another stream's caller has left"""
         self.connect(request("GET", "/members")).close()
