@@ -17,7 +17,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from notices import notices  # noqa: E402
 
-MODULES = ["grpc++", "protobuf", "libuv-static", "libnghttp2", "zlib", "openssl"]
+# gRPC names re2 only as a library, but newer versions of re2 need further parts of Abseil.
+MODULES = ["grpc++", "re2", "protobuf", "libuv-static", "libnghttp2", "zlib", "openssl"]
 RUNTIME = {"-lc", "-ldl", "-lm", "-lpthread", "-lrt", "-latomic"}
 OLDER_WAIT = ["-Wl,--wrap=_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE",
               "-x", "c", str(Path(__file__).resolve().with_name("older_wait.c")), "-x", "none"]

@@ -64,7 +64,15 @@ test('without a program the command and serve say how to get one', async () => {
 test('the packed program loads only the runtime, finds names with both transports, and has its licences', packed, () => {
   const loaded = [...run('ldd', [program]).stdout.matchAll(/(\S+)\.so\S* =>/g)].map(([, name]) => name);
   assert.deepEqual(loaded.sort(), ['libc', 'libgcc_s', 'libm', 'libstdc++']);
-  assert.doesNotMatch(run('objdump', ['-p', program]).stdout, /GLIBC_2\.(3[5-9]|[4-9]\d)|GLIBCXX_3\.4\.[3-9]\d/);  // as on RHEL 9
+  const { engines, license } = JSON.parse(readFileSync('node_modules/norikv/package.json', 'utf8'));
+  const needed = run('objdump', ['-p', program]).stdout;
+  const minor = (version) => Number(version.split('.')[1]);
+  if (minor(process.report.getReport().header.glibcVersionRuntime) <= 36) {
+    assert.doesNotMatch(needed, /GLIBC_2\.(3[5-9]|[4-9]\d)|GLIBCXX_3\.4\.[3-9]\d/);  // as on RHEL 9
+  } else {
+    // The static libraries of later systems than Debian 12 need a newer glibc than RHEL 9 has.
+    assert.ok(Math.max(...needed.match(/GLIBC_2\.\d+/g).map(minor)) <= minor(engines.glibc), `${engines.glibc}\n${needed}`);
+  }
   for (const transport of ['grpc', 'h2']) {
     const named = `${url.replace('127.0.0.1', 'localhost')}&transport=${transport}`;
     const { status, stderr } = run(norikv, ['put', 'named', transport, '--url', named], { env: {} });
@@ -74,7 +82,6 @@ test('the packed program loads only the runtime, finds names with both transport
   for (const source of ['abseil', 'c-ares', 'cli11', 'fmtlib', 'grpc', 'libuv1', 'nghttp2', 'openssl', 'protobuf', 're2', 'zlib'])
     assert.match(licences, new RegExp(`: ${source}=`));
   assert.match(licences, /NOTICE.txt ====\s+Copyright \d+ gRPC authors/);
-  const { license } = JSON.parse(readFileSync('node_modules/norikv/package.json', 'utf8'));
   assert.match(license, /^\(MIT OR Apache-2.0\) AND Apache-2.0 AND .*BSD-3-Clause/);
 });
 
