@@ -22,6 +22,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import report  # noqa: E402
+from lateness import Lateness  # noqa: E402
 
 norikv = None
 data = None
@@ -539,9 +540,10 @@ class Watch(Case):
                     self.assertEqual(run("put", *server.options, "hello", "v")[0], 0)
                     shard = run("shard", "--shards", "4", "hello")[1].decode().split()[-1]
                     self.assertIn(f"-> {server.addresses[0]}", watch.line_with(f"shard {shard}: "))
-                    code, seconds, stderr = watch.end(with_signal)
+                    with Lateness() as lateness:
+                        code, seconds, stderr = watch.end(with_signal)
                     self.assertEqual((code, stderr), (0, ""))
-                    self.assertLess(seconds, 2)
+                    self.assertLess(seconds, 2 + 10 * lateness.worst)
 
     def test_server_goes(self):
         """watch reports a node that goes down, and keeps running"""
@@ -821,9 +823,10 @@ class Serve(Case):
         for with_signal in (signal.SIGTERM, signal.SIGINT):
             with self.subTest(signal=with_signal), serving() as server, Running("watch", *server.options) as watch:
                 watch.line_with(" up")
-                code, seconds, stderr = server.end(with_signal)
+                with Lateness() as lateness:
+                    code, seconds, stderr = server.end(with_signal)
                 self.assertEqual((code, stderr), (0, ""))
-                self.assertLess(seconds, 1)
+                self.assertLess(seconds, 1 + 10 * lateness.worst)
 
     def test_ports(self):
         """serve takes the port it is told and those that follow, one line each, in order"""

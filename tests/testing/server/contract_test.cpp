@@ -263,7 +263,7 @@ TEST_CASE("WatchCluster sends a view at once and then one per interval, each wit
   const norikv::test::Lateness lateness;
   const auto start = Clock::now();
   Watch watch(on.node());
-  // Epochs follow the clock, so a process that is paused skips one. The test of the model checks the exact step.
+  // Epochs follow the clock, so a process that is paused skips one.
   const std::uint64_t first = watch.next().value().epoch();
   std::uint64_t last = first;
   for (int i = 0; i < 5; ++i) {
@@ -272,7 +272,9 @@ TEST_CASE("WatchCluster sends a view at once and then one per interval, each wit
     last = epoch;
   }
   const auto taken = Clock::now() - start;  // Real time: the cadence is what is tested.
-  CHECK(taken > static_cast<int>(last - first - 1) * config.view_interval);
+  const auto intervals = static_cast<int>(last - first);
+  CHECK(taken > (intervals - 1) * config.view_interval);
+  CHECK((intervals - 5) * config.view_interval <= 10 * lateness.worst());
   CHECK(taken < 5s + 10 * lateness.worst());
 }
 
