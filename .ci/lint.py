@@ -17,6 +17,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_RELEASE = "a301804"
 PYTHON_TOOLS = ["ruff==0.17.8", "mypy==2.5.0"]
+# Files that need an optional library, each with a source that is built only if that library is installed.
+TRACING, PARSER = ROOT / "examples" / "tracing.cpp", ROOT / "examples" / "http_service" / "request_parser.cpp"
+NEEDS_LIBRARY = {TRACING: TRACING} | dict.fromkeys(PARSER.parent.iterdir(), PARSER)
 
 Command = list[str | Path]
 Flags = tuple[str, ...]
@@ -80,7 +83,7 @@ def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because Node's headers are not installed")
         elif file.is_relative_to(ROOT / "src" / "platform" / "windows"):
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because it needs the headers of Windows")
-        elif file == ROOT / "examples" / "tracing.cpp" and file not in flags:
+        elif file in NEEDS_LIBRARY and NEEDS_LIBRARY[file] not in flags:
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because a library that it needs is not installed")
         else:
             units[flags_of(file), file if file.suffix == ".cpp" and file not in flags else None].append(file)

@@ -75,7 +75,9 @@ class Test:
 def print_failure(title: str, texts: list[str], command: str) -> None:
     print(f"\nFAILED {title}")
     for text in texts:
-        lines = text.strip().splitlines()
+        # If the case has run another test program, its failed assertions matter more than the rest of its output.
+        inner = "".join(found[0] for found in FAILED.finditer(text))
+        lines = (inner or text).strip().splitlines()
         if len(lines) > SHOWN_LINES + 1:
             lines[SHOWN_LINES // 2:-SHOWN_LINES // 2] = ["[...]"]
         print(textwrap.indent("\n".join(lines), "  "))

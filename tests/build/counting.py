@@ -83,6 +83,11 @@ class Failures(unittest.TestCase):
                 tests = [logged(sample_cases, NORIKV_TEST_PART=f"{part + 1}/{parts}", **variables) for part in range(parts)]
                 self.assertEqual(summarize(*tests)[0].stdout.splitlines()[-1], counts)
 
+    def test_inner_program(self):
+        """a case whose message is the long output of another test program shows that program's assertion"""
+        stdout = "failed: outer\n" + "  noise\n" * 50 + "  failed: inner\n    CHECK( a )\n" + "  noise\n" * 50 + "0 passed, 1 failed\n"
+        self.assertIn("CHECK( a )", summarize({"result": "FAIL", "returncode": 1, "stdout": stdout})[0].stdout)
+
     def test_crash(self):
         """a program that ends outside of a case shows the end of its output"""
         said = summarize({"result": "TIMEOUT", "returncode": -15, "stderr": "noise\n" + "line\n" * 100 + "last words\n"})[0].stdout

@@ -29,8 +29,8 @@ del sys.argv[1:]
 # For each release a program that uses its types; see record_types.cjs.
 RELEASES = ROOT / "tests" / "node" / "releases"
 
-# A line of the TAP protocol that tells a test's end.
-END = re.compile(r"^(not )?ok \d+ - (.*?)( # SKIP.*)?$", re.MULTILINE)
+# A line of the TAP protocol that tells a test's end, and the indented details that follow it.
+END = re.compile(r"^(not )?ok \d+ - (.*?)( # SKIP.*)?$((?:\n  .*)*)", re.MULTILINE)
 
 
 def install():
@@ -47,18 +47,19 @@ def install():
 
 
 def outcomes(file):
-    """The tests of a file: name, whether it passed, the output if not, why it was skipped. A file that breaks off fails."""
+    """The tests of a file: name, whether it passed, its details, why it was skipped. A file that breaks off fails."""
     # As under `npm test`, the package's own command comes first.
     own, tools = (str(folder / name / "node_modules" / ".bin") for name in ("app", "package"))
     programs = [own, str(norikv.parent), tools, os.environ["PATH"]]
     environment = os.environ | {"PATH": os.pathsep.join(programs)}
     command = ["node", "--test-reporter=tap", file]
     done = subprocess.run(command, check=False, cwd=file.parent, capture_output=True, text=True, env=environment)
-    output = done.stdout + done.stderr
-    found = [(match[2], not match[1], match[3] or "") for match in END.finditer(done.stdout)]
-    if not found or (done.returncode != 0 and all(passed for _, passed, _ in found)):
-        found.append((f"{file.name} ends with exit code 0, not {done.returncode}", False, ""))
-    return [(name, passed, "" if passed else output, skipped) for name, passed, skipped in found]
+    found = [(match[2], not match[1], match[4], match[3] or "") for match in END.finditer(done.stdout)]
+    if not found or (done.returncode != 0 and all(passed for _, passed, _, _ in found)):
+        found.append((f"{file.name} ends with exit code 0, not {done.returncode}", False, done.stdout + done.stderr, ""))
+    elif done.returncode != 0:
+        print(done.stdout + done.stderr, file=sys.stderr)  # for Meson's log
+    return found
 
 
 def types(app):

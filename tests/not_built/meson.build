@@ -1,7 +1,7 @@
 # Tests that this configuration does not build count as skipped. A row has: whether they are built, the names under which
 # they are reported, their suites, and the reason.
 has_http_service = examples_enabled and 'http_service' in examples
-no_http_service = 'the example http_service is not built; it needs llhttp or http-parser'
+no_http_service = 'the example http_service needs ' + (examples_enabled ? 'llhttp or http-parser' : 'the option examples')
 without_sanitizer = get_option('b_sanitize') == 'none'
 optional_tests = [
   [testing_enabled, ['client'], ['library'], 'all tests that start a server need norikv-testing'],

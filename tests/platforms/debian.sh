@@ -7,7 +7,15 @@ PATH=$PATH:/usr/sbin
 # /tmp is often in memory, and mounted with options under which sudo does not work.
 folder=$(mktemp -d /var/tmp/norikv-debian.XXXXXX)
 system=$folder/system
-trap 'rm -rf --one-file-system "$folder"' EXIT
+
+clean_up() {
+  case $? in
+    0 | 130) rm -rf --one-file-system "$folder" ;;
+    *) echo "The system and its logs are kept in $folder. Remove that folder as root." >&2 ;;
+  esac
+}
+trap clean_up EXIT
+trap 'exit 130' INT
 
 # The command's mounts and processes end with it, so that none is left when the folder is removed.
 contained() { unshare --mount --pid --fork --kill-child "$@"; }
