@@ -6,7 +6,7 @@ catch_dep = dependency('catch2', version: '>=2.13')
 # time goes into headers and templates that they share. So each file has a namespace of its own.
 test_options = ['optimization=0', 'unity_size=36'] + (meson.is_subproject() ? ['unity=on'] : [])
 # For tests that only compute: they run beside those that wait, and must not delay them. The suite `library` does without
-# it, because on a busy machine such a test would take ten times as long.
+# it, because on a busy machine such a test would hardly run.
 nice = find_program('nice')
 # A test that takes long is registered once for each part of its cases, and the parts run in parallel (support/main.cpp).
 test_parts = ['NORIKV_TEST_PART=1/3', 'NORIKV_TEST_PART=2/3', 'NORIKV_TEST_PART=3/3']

@@ -193,11 +193,11 @@ TEST_CASE("a trailer of 64 KiB disturbs neither its call nor the connection") {
 
 TEST_CASE("a trailer beyond every limit may cost the connection, which is made anew") {
   ScriptedServer server([](ServerCall& call) {
-    const std::size_t size = call.request() == "huge" ? 4'000'000 : 1;
+    // Four times the limit of the transports. It is no larger, because the work of gRPC 1.51 grows with its square.
+    const std::size_t size = call.request() == "huge" ? 1024 * 1024 : 1;
     call.answer({.trailing_metadata = {{"leader-hint", std::string(size, 'x')}}});
   });
   TestClient client(each_kind(), {server.address()});
-  // gRPC 1.51 needs about a second of processor time for this trailer, and several with a sanitizer.
   const Duration limit = 10s * static_cast<int>(patience());
   const core::CallId id = client.start(server.address(), {.body = "huge", .timeout = 2 * limit});
   REQUIRE(client.run_until([&] { return client.replied(id); }, limit));
