@@ -59,7 +59,9 @@ class Test:
         cases = defaultdict(list)
         if self.outcome == "failed" and not self.should_fail:
             for case, assertion in FAILED.findall(self.stdout):
-                cases[case].append(textwrap.dedent(assertion))
+                text = textwrap.dedent(assertion)
+                # The message may be the output of another test program, whose failed assertions must not be cut out.
+                cases[case] += [text, *(inner[0] for inner in FAILED.finditer(text))]
         return cases
 
     def other_failure(self) -> str:
@@ -75,9 +77,7 @@ class Test:
 def print_failure(title: str, texts: list[str], command: str) -> None:
     print(f"\nFAILED {title}")
     for text in texts:
-        # If the case has run another test program, its failed assertions matter more than the rest of its output.
-        inner = "".join(found[0] for found in FAILED.finditer(text))
-        lines = (inner or text).strip().splitlines()
+        lines = text.strip().splitlines()
         if len(lines) > SHOWN_LINES + 1:
             lines[SHOWN_LINES // 2:-SHOWN_LINES // 2] = ["[...]"]
         print(textwrap.indent("\n".join(lines), "  "))

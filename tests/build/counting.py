@@ -94,6 +94,11 @@ class Failures(unittest.TestCase):
         self.assertTrue(said.endswith("  last words\n  repeat: ./dev test 'a test'\n\n0 passed, 1 failed\n"), said)
         self.assertNotIn("noise", said)
 
+    def test_crash_in_case(self):
+        """a program that crashes after a failed assertion shows the assertion and the end of its output"""
+        crashed = {"result": "FAIL", "returncode": -6, "stdout": "failed: a case\n  CHECK( a )\n", "stderr": "terminate called\n"}
+        self.assertRegex(summarize(crashed)[0].stdout, r"(?s)a test: a case\n  CHECK\( a \).*exit code -6.*terminate called")
+
     def test_names(self):
         """a test's name is found in the logs of older and newer versions of Meson"""
         for name in ("a - b", "norikv / a - b", "norikv:x+y / a - b", "norikv:a - b", "x+y - norikv:a - b"):

@@ -193,7 +193,7 @@ TEST_CASE("a trailer of 64 KiB disturbs neither its call nor the connection") {
 
 TEST_CASE("a trailer beyond every limit may cost the connection, which is made anew") {
   ScriptedServer server([](ServerCall& call) {
-    // Four times the limit of the transports. It is no larger, because the work of gRPC 1.51 grows with its square.
+    // Four times the limit of the transports. It is no larger, because gRPC 1.51 needs quadratic time for it.
     const std::size_t size = call.request() == "huge" ? 1024 * 1024 : 1;
     call.answer({.trailing_metadata = {{"leader-hint", std::string(size, 'x')}}});
   });
