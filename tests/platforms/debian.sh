@@ -34,7 +34,7 @@ install -m 644 "$bundle" "$system/norikv.bundle"
 
 cat >"$system/commands" <<'EOF'
 set -eu
-git -c advice.detachedHead=false clone --quiet /norikv.bundle norikv
+git -c advice.detachedHead=false -c init.defaultBranch=main clone --quiet /norikv.bundle norikv
 cd norikv
 sed -n '/^```$/,/^```$/{/^```$/!p}; /^```cpp$/q' README.md >../readme-commands
 test "$(grep -c '^\./dev ' ../readme-commands)" = 2
