@@ -74,7 +74,11 @@ TEST_CASE("Streams end with OK when they are told to, and new ones go on") {
   Watch other(on.node(0));
   REQUIRE(other.next());
   REQUIRE(eventually([&] { return on.cluster.counters().watches == 2; }));
-  on.cluster.end_streams(1);
+  // A stream is counted before it is open, so the first call may not find it.
+  REQUIRE(eventually([&] {
+    on.cluster.end_streams(1);
+    return ended.wait_for(0s) == std::future_status::ready;
+  }));
   CHECK(ended.get().ok());
   Watch next(on.node(1));
   CHECK(next.next());
