@@ -20,9 +20,11 @@ foreach name : ['base', 'cord', 'flat_hash_map', 'flat_hash_set', 'hash', 'rando
 endforeach
 public_deps = [absl_deps, dependency('threads')]
 
+# Clang 19 and later refuse a construct in gRPC's headers, even with -w.
+flags = ['-w'] + cpp.get_supported_arguments('-Wno-missing-template-arg-list-after-template-kw')
+
 # Meson's release builds do not define NDEBUG, and gRPC's checks for its own developers are slow. But an Abseil without
 # NDEBUG would report false deadlocks in a gRPC with it. And some release builds of Abseil can't be linked without NDEBUG.
-flags = ['-w']
 if absl_deps[0].type_name() == 'internal'
   flags += absl_deps[0].get_variable('has_ndebug', default_value: '') == 'true' ? ['-DNDEBUG'] : []
 elif not cpp.links('#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }', args: '-std=c++17',
@@ -39,8 +41,9 @@ options = {
   'cpp_args': flags + (get_option('b_pch') ? [] : ['-include', meson.current_source_dir() / common_header]),
   'cpp_pch': common_header,
   'gnu_symbol_visibility': 'default',
-  # Its copy of OpenSSL must not take the place of one that the program links.
-  'link_args': cpp.get_supported_link_arguments('-Wl,--exclude-libs,ALL'),
+  # Its copies of these must not take the place of those that the program links. A parent's static Abseil is not hidden,
+  # because gRPC's libraries must share its global state.
+  'link_args': cpp.get_supported_link_arguments('-Wl,--exclude-libs,libssl.a:libcrypto.a:libz.a:libcares.a:libre2.a'),
   'override_options': ['c_std=gnu11', 'cpp_std=c++17', 'cpp_eh=default', 'cpp_rtti=true', 'unity=off'],
   'install': true,
 }
