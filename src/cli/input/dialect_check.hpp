@@ -9,6 +9,10 @@ namespace norikv::cli {
 
 /// Watches the rows of a table whose dialect is only guessed, for signs that its writer meant other values. These give
 /// a warning. Only a file with the marks of a database export is refused, and only while nothing of it has been used.
+///
+/// Such a file has a cell `\N` or a line `\.`, and each of its backslashes could be an escape. The check reads up to
+/// `max_record_bytes` ahead to decide that. A pipe is stored as it arrives, so it is refused for `\N` only in its first
+/// row. A later `\N` stays text, with the warning. So does that of an export with `\'`, as ClickHouse writes it.
 class DialectCheck {
  public:
   DialectCheck(Text& text, const TableLayout& table, const InputOptions& options)
