@@ -289,7 +289,7 @@ def main(words):
             show(workload, found)
             if options.chart and not compared:
                 bars = [chart.Contestant(one["name"], one["ops_per_s"], one["cpu_us_per_op"]) for one in found]
-                options.chart.write_text(chart.draw(f"{workload}{setting}", bars), encoding="utf-8")
+                options.chart.write_text(chart.draw(workload, bars, pinned=options.pinned, tls=options.tls), encoding="utf-8")
             compared[workload] = found
         if len(compared) > 1:
             show_summary(compared)

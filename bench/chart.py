@@ -1,13 +1,27 @@
-"""Draws the rate and the CPU time of each contestant as an SVG bar chart (`./dev bench --chart FILE`)."""
+"""Draws the rate and the CPU time of each contestant as an SVG bar chart (`./dev bench --chart FILE`).
+
+The README shows the chart to people who have read nothing else, so it uses none of the benchmark's own names.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from html import escape
+
+from harness import Workload
 
 # In pixels: the longest bar, the distance of rows, the first row, and where the bars of the two panels begin.
-BAR, ROW, TOP = 240, 28, 66
-RATE_LEFT, CPU_LEFT, WIDTH = 150, 480, 800
+BAR, ROW, TOP = 192, 28, 88
+RATE_LEFT, CPU_LEFT, WIDTH = 250, 520, 800
 OURS, OTHERS = "#0969da", "#8c959f"
+
+# h2load is not drawn, because it is no client: it repeats one prepared request.
+LABELS = {
+    "norikv-grpc": "norikv-cpp, default transport",
+    "norikv-h2": "norikv-cpp, transport=h2",
+    "raw-callback-stub": "generated gRPC stub, callbacks",
+    "stub-on-loop": "generated gRPC stub, with libuv",
+    "raw-sync-stub": "generated gRPC stub, blocking",
+}
+NOUNS = {"get": "read", "put": "write"}
 
 
 @dataclass(frozen=True)
@@ -16,25 +30,49 @@ class Contestant:
     ops_per_s: float
     cpu_us_per_op: float
 
+    @property
+    def label(self) -> str | None:
+        """None for a contestant that is not drawn."""
+        program, _, connections = self.name.partition(" x")
+        if connections:
+            return f"{program.replace('norikv-', 'norikv-cpp, ')}, {connections} connections"
+        return LABELS.get(program)
+
+
+def conditions(workload: Workload, pinned: bool, tls: bool) -> str:
+    """The line below the title, which says how the figures were measured."""
+    noun = NOUNS[workload.op]
+    load = f"{workload.rate:,.0f} {noun}s started per second" if workload.rate else f"{workload.in_flight:,} at a time"
+    servers = "a minimal local server" if workload.nodes == 1 else f"{workload.nodes} minimal local servers"
+    parts = [f"Values of {workload.value_bytes:,} bytes", load, f"{servers} (not NoriKV)"]
+    if tls:
+        parts.append("over TLS")
+    if pinned:
+        parts.append("client on one processor")
+    return ", ".join(parts)
+
 
 def bar(left: int, share: float, label: str, colour: str) -> str:
     width = round(BAR * share)
     return f'<rect x="{left}" width="{width}" height="18" fill="{colour}"/><text x="{left + width + 6}" y="14">{label}</text>'
 
 
-def draw(title: str, contestants: Sequence[Contestant]) -> str:
+def draw(workload: Workload, measured: Sequence[Contestant], *, pinned: bool = False, tls: bool = False) -> str:
     """The chart has its own background, so that it can be read on dark pages too."""
+    noun = NOUNS[workload.op]
+    contestants = [one for one in measured if one.label]
     max_ops = max(one.ops_per_s for one in contestants)
     max_cpu = max(one.cpu_us_per_op for one in contestants)
     height = TOP + ROW * len(contestants) + 6
     lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" font-size="13">',
              '<rect width="100%" height="100%" rx="6" fill="white"/>',
-             f'<text x="16" y="26" font-size="15" font-weight="bold">{escape(title)}</text>',
-             f'<text x="{RATE_LEFT}" y="54">operations per second (more is better)</text>',
-             f'<text x="{CPU_LEFT}" y="54">CPU time per operation (less is better)</text>']
+             f'<text x="16" y="26" font-size="15" font-weight="bold">{noun.capitalize()}s with norikv-cpp and with generated gRPC stubs</text>',
+             f'<text x="16" y="46" fill="#57606a">{conditions(workload, pinned, tls)}</text>',
+             f'<text x="{RATE_LEFT}" y="76">{noun}s per second (more is better)</text>',
+             f'<text x="{CPU_LEFT}" y="76">client CPU time per {noun} (less is better)</text>']
     for index, one in enumerate(sorted(contestants, key=lambda one: -one.ops_per_s)):
         colour = OURS if one.name.startswith("norikv") else OTHERS
-        lines.append(f'<g transform="translate(0 {TOP + ROW * index})"><text x="16" y="14">{escape(one.name)}</text>'
+        lines.append(f'<g transform="translate(0 {TOP + ROW * index})"><text x="16" y="14">{one.label}</text>'
                      + bar(RATE_LEFT, one.ops_per_s / max_ops, f"{one.ops_per_s:,.0f}", colour)
                      + bar(CPU_LEFT, one.cpu_us_per_op / max_cpu, f"{one.cpu_us_per_op:,.1f} µs", colour) + "</g>")
     return "\n".join([*lines, "</svg>", ""])

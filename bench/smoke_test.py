@@ -65,14 +65,34 @@ class Smoke(unittest.TestCase):
         with tempfile.NamedTemporaryFile() as file:
             text, rows = run("--quick", "--in-flight", "4", "--in-flight", "1", "--chart", file.name)
             labels = list(ElementTree.parse(file.name).getroot().itertext())
-        self.assertIn("get 100 B, 4 in flight", labels)
+        self.assertIn("Values of 100 bytes, 4 at a time", "".join(labels))
         self.assertIn(f"{rows[0]['ops_per_s']:,.0f}", labels)
         self.assertEqual(text.count("\n| get 100 B, "), 2)
 
     def test_chart(self):
         """the bars of the chart are proportional to their figures, and the fastest contestant is first"""
-        picture = ElementTree.fromstring(chart.draw("a < b", [chart.Contestant("slow", 100, 8), chart.Contestant("fast", 400, 4)]))
+        bars = [chart.Contestant("norikv-grpc", 100, 8), chart.Contestant("norikv-h2", 400, 4)]
+        picture = ElementTree.fromstring(chart.draw(harness.Workload("get", 64, 100), bars))
         self.assertEqual([float(bar.get("width")) / chart.BAR for bar in picture.findall("{*}g/{*}rect")], [1, 0.5, 0.25, 1])
+
+    def test_chart_labels(self):
+        """the chart describes each client in words, and leaves the load generator out"""
+        names = [*bench.PROGRAMS, "norikv-h2 x2", "h2load"]
+        text = chart.draw(harness.Workload("get", 64, 100), [chart.Contestant(name, 100, 8) for name in names])
+        labels = [row.find("{*}text").text for row in ElementTree.fromstring(text).findall("{*}g")]
+        self.assertEqual(len(set(labels)), len(names) - 1)
+        self.assertIn("norikv-cpp, default transport", labels)
+        self.assertIn("norikv-cpp, h2, 2 connections", labels)
+        self.assertEqual([name for name in names if name in text], [])
+
+    def test_chart_conditions(self):
+        """the chart names the conditions that change its figures, and only if they apply"""
+        bars = [chart.Contestant("norikv-grpc", 100, 8)]
+        plain = chart.draw(harness.Workload("get", 64, 100), bars)
+        special = chart.draw(harness.Workload("put", 0, 100, rate=500, nodes=3), bars, pinned=True, tls=True)
+        for words in ("Writes with", "500 writes started per second", "3 minimal local servers", "over TLS", "client on one processor"):
+            self.assertIn(words, special)
+            self.assertNotIn(words, plain)
 
     def test_connections(self):
         """this client runs with more connections too, in rows of their own"""
