@@ -1,5 +1,6 @@
-// Demo: a three-node cluster and a client in one process, over real TCP. It writes and reads, moves leaders and kills a
-// node under write load, and checks that no write was lost. Exits with 0 only if all checks pass.
+// Demo: a simulated cluster of three nodes and a client in one process, over real TCP. It writes and reads, moves
+// leaders and stops a node under write load, and checks that no write was lost. Meanwhile it prints the client's events
+// about members and leaders. Exits with 0 only if all checks pass.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -7,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <norikv/norikv.hpp>
 #include <norikv/testing/cluster.hpp>
@@ -20,6 +22,7 @@ namespace {
 
 constexpr std::uint32_t node_count = 3;
 constexpr std::uint32_t shard_count = 8;
+constexpr std::uint32_t move_count = 4;
 
 double milliseconds(norikv::Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
 
@@ -29,6 +32,9 @@ std::string grouped(std::uint64_t number) {
   for (std::size_t digits = 3; digits < text.size(); digits += 4) text.insert(text.size() - digits, 1, ',');
   return text;
 }
+
+/// The cluster's own name for a node, which is also its id as a member.
+std::string node_name(std::size_t node) { return "node" + std::to_string(node); }
 
 /// Writes to every shard without a pause: one key per shard, one write of it at a time, each with the next number as
 /// value.
@@ -87,28 +93,76 @@ class Writer {
   bool going_ = false;
 };
 
+/// Subscribes to the client's events about members and leaders, prints them, and keeps the state that they report.
+class Reports {
+ public:
+  Reports(norikv::Client& client, std::vector<std::string> addresses)
+      : addresses_(std::move(addresses)),
+        members_(client.members().subscribe([this](const auto& event) { on_member(event); })),
+        leadership_(client.leadership().subscribe([this](const auto& event) { on_leaders(event); })) {}
+
+  [[nodiscard]] bool has_state(std::uint32_t node, norikv::MemberState state) const {
+    const auto found = states_.find(node_name(node));
+    return found != states_.end() && found->second == state;
+  }
+  [[nodiscard]] bool leads(std::uint32_t node, std::uint32_t shard) const {
+    const auto found = leaders_.find(shard);
+    return found != leaders_.end() && found->second == addresses_[node];
+  }
+
+ private:
+  void on_member(const norikv::MemberEvent& event) {
+    states_[event.member.id] = event.member.state;
+    const std::string change{to_string(event.change)};
+    std::printf("   client reports   member %s %s\n", event.member.id.c_str(), change.c_str());
+  }
+
+  /// One event can name many shards, so those with the same new leader share a line.
+  void on_leaders(const norikv::LeadershipEvent& event) {
+    std::map<std::string, std::string> shards_by_leader;
+    for (const norikv::LeaderChange& change : event.changes) {
+      leaders_[change.shard] = change.after;
+      std::string& shards = shards_by_leader[name_of(change.after)];
+      shards += (shards.empty() ? "" : ", ") + std::to_string(change.shard);
+    }
+    for (const auto& [leader, shards] : shards_by_leader) {
+      const char* noun = shards.find(',') == std::string::npos ? "shard" : "shards";
+      std::printf("   client reports   %s leads %s %s\n", leader.c_str(), noun, shards.c_str());
+    }
+  }
+
+  [[nodiscard]] std::string name_of(const std::string& address) const {
+    const auto at = std::find(addresses_.begin(), addresses_.end(), address);
+    return at == addresses_.end() ? "nobody" : node_name(at - addresses_.begin());
+  }
+
+  std::vector<std::string> addresses_;
+  std::map<std::string, norikv::MemberState> states_;  // by member id
+  std::map<std::uint32_t, std::string> leaders_;       // addresses, by shard
+  norikv::Subscription members_;
+  norikv::Subscription leadership_;
+};
+
 /// The five steps of the demo. Each returns whether its checks passed.
 class Demo {
  public:
   Demo(norikv::testing::Cluster& cluster, norikv::Client& client, norikv::testing::LoopRunner& loop)
-      : cluster_(cluster), client_(client), loop_(loop), writer_(client), nodes_(cluster.addresses()) {}
+      : cluster_(cluster), client_(client), loop_(loop), writer_(client), reports_(client, cluster.addresses()) {}
 
-  bool run() { return write_and_read() && move_leaders() && end_a_node() && read_everything_back() && close(); }
+  bool run() { return write_and_read() && move_leaders() && stop_a_node() && read_everything_back() && close(); }
 
  private:
   bool write_and_read();
   bool move_leaders();
-  bool end_a_node();
+  bool stop_a_node();
   bool read_everything_back();
   bool close();
 
-  [[nodiscard]] std::string name_of(const std::string& address) const {
-    const auto at = std::find(nodes_.begin(), nodes_.end(), address);
-    return at == nodes_.end() ? "nobody" : "node " + std::to_string(at - nodes_.begin() + 1);
-  }
-  /// Runs the writer for half a second, calling `meanwhile` every 100 ms, then prints its figures.
-  template <class Meanwhile>
-  void watch_writer(Meanwhile meanwhile);
+  /// Lets the writer run for half a second, and prints its figures.
+  void watch_writer();
+  /// These two run the loop until the client's events agree with the cluster.
+  [[nodiscard]] bool await_leaders();
+  [[nodiscard]] bool await_member(std::uint32_t node, norikv::MemberState state);
   [[nodiscard]] bool stop_and_check_writer();
   bool fail(const std::string& why) {
     std::printf("\n   That did not work: %s\n", why.c_str());
@@ -119,7 +173,7 @@ class Demo {
   norikv::Client& client_;
   norikv::testing::LoopRunner& loop_;
   Writer writer_;
-  std::vector<std::string> nodes_;
+  Reports reports_;
   norikv::Duration slowest_{0};  ///< The slowest write of the current step.
 };
 
@@ -141,28 +195,41 @@ bool Demo::write_and_read() {
   if (!*written) return fail(written->error().describe());
   if (!*found) return fail(found->error().describe());
   if (!**found || (**found)->value != "hello") return fail("what was read is not what was written");
+  if (!await_leaders()) return false;
+  for (std::uint32_t node = 0; node < node_count; ++node) {
+    if (!await_member(node, norikv::MemberState::alive)) return false;
+  }
 
-  const std::uint32_t shard = norikv::shard_of("user:alice", shard_count);
-  const norikv::NodeView* leader = client_.cluster()->leader_of(shard);
-  std::printf("   put user:alice = hello   %6.1f ms, with connecting and finding the leader\n",
+  std::printf("\n   put user:alice = hello   %6.1f ms, with connecting and finding the leader\n",
               milliseconds(stored - start));
   std::printf("   get user:alice = hello   %6.1f ms\n", milliseconds(end - stored));
-  std::printf("   The key is in shard %u, which %s leads.\n", shard, name_of(leader ? leader->address : "").c_str());
+  std::printf("   The key is in shard %u.\n", norikv::shard_of("user:alice", shard_count));
   return true;
 }
 
-template <class Meanwhile>
-void Demo::watch_writer(Meanwhile meanwhile) {
+void Demo::watch_writer() {
   const std::uint64_t before = writer_.done();
-  std::string news;
-  for (int i = 0; i < 5; ++i) {
-    loop_.run_for(100ms);
-    if (std::string latest = meanwhile(); !latest.empty()) news = std::move(latest);
-  }
+  loop_.run_for(500ms);
   const norikv::Duration slowest = writer_.take_slowest();
   slowest_ = std::max(slowest_, slowest);
-  std::printf("   %7s writes in 0.5 s   slowest %6.1f ms%s%s\n", grouped(writer_.done() - before).c_str(),
-              milliseconds(slowest), news.empty() ? "" : "   ", news.c_str());
+  std::printf("                    %s writes in 0.5 s, slowest %.1f ms\n", grouped(writer_.done() - before).c_str(),
+              milliseconds(slowest));
+}
+
+bool Demo::await_leaders() {
+  const auto agrees = [&] {
+    for (std::uint32_t shard = 0; shard < shard_count; ++shard) {
+      const std::optional<std::uint32_t> leader = cluster_.leader(shard);
+      if (!leader || !reports_.leads(*leader, shard)) return false;
+    }
+    return true;
+  };
+  return loop_.run_until(agrees) || fail("the client does not report who leads");
+}
+
+bool Demo::await_member(std::uint32_t node, norikv::MemberState state) {
+  if (loop_.run_until([&] { return reports_.has_state(node, state); })) return true;
+  return fail("the client does not report " + node_name(node) + " as " + std::string{to_string(state)});
 }
 
 bool Demo::stop_and_check_writer() {
@@ -173,47 +240,39 @@ bool Demo::stop_and_check_writer() {
 }
 
 bool Demo::move_leaders() {
-  std::puts("\n2  Every 100 ms a shard's leader moves to the next node; writes continue\n");
-  std::uint32_t moves = 0;
+  std::puts("\n2  Leaders move while writes continue\n");
   writer_.start();
-  for (int line = 0; line < 6; ++line) {
-    watch_writer([&] {
-      const std::uint32_t shard = moves++ % shard_count;
-      const std::uint32_t next = (cluster_.leader(shard).value_or(0) + 1) % node_count;
-      cluster_.move_leader(shard, next);
-      return "shard " + std::to_string(shard) + " -> " + name_of(nodes_[next]);
-    });
+  for (std::uint32_t shard = 0; shard < move_count; ++shard) {
+    const std::uint32_t next = (cluster_.leader(shard).value_or(0) + 1) % node_count;
+    std::printf(" > demo moves shard %u to %s\n", shard, node_name(next).c_str());
+    cluster_.move_leader(shard, next);
+    watch_writer();
+    if (!await_leaders()) return false;
   }
   if (!stop_and_check_writer()) return false;
-  // Each leader that the client knows has to be the true one.
-  const auto agrees = [&] {
-    for (std::uint32_t shard = 0; shard < shard_count; ++shard) {
-      const norikv::NodeView* leader = client_.cluster()->leader_of(shard);
-      if (leader == nullptr || leader->address != nodes_[cluster_.leader(shard).value()]) return false;
-    }
-    return true;
-  };
-  if (!loop_.run_until(agrees)) return fail("the client does not know who leads");
-  std::printf("\n   %u leaders moved. %s writes, errors 0, slowest %.1f ms.\n", moves, grouped(writer_.done()).c_str(),
-              milliseconds(slowest_));
+  std::printf("\n   %u leaders moved. %s writes, errors 0, slowest %.1f ms.\n", move_count,
+              grouped(writer_.done()).c_str(), milliseconds(slowest_));
   return true;
 }
 
-bool Demo::end_a_node() {
+bool Demo::stop_a_node() {
   std::puts("\n3  A node crashes; the others elect new leaders after 300 ms\n");
   slowest_ = norikv::Duration{0};
   const std::uint64_t before = writer_.done();
   writer_.start();
-  bool ended = false;
-  watch_writer([&] {
-    if (std::exchange(ended, true)) return std::string{};
-    cluster_.stop(0);
-    return std::string{"node 1 ended"};
-  });
-  watch_writer([] { return std::string{}; });
-  watch_writer([] { return std::string{}; });
+  watch_writer();
+
+  std::puts(" > demo stops node0");
+  cluster_.stop(0);
+  watch_writer();
+  if (!await_member(0, norikv::MemberState::failed) || !await_leaders()) return false;
+  watch_writer();
+
+  std::puts(" > demo restarts node0");
   cluster_.restart(0);
-  watch_writer([] { return std::string{"node 1 is back"}; });
+  if (!await_member(0, norikv::MemberState::alive)) return false;
+  watch_writer();
+
   if (!stop_and_check_writer()) return false;
   std::printf("\n   %s writes, errors 0, slowest %.1f ms.\n", grouped(writer_.done() - before).c_str(),
               milliseconds(slowest_));
@@ -261,11 +320,15 @@ int main() {
       {.nodes = node_count, .total_shards = shard_count, .profile = norikv::testing::Profile::replicated});
   if (!cluster) return std::fprintf(stderr, "no cluster: %s\n", cluster.error().describe().c_str()), 1;
   norikv::testing::LoopRunner loop;
-  auto client = norikv::Client::from_url(loop.loop(), cluster->plain_url());
+  // This URL has `shards=8`. Without it, the first events could name shards that the cluster does not have.
+  auto client = norikv::Client::from_url(loop.loop(), cluster->url());
   if (!client) return std::fprintf(stderr, "no client: %s\n", client.error().describe().c_str()), 1;
 
-  std::printf("A NoriKV cluster in this process: %u nodes, %u shards, over TCP on 127.0.0.1\n", node_count,
+  std::printf("A simulated cluster in this process: %u nodes, %u shards, over TCP on 127.0.0.1.\n", node_count,
               shard_count);
+  std::puts("NoriKV 0.1.0 itself has no failover, and its writes are much slower.");
+  std::puts("\n > demo ...         is what this program does to the cluster");
+  std::puts("   client reports   is an event of members() or leadership()");
   if (Demo{*cluster, *client, loop}.run()) return 0;
   client->close();
   static_cast<void>(loop.run_until_idle());

@@ -219,20 +219,58 @@ class Examples(unittest.TestCase):
 
 
 class Demo(unittest.TestCase):
-    def test_demo(self):
-        """the demonstration holds, in under ten seconds and eighty columns"""
+    @classmethod
+    def setUpClass(cls):
         start = time.monotonic()
-        code, out, err = run("norikv-demo")
-        seconds = time.monotonic() - start
-        self.assertEqual((code, err), (0, ""), out)
-        for promise in (r"get user:alice = hello", r"30 leaders moved\. [\d,]+ writes, errors 0, slowest [\d.]+ ms\.",
-                        r"node 1 ended", r"(?s)ended.*[\d,]+ writes, errors 0, slowest [\d.]+ ms\.",
-                        r"Each of the 8 keys has the value that was acknowledged last\.", r"The loop is clean after"):
-            self.assertRegex(out, promise)
-        operations, callbacks = re.search(r"([\d,]+) operations, ([\d,]+) callbacks", out).groups()
+        cls.code, cls.out, cls.err = run("norikv-demo")
+        cls.seconds = time.monotonic() - start
+
+    def step(self, number):
+        """The output of one step; 0 is the banner."""
+        steps = re.split(r"^\d  .*\n", self.out, flags=re.MULTILINE)
+        self.assertEqual(len(steps), 6, self.out)
+        return steps[number]
+
+    def after(self, action):
+        """The output from an action of the demo to its next one, or to the end of the step."""
+        self.assertIn(f" > demo {action}\n", self.out)
+        rest = self.out.split(f" > demo {action}\n")[1]
+        return re.split(r"^( > demo |\d  )", rest, flags=re.MULTILINE)[0]
+
+    def test_demo(self):
+        """the demonstration holds, in under ten seconds, eighty columns and eighty lines"""
+        self.assertEqual((self.code, self.err), (0, ""), self.out)
+        self.assertIn("get user:alice = hello", self.step(1))
+        self.assertRegex(self.step(2), r"4 leaders moved\. [\d,]+ writes, errors 0, slowest [\d.]+ ms\.")
+        self.assertRegex(self.step(3), r"[\d,]+ writes, errors 0, slowest [\d.]+ ms\.")
+        self.assertIn("Each of the 8 keys has the value that was acknowledged last.", self.step(4))
+        self.assertIn("The loop is clean after", self.step(5))
+        operations, callbacks = re.search(r"([\d,]+) operations, ([\d,]+) callbacks", self.out).groups()
         self.assertEqual(operations, callbacks)
-        self.assertLessEqual(max(map(len, out.splitlines())), 80)
-        self.assertLess(seconds, 10)
+        self.assertLessEqual(max(map(len, self.out.splitlines())), 80)
+        self.assertLess(len(self.out.splitlines()), 80, self.out)
+        self.assertLess(self.seconds, 10)
+
+    def test_banner(self):
+        """the demonstration says that its cluster is simulated, and that the real server has no failover"""
+        self.assertIn("A simulated cluster", self.step(0))
+        self.assertIn("NoriKV 0.1.0 itself has no failover", self.step(0))
+
+    def test_members(self):
+        """the demonstration reports that each node joins, and that the stopped one fails and recovers"""
+        def members(text):
+            return re.findall(r"client reports +member (.*)", text)
+        self.assertEqual(sorted(members(self.step(1))), ["node0 joined", "node1 joined", "node2 joined"])
+        self.assertIn("node0 failed", members(self.after("stops node0")))
+        self.assertEqual(members(self.after("restarts node0")), ["node0 recovered"])
+
+    def test_leaders(self):
+        """the demonstration reports the new leader after each move, and after the crash"""
+        moves = re.findall(r"demo moves shard (\d) to (node\d)", self.step(2))
+        self.assertEqual(len(moves), 4, self.out)
+        for shard, node in moves:
+            self.assertRegex(self.after(f"moves shard {shard} to {node}"), rf"client reports +{node} leads shard {shard}\n")
+        self.assertRegex(self.after("stops node0"), r"client reports +node[12] leads shards? \d")
 
 
 if __name__ == "__main__":
