@@ -19,6 +19,7 @@ FIRST_RELEASE = "a301804"
 PYTHON_TOOLS = ["ruff==0.17.8", "mypy==2.5.0"]
 # Files that need an optional library, each with a source that is built only if that library is installed.
 TRACING, PARSER = ROOT / "examples" / "tracing.cpp", ROOT / "examples" / "http_service" / "request_parser.cpp"
+ASIO_ADAPTER, ASIO_TEST = ROOT / "examples" / "asio_adapter.hpp", ROOT / "tests" / "examples" / "asio_adapter_test.cpp"
 NEEDS_LIBRARY = {TRACING: TRACING} | dict.fromkeys(PARSER.parent.iterdir(), PARSER)
 
 Command = list[str | Path]
@@ -83,6 +84,8 @@ def tidy_checks(files: list[Path], build: Path, tidy: str) -> list[Command]:
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because Node's headers are not installed")
         elif file.is_relative_to(ROOT / "src" / "platform" / "windows"):
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because it needs the headers of Windows")
+        elif file in (ASIO_ADAPTER, ASIO_TEST):
+            print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because Debian 12's Asio has no coroutines with Clang")
         elif file in NEEDS_LIBRARY and NEEDS_LIBRARY[file] not in flags:
             print(f"{file.relative_to(ROOT)}: not checked by clang-tidy, because a library that it needs is not installed")
         else:

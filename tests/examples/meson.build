@@ -9,6 +9,15 @@ test('examples', python, suite: 'examples', timeout: 180, depends: programs + (c
   args: [files('examples.py'), meson.project_build_root() / 'examples'] + (cli_enabled ? [norikv_command.full_path()] : []))
 test('documents', python, suite: 'examples', args: files('documents.py'))
 
+if has_asio
+  # With the thread sanitizer, g++ warns about the fences in Asio.
+  asio_test = executable('asio_adapter_test', 'asio_adapter_test.cpp', include_directories: tests_include,
+    cpp_args: cpp.get_supported_arguments('-Wno-tsan'),
+    dependencies: [norikv_user_dep, norikv_testing_user_dep, catch_dep, threads_dep], build_by_default: false,
+    override_options: test_options)
+  test('Asio adapter', asio_test, suite: 'examples', timeout: 60)
+endif
+
 if 'http_service' in examples
   handlers_test = executable('service_test', '../../examples/http_service/service_test.cpp', link_with: http_service_parts,
     dependencies: [norikv_user_dep, norikv_testing_user_dep], build_by_default: false, override_options: test_options)

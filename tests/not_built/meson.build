@@ -12,6 +12,8 @@ optional_tests = [
   [examples_enabled, ['examples', 'documents'], ['examples'], f'they need @option_prefix@examples=enabled'],
   [has_http_service, ['HTTP service', 'handlers of the HTTP service'], ['examples'], no_http_service],
   [has_http_service, ['real service over grpc', 'real service over h2'], ['real', 'long'], no_http_service],
+  [examples_enabled and has_asio, ['Asio adapter'], ['examples'],
+   f'it needs @option_prefix@examples=enabled, and an Asio that has coroutines with this compiler'],
   [prometheus_enabled, ['prometheus', 'released functions'], [], f'they need prometheus-cpp and @option_prefix@prometheus=enabled'],
   [host_machine.system() == 'linux', ['start script', 'start script safety'], ['deploy'], 'the script needs Linux'],
   [without_sanitizer, ['exits', 'poll of macos'], [], 'they do not work with a sanitizer'],
