@@ -15,7 +15,7 @@ using Clock = std::chrono::steady_clock;
 
 struct Request {
   std::string method{};
-  std::string path{};  ///< Without the query, and not percent-decoded.
+  std::string path{};  ///< Without host and query, and not percent-decoded.
   std::string body{};
   Clock::time_point deadline{};  ///< When the answer is due.
   norikv::ScopeRef scope{};      ///< Ends when the answer is sent, or when the caller leaves.
@@ -31,6 +31,8 @@ struct Response {
   std::map<std::string, std::string> headers{};
   /// If set, it is called after the headers are sent, and the body lasts until the connection closes.
   std::function<void(const Send&)> stream{};
+  /// What is sent when a stream has been quiet for a while, because proxies end silent connections.
+  std::string heartbeat{};
 };
 
 /// The request lives until the task has ended.

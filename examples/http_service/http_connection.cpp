@@ -1,5 +1,6 @@
 #include "http_connection.hpp"
 
+#include <cctype>
 #include <exception>
 #include <iostream>
 #include <utility>
@@ -14,14 +15,31 @@ constexpr std::chrono::seconds longest_idle_time{75};
 constexpr std::size_t longest_path = 64'000;
 constexpr std::size_t largest_body = 100'000;
 constexpr std::size_t largest_backlog = 1'000'000;
+// By default nginx ends a response that has been silent for 60 s.
+constexpr std::chrono::seconds heartbeat_interval{15};
 
 constexpr int no_content = 204;
+constexpr std::string_view expect_continue = "expect:100-continue";
 
-/// libuv needs the bytes until the write has ended.
-struct Write {
-  uv_write_t request{};
-  std::string bytes;
-};
+/// Keeps only as much of a header as it takes to compare it with `expect_continue`.
+void append_normalised(std::string& line, std::string_view piece) {
+  for (const char character : piece) {
+    if (line.size() > expect_continue.size()) return;
+    if (character == ' ' || character == '\t') continue;
+    line += static_cast<char>(std::tolower(static_cast<unsigned char>(character)));
+  }
+}
+
+/// A target is `/path?query`, or `http://host/path?query` (RFC 9112, 3.2.2).
+std::string path_of(std::string_view target) {
+  target = target.substr(0, target.find('?'));
+  constexpr std::string_view separator = "://";
+  const std::size_t scheme_end = target.find(separator);
+  if (target.starts_with('/') || scheme_end == std::string_view::npos) return std::string{target};
+  const std::size_t path_start = target.find('/', scheme_end + separator.size());
+  if (path_start == std::string_view::npos) return "/";
+  return std::string{target.substr(path_start)};
+}
 
 std::string head_of(const Response& response, bool is_last) {
   // The reason phrase after the status is optional.
@@ -31,11 +49,20 @@ std::string head_of(const Response& response, bool is_last) {
     head += "Content-Type: " + response.content_type + "\r\n";
     if (!response.stream) head += "Content-Length: " + std::to_string(response.body.size()) + "\r\n";
   }
+  // Without this header, nginx holds the parts of a stream back until its buffer is full.
+  if (response.stream) head += "X-Accel-Buffering: no\r\n";
   for (const auto& [name, value] : response.headers) head.append(name).append(": ").append(value).append("\r\n");
   return head + "\r\n";
 }
 
 }  // namespace
+
+/// libuv needs the bytes until the write has ended.
+struct Connection::Write {
+  uv_write_t request{};
+  std::string bytes;
+  Part part = Part::last;
+};
 
 void Connection::start(uv_stream_t* listener, std::function<void()> on_closed) {
   on_closed_ = std::move(on_closed);
@@ -63,6 +90,7 @@ void Connection::enter(State state) {
 // Reading goes on while a handler runs, because only a read shows that the caller has left.
 void Connection::on_read(ssize_t size) {
   if (size < 0 || unparsed_.size() > largest_backlog) return close();
+  if (state_ == State::draining) return;
   unparsed_.append(read_buffer_.data(), static_cast<std::size_t>(size));
   if (state_ == State::idle || state_ == State::receiving) parse();
 }
@@ -71,11 +99,25 @@ RequestParser::Callbacks Connection::parser_callbacks() {
   RequestParser::Callbacks callbacks{};
   callbacks.on_message_begin = [](RequestParser::State* parser) {
     of(parser->data).enter(State::receiving);
+    of(parser->data).headers_ = {};
     return 0;
   };
   callbacks.on_url = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
     std::string& path = of(parser->data).request_.path;
     if (path.size() <= longest_path) path.append(bytes, size);
+    return 0;
+  };
+  callbacks.on_header_field = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
+    return of(parser->data).on_header_name({bytes, size}) ? 0 : -1;
+  };
+  callbacks.on_header_value = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
+    of(parser->data).on_header_value({bytes, size});
+    return 0;
+  };
+  callbacks.on_headers_complete = [](RequestParser::State* parser) {
+    Connection& self = of(parser->data);
+    self.finish_header();
+    self.is_continue_due_ = self.headers_.expects_continue && self.parser_.takes_interim_responses();
     return 0;
   };
   callbacks.on_body = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
@@ -87,13 +129,38 @@ RequestParser::Callbacks Connection::parser_callbacks() {
   return callbacks;
 }
 
+// Returns whether the name is valid. The parsers accept a space in some names, but a proxy may read such a header
+// differently, and then disagree about where the request ends (RFC 9112, 5.1).
+bool Connection::on_header_name(std::string_view piece) {
+  if (headers_.is_in_value) finish_header();
+  append_normalised(headers_.line, piece);
+  return piece.find(' ') == std::string_view::npos;
+}
+
+void Connection::on_header_value(std::string_view piece) {
+  if (!headers_.is_in_value) headers_.line += ':';
+  headers_.is_in_value = true;
+  append_normalised(headers_.line, piece);
+}
+
+void Connection::finish_header() {
+  if (headers_.line == expect_continue) headers_.expects_continue = true;
+  headers_.line.clear();
+  headers_.is_in_value = false;
+}
+
 void Connection::parse() {
   if (unparsed_.empty()) return;  // the parser would take that for the end of the connection
   const RequestParser::Outcome outcome = parser_.parse(unparsed_);
-  if (outcome == RequestParser::Outcome::incomplete) return;
+  const bool caller_waits = std::exchange(is_continue_due_, false);
+  if (outcome == RequestParser::Outcome::incomplete) {
+    if (caller_waits) write("HTTP/1.1 100 \r\n\r\n", Part::not_last);
+    return;
+  }
   enter(State::answering);  // the next request waits until this one is answered
   if (outcome == RequestParser::Outcome::complete) return on_request();
   is_last_request_ = true;
+  is_malformed_ = true;
   respond({400, "malformed request\n"});
 }
 
@@ -101,7 +168,7 @@ void Connection::on_request() {
   if (parser_.is_last_request()) is_last_request_ = true;
   request_.method = parser_.method();
   if (request_.path.size() > longest_path) return respond({414, "the path is too long\n"});
-  request_.path = request_.path.substr(0, request_.path.find('?'));
+  request_.path = path_of(request_.path);
   if (request_.body.size() > largest_body) return respond({413, "the body is too large\n"});
 
   scope_ = norikv::Scope{};
@@ -131,30 +198,34 @@ void Connection::respond(const Response& response) {
   if (state_ == State::closed) return;
   if (response.stream) is_last_request_ = true;
   const std::string head = head_of(response, is_last_request_ || is_stopping_);
-  if (request_.method == "HEAD") return write(head);
-  if (!response.stream || is_stopping_) return write(head + response.body);
+  if (request_.method == "HEAD") return write(head, Part::last);
+  if (!response.stream || is_stopping_) return write(head + response.body, Part::last);
   enter(State::streaming);
-  write(head);
-  response.stream([this](std::string part) { write(std::move(part)); });
+  heartbeat_ = response.heartbeat;
+  write(head, Part::not_last);
+  response.stream([this](std::string part) { write(std::move(part), Part::not_last); });
 }
 
-void Connection::write(std::string bytes) {
+void Connection::write(std::string bytes, Part part) {
   if (uv_stream_get_write_queue_size(stream()) > largest_backlog) return close();
   auto pending = std::make_unique<Write>();
   pending->bytes = std::move(bytes);
+  pending->part = part;
   uv_write_t& request = pending->request;
   const uv_buf_t buffer = uv_buf_init(pending->bytes.data(), static_cast<unsigned>(pending->bytes.size()));
   const auto done = [](uv_write_t* ended, int status) {
     const std::unique_ptr<Write> finished{static_cast<Write*>(ended->data)};
-    of(ended->handle->data).on_written(status);
+    of(ended->handle->data).on_written(status, finished->part);
   };
   if (uv_write(&request, stream(), &buffer, 1, done) != 0) return close();
   request.data = pending.release();
 }
 
-void Connection::on_written(int status) {
+void Connection::on_written(int status, Part part) {
   if (status != 0) return close();
-  if (state_ != State::answering) return;
+  if (state_ == State::streaming) state_since_ = Clock::now();  // the time to the next heartbeat starts anew
+  if (state_ != State::answering || part != Part::last) return;
+  if (is_malformed_ && !is_stopping_) return drain();
   if (is_last_request_ || is_stopping_) return close();
   scope_.end();
   request_ = {};
@@ -163,17 +234,27 @@ void Connection::on_written(int status) {
   parse();
 }
 
-// --- closing ---
+// --- time limits and closing ---
+
+void Connection::on_each_second() {
+  const auto elapsed = Clock::now() - state_since_;
+  if (state_ == State::streaming) {
+    if (elapsed > heartbeat_interval && !heartbeat_.empty()) write(heartbeat_, Part::not_last);
+    return;
+  }
+  const auto limit = state_ == State::idle ? longest_idle_time : time_to_answer + longest_transfer;
+  if (elapsed > limit) close();
+}
 
 void Connection::close_after_request() {
   is_stopping_ = true;
-  if (state_ == State::idle || state_ == State::streaming) close();
+  if (state_ == State::idle || state_ == State::streaming || state_ == State::draining) close();
 }
 
-void Connection::close_if_overdue() {
-  if (state_ == State::streaming) return;
-  const auto limit = state_ == State::idle ? longest_idle_time : time_to_answer + longest_transfer;
-  if (Clock::now() - state_since_ > limit) close();
+// The caller may still be sending. Closing now would reset the connection before it has read the refusal.
+void Connection::drain() {
+  enter(State::draining);
+  if (uv_shutdown(&shutdown_, stream(), nullptr) != 0) close();
 }
 
 void Connection::close() {

@@ -11,7 +11,7 @@ Server::Server(uv_loop_t* loop, Handler handler) : handler_(std::move(handler)) 
   listener_.data = this;
   uv_timer_init(loop, &timer_);
   timer_.data = this;
-  const auto each_second = [](uv_timer_t* timer) { static_cast<Server*>(timer->data)->close_overdue_connections(); };
+  const auto each_second = [](uv_timer_t* timer) { static_cast<Server*>(timer->data)->on_each_second(); };
   uv_timer_start(&timer_, each_second, 1000, 1000);
 }
 
@@ -36,8 +36,8 @@ void Server::accept() {
   });
 }
 
-void Server::close_overdue_connections() {
-  for (const auto& connection : connections_) connection->close_if_overdue();
+void Server::on_each_second() {
+  for (const auto& connection : connections_) connection->on_each_second();
 }
 
 void Server::close(std::function<void()> done) {

@@ -26,7 +26,7 @@ class Server {
 
  private:
   void accept();
-  void close_overdue_connections();
+  void on_each_second();
   void finish_if_closed();
 
   Handler handler_;

@@ -1,5 +1,6 @@
 #include "service.hpp"
 
+#include <charconv>
 #include <iostream>
 #include <optional>
 #include <string>
@@ -39,6 +40,24 @@ Response failure(const norikv::Error& error) {
 Response plain(int status, std::string_view text = {}) { return {status, std::string{text}}; }
 
 Response wrong_method(const char* allowed) { return {.status = 405, .headers = {{"Allow", allowed}}}; }
+
+/// Returns nothing if a `%` is not followed by two hexadecimal digits. In a path, `+` does not stand for a space.
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t index = 0; index < text.size(); ++index) {
+    if (text[index] != '%') {
+      decoded += text[index];
+      continue;
+    }
+    const std::string_view digits = text.substr(index + 1, 2);
+    unsigned char byte = 0;
+    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), byte, 16);
+    if (parsed.ptr - digits.data() != 2) return std::nullopt;
+    decoded += static_cast<char>(byte);
+    index += 2;
+  }
+  return decoded;
+}
 
 coro::Task<Response> get(Client& client, const Request& request, std::string_view key) {
   const norikv::GetOptions options{.deadline = request.deadline, .scope = request.scope};
@@ -80,6 +99,7 @@ Response readiness(const Client& client) {
 
 Response member_events(const Client& client, const Request& request) {
   Response response{.content_type = "text/event-stream"};
+  response.heartbeat = ":\n\n";  // a comment, which browsers ignore
   response.stream = [&client, scope = request.scope](const http::Send& send) {
     client.members().subscribe({.scope = scope}, [send](const norikv::MemberEvent& event) {
       send("data: " + event.member.id + " " + std::string{to_string(event.change)} + "\n\n");
@@ -93,16 +113,19 @@ Response member_events(const Client& client, const Request& request) {
 coro::Task<Response> handle(Client& client, const Request& request) {
   constexpr std::string_view keys = "/keys/";
   const std::string_view path = request.path;
+  const bool is_read = request.method == "GET" || request.method == "HEAD";  // the server omits the body for HEAD
   if (path.starts_with(keys)) {
-    const std::string_view key = path.substr(keys.size());
-    if (request.method == "GET") co_return co_await get(client, request, key);
+    const std::optional<std::string> decoded = percent_decoded(path.substr(keys.size()));
+    if (!decoded) co_return plain(400, "invalid escape in the key\n");
+    const std::string_view key = *decoded;
+    if (is_read) co_return co_await get(client, request, key);
     if (request.method == "PUT") co_return co_await put(client, request, key, request.body);
     if (request.method == "POST") co_return co_await copy(client, request, key);
     if (request.method == "DELETE") co_return co_await remove(client, request, key);
-    co_return wrong_method("GET, PUT, POST, DELETE");
+    co_return wrong_method("GET, HEAD, PUT, POST, DELETE");
   }
   if (path != "/ready" && path != "/members") co_return plain(404, "no such path\n");
-  if (request.method != "GET") co_return wrong_method("GET");
+  if (!is_read) co_return wrong_method("GET, HEAD");
   if (path == "/ready") co_return readiness(client);
   co_return member_events(client, request);
 }
