@@ -72,6 +72,19 @@ def types(app):
     return "TypeScript accepts what the types of today and of each release allow, and nothing else", done.returncode == 0, done.stdout
 
 
+def readme_types(app):
+    """Compiles the TypeScript of the README with the types of the web, which are stricter about a Buffer than Node's."""
+    modules = folder / "package" / "node_modules"
+    snippets = re.findall(r"^```ts\n(.*?)^```", (ROOT / "node" / "README.md").read_text(), re.MULTILINE | re.DOTALL)
+    program = app / "readme" / "snippets.mts"
+    program.parent.mkdir()
+    program.write_text("import type { Client } from 'norikv';\ndeclare const client: Client;\n" + "".join(snippets))
+    options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022,esnext.disposable,dom", "--typeRoots", modules / "@types"]
+    command = [modules / ".bin" / "tsc", "--noEmit", "--skipLibCheck", *options, program]
+    done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
+    return "the TypeScript of the README compiles", bool(snippets) and done.returncode == 0, done.stdout
+
+
 def lint():
     """Runs the linter, with its recommended rules, on the sources, the tests and the benchmark."""
     biome = folder / "package" / "node_modules" / ".bin" / "biome"
@@ -170,7 +183,7 @@ def load_tests(loader, _tests, _pattern):
     app = install()
     with ThreadPoolExecutor(2) as pool:  # one file takes about as long as all others, which mostly wait
         files = pool.map(outcomes, sorted(app.glob("*.test.mjs")))
-        checks = [pool.submit(lint), pool.submit(types, app)]
+        checks = [pool.submit(lint), pool.submit(types, app), pool.submit(readme_types, app)]
     ran = [check.result() for check in checks] + [outcome for file in files for outcome in file]
     return unittest.TestSuite([*(NodeTest(*outcome) for outcome in ran), loader.loadTestsFromTestCase(Packaging)])
 
