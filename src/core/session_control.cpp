@@ -53,6 +53,7 @@ std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback c
 
 void Session::advance_to(TimePoint now) {
   outages_.on_turn(now);
+  outages_.on_caught_up();
   while (const std::optional<TimerToken> token = env_.timers.take_due(now)) on_timer(*token, now);
   run(now);
 }

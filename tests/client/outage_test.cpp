@@ -64,11 +64,15 @@ TEST_CASE("An outage behind a forwarder of TCP names a proxy whose server is dow
   CHECK(found.error().message.find(has_tls ? "speaks no TLS" : "gRPC port") != std::string::npos);
 }
 
-// docs/testing.md quotes this case. With `freeze` in place of `isolate`, the get waits for its timeout.
-TEST_CASE("With fail_fast, a call to an isolated node of the test cluster does not wait for its timeout") {
+static bool can_drop_packets() {
   int time_to_live = 255;
   std::ifstream("/proc/sys/net/ipv4/ip_default_ttl") >> time_to_live;
-  if (time_to_live == 255) return skip("this system can't drop packets");
+  return time_to_live != 255;
+}
+
+// docs/testing.md quotes this case. With `freeze` in place of `isolate`, the get waits for its timeout.
+TEST_CASE("With fail_fast, a call to an isolated node of the test cluster does not wait for its timeout") {
+  if (!can_drop_packets()) return skip("this system can't drop packets");
 
   auto cluster = norikv::testing::Cluster::start().value();
   norikv::ClientOptions options = over_chosen_transport(cluster.client_options());
@@ -114,6 +118,25 @@ TEST_CASE("With fail_fast, a job that runs its loop only for each call finds tha
   CHECK(ended(guest.get("key")) == "ok");
 }
 
+TEST_CASE("With fail_fast, an attempt to connect that began before a pause of the loop does not count", "[slow]") {
+  if (!can_drop_packets()) return skip("this system can't drop packets");
+  Cluster cluster = start();
+  ClientOptions options = cluster.client_options();
+  options.fail_fast = true;
+  options.timeout = 30s;
+  Guest guest{options};
+  REQUIRE(ended(guest.get("key")) == "ok");
+  testing::Fault silence = cluster.isolate(0);
+  guest->get("key", [](const auto&) {});
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes[0].health == NodeHealth::down; }, 30s));
+  guest.loop().run_for(300ms);  // The next attempt begins.
+
+  // The kernel repeats the attempt's first packet at least once a second, and later less often.
+  std::this_thread::sleep_for(7500ms);
+  silence.heal();
+  CHECK(ended(guest.get("key")) == "ok");
+}
+
 TEST_CASE("With fail_fast, a busy loop goes on getting its errors at once from a frozen node") {
   Cluster cluster = start();
   testing::Proxy proxy = testing::Proxy::start(cluster.addresses()[0]).value();
@@ -128,7 +151,7 @@ TEST_CASE("With fail_fast, a busy loop goes on getting its errors at once from a
     std::this_thread::sleep_for(150ms);
     guest->get("key", results.emplace_back().callback());
     uv_run(guest.loop().loop(), UV_RUN_NOWAIT);
-    if (std::chrono::steady_clock::now() - began > 400ms) return;  // The machine has made a pause of it.
+    if (std::chrono::steady_clock::now() - began > 400ms) return skip("the machine has paused the loop");
     REQUIRE(results.back().came());
   }
 }

@@ -10,15 +10,16 @@
 namespace norikv::core {
 
 void Outages::set(std::size_t node, const std::string& address, Outage outage, TimePoint now) {
-  // Without an outage an idle loop has no turns, so only the time since a timer became due can be a pause.
-  if (nodes_.empty()) last_turn_ = std::max(last_turn_, std::min(env_.timers.next_deadline().value_or(now), now));
-  Node& entry = nodes_[node];
+  if (has_paused(now)) is_catching_up_ = true;
+  if (nodes_.empty()) last_turn_ = now;
+  const auto [place, is_new] = nodes_.try_emplace(node);
+  Node& entry = place->second;
   entry.address = address;
   entry.outage = std::move(outage);
   if (!env_.timers.pending(entry.timer))
     entry.timer = env_.timers.schedule(now + reconnect_interval, {TimerKind::reconnect, node});
   if (entry.doubt == Doubt::awaits_attempt) entry.doubt = Doubt::none;
-  if (entry.doubt == Doubt::attempt_was_paused) start_over(entry, now);
+  if (entry.doubt == Doubt::attempt_was_paused || (is_new && is_catching_up_)) start_over(entry, now);
 }
 
 void Outages::erase(std::size_t node) {
@@ -35,6 +36,7 @@ void Outages::on_timer(std::size_t node, TimePoint now) {
 
 void Outages::on_turn(TimePoint now) {
   if (has_paused(now)) {
+    is_catching_up_ = true;
     for (auto& [index, node] : nodes_) {
       if (node.doubt == Doubt::none) start_over(node, now);
       if (node.doubt == Doubt::awaits_attempt) node.doubt = Doubt::attempt_was_paused;
@@ -45,6 +47,12 @@ void Outages::on_turn(TimePoint now) {
 
 void Outages::on_new_tls_settings(TimePoint now) {
   for (auto& [index, node] : nodes_) start_over(node, now);
+}
+
+bool Outages::has_paused(TimePoint now) const {
+  // Without an outage an idle loop has no turns, so only the time since a timer became due can be a pause.
+  const TimePoint since = nodes_.empty() ? std::max(last_turn_, env_.timers.next_deadline().value_or(now)) : last_turn_;
+  return now - since > shortest_pause;
 }
 
 void Outages::start_over(Node& node, TimePoint now) {

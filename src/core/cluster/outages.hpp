@@ -23,8 +23,8 @@ class Outages {
  public:
   /// Short against `ConnectionOptions::reconnect`, which limits how often the transport really dials.
   static constexpr Duration reconnect_interval = std::chrono::milliseconds{200};
-  /// A longer time between two turns is a pause of the loop. The timer causes a turn well before that, unless one
-  /// iteration takes as long.
+  /// A longer time between two turns is a pause of the loop. The timer causes a turn well before that, unless the loop
+  /// is blocked for longer than the difference to `reconnect_interval`.
   static constexpr Duration shortest_pause = std::chrono::milliseconds{500};
 
   explicit Outages(Environment& environment) : env_(environment) {}
@@ -35,6 +35,8 @@ class Outages {
   void on_timer(std::size_t node, TimePoint now);
   /// The loop is running.
   void on_turn(TimePoint now);
+  /// The reports that have waited during a pause have all arrived.
+  void on_caught_up() { is_catching_up_ = false; }
   void on_new_tls_settings(TimePoint now);
   void stop_reconnecting();
 
@@ -66,12 +68,13 @@ class Outages {
     Doubt doubt = Doubt::none;
   };
 
-  [[nodiscard]] bool has_paused(TimePoint now) const { return now - last_turn_ > shortest_pause; }
+  [[nodiscard]] bool has_paused(TimePoint now) const;
   void start_over(Node& node, TimePoint now);
 
   Environment& env_;
   std::map<std::size_t, Node> nodes_;  // by index
   TimePoint last_turn_{};
+  bool is_catching_up_ = false;  // from the end of a pause until `on_caught_up`
 };
 
 }  // namespace norikv::core

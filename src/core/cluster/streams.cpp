@@ -146,7 +146,9 @@ void Streams::count_silence_from(std::size_t node, TimePoint since, TimePoint no
 std::optional<Streams::Report> Streams::on_silence_timer(std::size_t node, TimePoint now) {
   if (!is(node, ConnectionState::silent)) return std::nullopt;
   const Stream& stream = *streams_[node];
-  const Duration not_counted = now - stream.silence_due + (stream.awaits_token ? silence_step : Duration{0});
+  const Duration late = now - stream.silence_due;
+  const Duration paused = late > Outages::shortest_pause ? late : Duration{0};
+  const Duration not_counted = paused + (stream.awaits_token ? silence_step : Duration{0});
   const TimePoint since = std::min(stream.silent_since + not_counted, now);
   if (now - since >= 2 * env_.options.connection.silence)
     return Report{NodeHealth::down, "long silence of " + stream.address};

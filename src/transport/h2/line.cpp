@@ -82,12 +82,15 @@ void Line::reconnect(TimePoint now) {
 void Line::start_over() {
   if (works()) return;
   starts_over_ = true;
-  if (current_ != nullptr) return current_->end_backoff(now());
+  // An attempt without an answer is given up, because the kernel may repeat its first packet only much later.
+  const bool awaits_answer = dialling_ && std::ranges::none_of(trying_, &Connection::has_room);
+  if (current_ != nullptr && !awaits_answer) return current_->end_backoff(now());
   for (auto& attempt : trying_) discard(std::move(attempt));
   trying_.clear();
   dialling_ = has_failed_ = false;
+  pause_ = Duration::zero();
   next_attempt_ = {};
-  if (!waiting_.empty()) begin();
+  if (!waiting_.empty() || current_ != nullptr) begin();
 }
 
 const util::Address& Line::first_hop() const noexcept { return *proxy_ ? (*proxy_)->address : address_; }

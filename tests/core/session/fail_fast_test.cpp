@@ -188,8 +188,22 @@ TEST_CASE("With fail_fast, an operation that waits for a new attempt goes on whe
 TEST_CASE("With fail_fast, an outage that is first reported after a pause of the loop is in doubt") {
   Led script{failing_fast()};
   script.block(10s);
+  // A real loop runs its overdue timer before it reads the report.
+  if (GENERATE(false, true)) script.session().on_turn_without_timers(script.now());
   script.begin_outage(0);
   CHECK(script.get(0).pending());
+}
+
+TEST_CASE("With fail_fast, the outages of all nodes that are first reported after a pause are in doubt") {
+  ClientOptions options = watched_nodes(2);
+  options.fail_fast = true;
+  Script script{options};
+  script.wait(1ms);
+  script.block(10s);
+  for (const std::size_t node : {0U, 1U})
+    script.session().on_outage(address_of(node), {"refused", core::Incident::connection_refused}, script.now());
+  script.oversleep(0s);
+  CHECK(script.new_starts == 2);
 }
 
 TEST_CASE("With fail_fast, a loop that is only busy gets its errors at once throughout an outage") {

@@ -60,6 +60,12 @@ TEST_CASE("Time in which the loop has not run does not count as silence") {
   CHECK(script.session().cluster()->nodes[0].health == NodeHealth::down);
 }
 
+TEST_CASE("A loop that is only busy reports a silent node in time") {
+  Led script{1};
+  for (int iteration = 0; iteration < 20; ++iteration) script.oversleep(350ms);
+  CHECK(script.session().cluster()->nodes[0].health == NodeHealth::down);
+}
+
 TEST_CASE("A search still asks a node that is down for its silence alone") {
   Script script{watched_nodes(2)};
   script.wait(7s);

@@ -5,11 +5,7 @@
 namespace norikv::simulation {
 
 void Guarantees::set_all_nodes_down(bool are_down, bool is_in_doubt) {
-  if (!are_down || is_in_doubt) {
-    surely_down_since_.reset();
-  } else if (!surely_down_since_) {
-    surely_down_since_ = agenda_.stamp();
-  }
+  is_outage_in_doubt_ = is_in_doubt;
   if (are_down == all_down_since_.has_value()) return;
   if (are_down) {
     all_down_since_ = agenda_.stamp();
@@ -25,10 +21,10 @@ void Guarantees::set_awaits_attempt(bool awaits) {
 }
 
 void Guarantees::check_none_waits_for_outage() const {
-  if (!scenario_.options.fail_fast || !surely_down_since_) return;
+  if (!scenario_.options.fail_fast || !all_down_since_ || is_outage_in_doubt_) return;
   for (const ObservedOperation* operation : pending_) {
     if (operation->in_bulk && operation->is_write()) continue;
-    if (operation->begin > *surely_down_since_ || (operation->role == Role::alone && operation->requests.empty()))
+    if (operation->begin > *all_down_since_ || (operation->role == Role::alone && operation->requests.empty()))
       fail("fail-fast", *operation, "it waits although every node is down");
   }
 }

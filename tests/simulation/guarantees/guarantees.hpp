@@ -155,9 +155,9 @@ class Guarantees {
   std::optional<TimePoint> closes_at_;
   std::uint64_t last_idle_ = 0;                  // stamp of the latest `loop_idle`
   std::optional<std::uint64_t> all_down_since_;  // stamps: of the present outage of all nodes ...
-  std::optional<std::uint64_t> surely_down_since_;
+  std::uint64_t all_down_until_ = 0;             // ... and of the end of the last one
   std::optional<std::uint64_t> awaits_attempt_since_;
-  std::uint64_t all_down_until_ = 0;  // ... and of the end of the last one
+  bool is_outage_in_doubt_ = false;
   // The state of the latest topology event.
   std::optional<std::uint64_t> generation_;
   std::vector<std::string> leaders_;  // by shard
