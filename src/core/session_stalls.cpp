@@ -26,7 +26,7 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
       if (working.contains(call.node)) excused.insert(call.shard);
     });
     operations_.for_each([&](const Operation& op) {
-      if (waits_behind_others(op, working)) excused.insert(op.shard());
+      if (!excused.contains(op.shard()) && waits_behind_others(op, working)) excused.insert(op.shard());
     });
   }
   stalls_.check(excused, now);

@@ -272,6 +272,8 @@ void Bulk::skip(Item& item, TimePoint now) {
     Error error = tally_.last_error();
     error.maybe_applied = true;
     tally_.on_failed(item.entry.first, take_indices(item), error);
+  } else if (stopped_) {
+    tally_.on_skipped_last(item.entry.first, take_indices(item));
   } else {
     tally_.on_skipped(item.entry.first, take_indices(item));
   }

@@ -69,19 +69,23 @@ void BulkTable::step() {
     pending.is_due = false;
     pending.bulk->report_progress();
     if (!has_budget) request_step(id);
-    if (!pending.is_due && pending.bulk->done()) finish(id);
+    // Each entry that a result lists costs time when the result is delivered, which follows in this turn.
+    if (!pending.is_due && pending.bulk->done()) served += finish(id);
     count();
   }
   step_is_queued_ = false;  // only now, so that the rest waits for the next turn
 }
 
-void BulkTable::finish(std::uint64_t id) {
+std::size_t BulkTable::finish(std::uint64_t id) {
   // The call leaves the table first, because the destructor of its source may call the client.
   const Pending pending = std::move(pending_.extract(id).mapped());
   BulkOrder& order = pending.bulk->order();
   if (order.deadline) deadlines_.erase({*order.deadline, id});
-  deliver(order, pending.bulk->take_result());
+  BulkResult result = pending.bulk->take_result();
+  const std::size_t listed = result.failed.size() + result.not_tried.size();
+  deliver(order, std::move(result));
   context_.session.release(pending.hold);
+  return listed;
 }
 
 void BulkTable::deliver(BulkOrder& order, BulkResult result) {

@@ -53,7 +53,8 @@ class BulkTable {
 
   void request_step(std::uint64_t id);
   void step();
-  void finish(std::uint64_t id);
+  /// Returns how many entries the result lists.
+  std::size_t finish(std::uint64_t id);
   void deliver(BulkOrder& order, BulkResult result);
 
   Admission& admission_;

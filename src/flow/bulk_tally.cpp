@@ -35,6 +35,11 @@ void BulkTally::on_skipped(const std::string& key, Indices indices) {
   not_tried_ += indices.size();
 }
 
+void BulkTally::on_skipped_last(const std::string& key, Indices indices) {
+  for (const std::uint64_t index : indices) result_.not_tried.push_back({index, key});
+  not_tried_ += indices.size();
+}
+
 void BulkTally::on_invalid(std::uint64_t index, std::string key, Error error) {
   last_error_ = error;
   result_.failed.push_back({index, std::move(key), std::move(error)});

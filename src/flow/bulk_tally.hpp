@@ -27,6 +27,8 @@ class BulkTally {
   void on_written(const std::string& key, Indices indices);
   void on_failed(const std::string& key, Indices indices, const Error& error);
   void on_skipped(const std::string& key, Indices indices);
+  /// The same, but faster. Requires that no later write of the key succeeds or fails.
+  void on_skipped_last(const std::string& key, Indices indices);
   /// The entry neither supersedes others nor is superseded, because writing it again has no effect either.
   void on_invalid(std::uint64_t index, std::string key, Error error);
   void set_stopped(std::optional<Error> why) { result_.stopped = std::move(why); }
@@ -45,7 +47,7 @@ class BulkTally {
     std::vector<std::uint64_t> not_tried;
   };
 
-  BulkResult result_;  // its lists have only the invalid entries, until `take_result`
+  BulkResult result_;  // until `take_result`, its lists have only the entries that nothing can supersede
   std::unordered_map<std::string, Listed> keys_;
   std::uint64_t failed_ = 0, not_tried_ = 0;
   Error last_error_;

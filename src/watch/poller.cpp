@@ -133,14 +133,16 @@ Poller::Key* Poller::try_start(std::size_t limit, TimePoint now) {
     next_check_ = now + check_interval;
     interruptions_ = 0;
     check_waiting(now);
-    if (interruptions_ <= interruptions_per_check) check_polls(limit, now);
+    if (interruptions_ <= keys_per_turn) check_polls(limit, now);
   }
   window_.expire(now);
   if (!is_testing_ && window_.try_start_probe(now)) {
     is_testing_ = true;
     server_.test(ByteWindow::sample_lifetime, now);
   }
-  while (Key* const due = take_due(limit, now)) {
+  for (std::size_t moved = 0; moved < keys_per_turn; ++moved) {
+    Key* const due = take_due(limit, now);
+    if (due == nullptr) break;
     Key& key = *due;
     if (!std::exchange(key.may_open_, false) && key.has_been_read() && server_.awaits_listing(key.hash_)) {
       move_to(waiting_, key, Key::Place::waiting, now);
@@ -196,7 +198,7 @@ bool Poller::is_due_for_report(const Key& key, TimePoint now) {
 
 bool Poller::try_interrupt(Key& key, const Error& error, TimePoint now) {
   if (key.state_.is_interrupted()) return true;
-  if (++interruptions_ > interruptions_per_check) {
+  if (++interruptions_ > keys_per_turn) {
     next_check_ = now + Duration{1};  // That is the next turn.
     return false;
   }
@@ -249,6 +251,8 @@ void Poller::check_waiting(TimePoint now) {
     } else if (tested_at_ < *key.unreadable_since_) {
       needs_cause = needs_cause || !key.state_.is_interrupted();
     } else if (is_due_for_report(key, now) && !try_interrupt(key, tested_, now)) {
+      // The next check goes on from here, instead of visiting the interrupted keys again.
+      waiting_.splice(waiting_.end(), waiting_, waiting_.begin(), key.in_list_);
       break;
     }
   }

@@ -41,8 +41,9 @@ class Poller {
   static constexpr Duration longest_retry = std::chrono::seconds{5};
   /// How often the waiting keys and the polls in flight are checked.
   static constexpr Duration check_interval = std::chrono::milliseconds{100};
-  /// One check interrupts at most this many keys, so that it does not block the loop. The next one follows at once.
-  static constexpr std::size_t interruptions_per_check = 2048;
+  /// At most this many keys are interrupted, and as many begin to wait, so that a turn does not block the loop. The
+  /// next turn follows at once.
+  static constexpr std::size_t keys_per_turn = 256;
   /// Values up to this size need no room in the window, because the limit of 128 polls bounds their bytes enough.
   static constexpr std::size_t small_value = ByteWindow::queued_bytes / 128;
 
@@ -105,7 +106,7 @@ class Poller {
   void move_to(std::list<Key*>& list, Key& key, Key::Place place, TimePoint now);
   void stop_waiting(Key& key);
   void check_waiting(TimePoint now);
-  /// False if this check has reached `interruptions_per_check`.
+  /// False if this check has reached `keys_per_turn`.
   [[nodiscard]] bool try_interrupt(Key& key, const Error& error, TimePoint now);
   void check_polls(std::size_t limit, TimePoint now);
   [[nodiscard]] static bool is_due_for_report(const Key& key, TimePoint now);
