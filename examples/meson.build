@@ -14,6 +14,7 @@ example_programs = {
   'config_reload': [norikv_user_dep, norikv_testing_user_dep],
   'expiry': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'members': [norikv_user_dep, norikv_testing_user_dep],
+  'alerts': [norikv_user_dep, norikv_testing_user_dep],
   'topology_watch': [norikv_user_dep, norikv_testing_user_dep],
   'back_pressure': [norikv_user_dep, norikv_testing_user_dep],
   'vector_search': [norikv_user_dep, norikv_testing_user_dep],

@@ -32,8 +32,6 @@ class Client;
 class Vectors;
 struct KeyEvent;
 struct WatchOptions;
-template <>
-class Observable<KeyEvent>;
 namespace detail {
 struct FailFastQuery;
 }  // namespace detail
@@ -88,6 +86,7 @@ class Client {
   /// thread that runs the first turn becomes the loop's thread. If the loop later moves to another thread, the old
   /// thread must not call the client until a task posted (`post`) by the new thread has run. The client keeps the loop
   /// alive until the first turn and while operations are pending, but not while it is idle.
+  /// A plain `ClientOptions` sends one write per shard at a time, and is many times slower than `options_from_url`.
   /// Errors: `invalid_argument`, naming the field and its value; `unavailable` if libuv can't create a handle, or gRPC
   /// lacks descriptors or threads.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(uv_loop_s* loop, ClientOptions options);
@@ -217,10 +216,12 @@ class Client {
 
   /// Changes of nodes and leaders. The first event of a subscription is one replay of the current state.
   [[nodiscard]] NORIKV_EXPORT Observable<TopologyEvent> topology() const;
-  /// Leader changes only. The first event of a subscription is one replay of all known leaders.
+  /// Leader changes only. The first event of a subscription is one replay of all known leaders. While
+  /// `ClusterView::total_shards_in_doubt` is set, it can name shards that the server does not have.
   [[nodiscard]] NORIKV_EXPORT Observable<LeadershipEvent> leadership() const;
   /// Changes of the cluster's members, from the topology views of the client's nodes; no member is dialled. A
-  /// subscription starts with one replay per known member. If the nodes disagree:
+  /// subscription starts with one replay per known member. Before the first view none is known, so the members that
+  /// were already there arrive as changes, and there is no event if no node can be reached. If the nodes disagree:
   /// - The first node that reports a change raises the event. Those that follow, or stay behind, raise none.
   /// - A member that keeps sending views to this client is alive. Otherwise the worst of the first reports counts.
   /// - What a node lists just after its start revives no member that another node reports as failed or left.
@@ -247,7 +248,9 @@ class Client {
   /// closing or closed client it succeeds without effect.
   [[nodiscard]] NORIKV_EXPORT Result<void> set_nodes(std::vector<std::string> nodes);
 
-  /// The cluster as this client knows it. Never null.
+  /// The cluster as this client knows it. Never null. Keep the pointer in a variable for as long as you use a part of
+  /// the view: the client can replace its own at any time, so `for (auto& node : client.cluster()->nodes)` may read
+  /// freed memory.
   [[nodiscard]] NORIKV_EXPORT std::shared_ptr<const ClusterView> cluster() const;
 
   /// Whether the client has capacity for one more operation of any key: also in the longest write queue, with time to

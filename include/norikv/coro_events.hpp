@@ -116,7 +116,7 @@ class Events {
     subscription_ = source.subscribe(std::move(options), detail::ScopedFeed<Event>{buffer_, owner_mark_});
   }
 
-  /// Yields a `std::optional<Event>`, which is empty once the client has closed and the buffer is empty. A coroutine
+  /// Yields a `std::optional<Event>`, which is empty once the observable has ended and the buffer is empty. A coroutine
   /// that has to wait resumes on the loop's thread. A second one that waits at the same time terminates the process.
   [[nodiscard]] auto next() { return detail::NextEvent<Event>{buffer_}; }
 

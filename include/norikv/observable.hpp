@@ -1,67 +1,36 @@
 #pragma once
 
+#include <cstddef>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <type_traits>
 #include <utility>
 
-#include <norikv/export.hpp>
+#include <norikv/detail/operators.hpp>
+#include <norikv/detail/subscriber.hpp>
 #include <norikv/scope.hpp>
+#include <norikv/subscription.hpp>
+#include <norikv/types.hpp>
 #include <norikv/unique_function.hpp>
 
 namespace norikv {
 
-namespace detail {
-class ClientCore;
-class Slot;
-}  // namespace detail
-
-/// Keeps a subscription alive; destroying it unsubscribes. Move-only.
-class [[nodiscard("no event arrives unless you keep the Subscription, or detach it")]] Subscription {
- public:
-  NORIKV_EXPORT Subscription() noexcept;
-  NORIKV_EXPORT Subscription(Subscription &&) noexcept;
-  NORIKV_EXPORT Subscription& operator=(Subscription&&) noexcept;
-  NORIKV_EXPORT ~Subscription();
-
-  /// Ends the subscription. [any thread] On the loop's thread no event is delivered after this returns, even when
-  /// called from inside the subscriber. From another thread an event that is being delivered may still be running. The
-  /// subscriber is destroyed on the loop's thread; its `on_end` is not called.
-  NORIKV_EXPORT void unsubscribe() noexcept;
-
-  /// Releases this handle; the subscription stays active until the client closes.
-  NORIKV_EXPORT void detach() noexcept;
-
-  /// Whether this object still holds a subscription.
-  [[nodiscard]] NORIKV_EXPORT bool active() const noexcept;
-
- private:
-  template <class Event>
-  friend class Observable;
-  std::shared_ptr<detail::Slot> slot_;
-};
-
-/// The handle of a subscription that ends with its scope. Like an `Operation` it may be dropped: destroying it does not
-/// unsubscribe, unless it was moved into a plain `Subscription`.
-class ScopedSubscription : public Subscription {
- public:
-  ScopedSubscription() noexcept = default;
-  explicit ScopedSubscription(Subscription subscription) noexcept : Subscription(std::move(subscription)) {}
-  ScopedSubscription(ScopedSubscription&&) noexcept = default;
-  ScopedSubscription& operator=(ScopedSubscription&& other) noexcept {
-    if (this != &other) detach();
-    Subscription::operator=(std::move(other));
-    return *this;
-  }
-  ~ScopedSubscription() { detach(); }
-};
-
-/// A source of events. Cheap to copy. It stays valid, but emits nothing, after the client is destroyed.
+/// A source of events, from a `Client` or a `Subject`. Cheap to copy. It *ends* when that client closes or that subject
+/// ends, and stays valid afterwards.
+///
+/// The operators have their meanings in ReactiveX. Each returns a new observable, and does nothing until that has a
+/// subscriber. Each subscription has its own state, and its own copy of an operator's function. The function runs on
+/// the loop's thread, and must not throw. It may be a pointer to a member of the event. [any thread]
 template <class Event>
-class NORIKV_EXPORT Observable {
+class Observable {
  public:
-  /// Calls `on_event` on the loop's thread for every event from now on, and `on_end` once when the client closes.
+  /// Calls `on_event` on the loop's thread for every event from now on, and `on_end` once when the observable ends.
   /// [any thread] Events arrive in the order in which they happened. References in an event are valid only during the
-  /// call. On a client that has finished closing `on_end` is called at once.
-  Subscription subscribe(UniqueFunction<void(const Event&)> on_event, UniqueFunction<void()> on_end = {}) const;
+  /// call. If the client or subject has already released its loop, `on_end` is called at once.
+  Subscription subscribe(UniqueFunction<void(const Event&)> on_event, UniqueFunction<void()> on_end = {}) const {
+    return subscribe_in({}, std::move(on_event), std::move(on_end));
+  }
 
   /// The same, until the scope ends: that unsubscribes, and `on_end` is not called. The handle need not be kept.
   template <class = void>  // so that `subscribe({}, {})` is not ambiguous
@@ -70,12 +39,129 @@ class NORIKV_EXPORT Observable {
     return ScopedSubscription{subscribe_in(std::move(options.scope), std::move(on_event), std::move(on_end))};
   }
 
+  /// The events for which `predicate` returns true.
+  template <class Predicate>
+  [[nodiscard]] Observable filter(Predicate predicate) const {
+    constexpr bool fits = std::is_constructible_v<bool, ResultOf<Predicate>>;
+    static_assert(fits, "filter needs a copyable function that takes a const reference to the event and returns bool");
+    if constexpr (fits) {
+      return with<Event>([predicate = std::move(predicate)](detail::Slot&, detail::Subscriber<Event> next) {
+        return detail::operators::filter(predicate, std::move(next));
+      });
+    } else {
+      return *this;
+    }
+  }
+
+  /// What `function` returns for each event, as an `Observable` of that type without reference and const.
+  template <class Function>
+  [[nodiscard]] auto map(Function function) const {
+    using Mapped = ResultOf<Function>;
+    constexpr bool fits = !std::is_void_v<Mapped>;
+    static_assert(fits, "map needs a copyable function that takes a const reference to the event and returns a value");
+    if constexpr (fits) {
+      return with<Mapped>([function = std::move(function)](detail::Slot&, detail::Subscriber<Mapped> next) {
+        return detail::operators::map<Event>(function, std::move(next));
+      });
+    } else {
+      return *this;
+    }
+  }
+
+  /// The first `count` events. The subscription then ends with `on_end`; for a count of zero in a later turn.
+  [[nodiscard]] Observable take(std::size_t count) const {
+    if (count == 0) {
+      return {owner_, [](detail::Slot& slot, detail::Subscriber<Event> next) {
+                next.on_event = {};  // It shares the subscriber, which must be destroyed on the loop.
+                detail::end_slot_later(slot, std::move(next.on_end));
+              }};
+    }
+    return with<Event>([count](detail::Slot&, detail::Subscriber<Event> next) {
+      return detail::operators::take(count, std::move(next));
+    });
+  }
+
+  /// The first event, and each one whose key differs from that of the event before it. Without `key_of` the event is
+  /// its own key, which requires `==`; the client's events have none. The last key is kept as a copy, so it must not be
+  /// a view into the event, such as a `std::string_view`.
+  template <class KeyFunction = std::identity>
+  [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
+    constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
+    static_assert(fits,
+                  "distinct_until_changed needs events that have ==, or a copyable function that takes a const "
+                  "reference to the event and returns a copyable key that has ==");
+    if constexpr (fits) {
+      return filter(detail::operators::HasNewKey<Event, KeyFunction>{std::move(key_of)});
+    } else {
+      return *this;
+    }
+  }
+
+  /// The last event of each burst, once no other has followed it for `quiet`. With `max_wait`, a burst also ends that
+  /// long after its first event. Negative times count as zero.
+  ///
+  /// The waiting event is a copy, so it must not be a view into another event. If the observable ends, that event is
+  /// delivered at once, before `on_end`. Unsubscribing, and the end of a scope, discard it. The timer runs on the loop
+  /// of the client or subject, and does not keep that loop alive (see `Client::ref`).
+  [[nodiscard]] Observable debounce(Duration quiet, std::optional<Duration> max_wait = std::nullopt) const {
+    constexpr bool fits = std::is_copy_constructible_v<Event>;
+    static_assert(fits, "debounce needs events that can be copied");
+    if constexpr (fits) {
+      const detail::operators::Burst burst{quiet, max_wait.value_or(max_duration)};
+      return with<Event>([burst](detail::Slot& slot, detail::Subscriber<Event> next) {
+        return detail::operators::debounce(slot, burst, std::move(next));
+      });
+    } else {
+      return *this;
+    }
+  }
+
  private:
-  friend class Client;
+  template <class Other>
+  friend class Observable;
+  friend class detail::SlotOwner;
+
+  template <class Function>
+  using ResultOf = typename detail::operators::ResultFor<Function, Event>::Type;
+  /// Puts the operators in front of the subscriber, gives the result to the slot, and adds the slot to its source.
+  using Connect = std::function<void(detail::Slot&, detail::Subscriber<Event>)>;
+
+  Observable(std::shared_ptr<detail::SlotOwner> owner, Connect connect)
+      : owner_(std::move(owner)), connect_(std::make_shared<const Connect>(std::move(connect))) {}
+
   Subscription subscribe_in(ScopeRef scope, UniqueFunction<void(const Event&)> on_event,
-                            UniqueFunction<void()> on_end) const;
-  explicit Observable(std::shared_ptr<detail::ClientCore> core) noexcept : core_(std::move(core)) {}
-  std::shared_ptr<detail::ClientCore> core_;
+                            UniqueFunction<void()> on_end) const {
+    Subscription subscription;
+    if (owner_ != nullptr) {
+      subscription.slot_ = detail::make_slot(owner_, std::move(scope));
+      detail::Slot& slot = *subscription.slot_;
+      (*connect_)(slot, detail::operators::guard<Event>(slot, {std::move(on_event), std::move(on_end)}));
+    } else if (on_end) {
+      on_end();
+    }
+    return subscription;
+  }
+
+  /// This observable followed by an operator.
+  template <class Output, class Operator>
+  [[nodiscard]] Observable<Output> with(Operator apply) const {
+    return {owner_,
+            [connect = connect_, apply = std::move(apply)](detail::Slot& slot, detail::Subscriber<Output> next) {
+              (*connect)(slot, apply(slot, std::move(next)));
+            }};
+  }
+
+  std::shared_ptr<detail::SlotOwner> owner_;  // null if this, its client or its subject was moved from
+  std::shared_ptr<const Connect> connect_;
 };
 
+namespace detail {
+
+/// Requires that `source` delivers addresses of this type of event.
+template <class Event>
+[[nodiscard]] Observable<Event> typed(const Observable<AnyEvent>& source) {
+  return source.map([](AnyEvent event) -> const Event& { return *static_cast<const Event*>(event); });
+}
+
+}  // namespace detail
 }  // namespace norikv

@@ -12,6 +12,7 @@ namespace detail {
 class ClientCore;
 class ScopeState;
 class ShardFinder;
+class Slot;
 }  // namespace detail
 
 /// Ties operations to an object's lifetime. Pass the scope in their options (`{.scope = scope}`); when it ends, they
@@ -63,6 +64,7 @@ class ScopeRef {
  private:
   friend class detail::ClientCore;
   friend class detail::ShardFinder;
+  friend class detail::Slot;
   [[nodiscard]] static NORIKV_EXPORT std::shared_ptr<detail::ScopeState> state_of(const Scope& scope);
   std::shared_ptr<detail::ScopeState> state_;
 };

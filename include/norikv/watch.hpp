@@ -56,18 +56,8 @@ enum class KeyChange : std::uint8_t {
 
 /// The state of a watched key, a change of it, or the start or end of an outage. In an event without `has_new_state`,
 /// `before` and `after` both repeat the subscription's last state; they are unset if it has had none.
-struct KeyEvent {
-  KeyChange change = KeyChange::current;
-  std::string key{};              ///< Without `ClientOptions::key_prefix`.
-  std::optional<Entry> before{};  ///< Unset if the key was missing.
-  std::optional<Entry> after{};   ///< Unset if the key is missing.
-  std::optional<Error> error{};   ///< With `interrupted` and `rejected`.
-
-  /// Whether `after` is news: true for `current`, `created`, `updated` and `removed`.
-  [[nodiscard]] bool has_new_state() const noexcept { return change <= KeyChange::removed; }
-};
-
-/// A key as a source of events. The rules of every `Observable` apply, and like the others it keeps no loop alive (see
+///
+/// The observable of `Client::watch` also ends after `KeyChange::rejected`. Like the others it keeps no loop alive (see
 /// `Client::ref`).
 ///
 /// The server can't push changes, so the client polls the key's leader, one read at a time for all subscriptions of the
@@ -88,29 +78,15 @@ struct KeyEvent {
 /// time of 5 to 45 s, which starts again, for up to two minutes, whenever the server opens another shard. Any other
 /// poll can open its shard, as a get can: the first one of a key, and all of a client that gets no views or has never
 /// known the number of shards.
-template <>
-class NORIKV_EXPORT Observable<KeyEvent> {
- public:
-  /// Calls `on_event` on the loop's thread for each event, and `on_end` once when the client closes or after
-  /// `KeyChange::rejected`. [any thread] On a client that has finished closing `on_end` is called at once.
-  Subscription subscribe(UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end = {}) const;
+struct KeyEvent {
+  KeyChange change = KeyChange::current;
+  std::string key{};              ///< Without `ClientOptions::key_prefix`.
+  std::optional<Entry> before{};  ///< Unset if the key was missing.
+  std::optional<Entry> after{};   ///< Unset if the key is missing.
+  std::optional<Error> error{};   ///< With `interrupted` and `rejected`.
 
-  /// The same, until the scope ends: that unsubscribes, and `on_end` is not called. The handle need not be kept.
-  template <class = void>  // so that `subscribe({}, {})` is not ambiguous
-  ScopedSubscription subscribe(ScopeOptions options, UniqueFunction<void(const KeyEvent&)> on_event,
-                               UniqueFunction<void()> on_end = {}) const {
-    return ScopedSubscription{subscribe_in(std::move(options.scope), std::move(on_event), std::move(on_end))};
-  }
-
- private:
-  friend class Client;
-  Subscription subscribe_in(ScopeRef scope, UniqueFunction<void(const KeyEvent&)> on_event,
-                            UniqueFunction<void()> on_end) const;
-  Observable(std::shared_ptr<detail::ClientCore> core, std::string_view key, const WatchOptions& options)
-      : core_(std::move(core)), key_(key), options_(options) {}
-  std::shared_ptr<detail::ClientCore> core_;
-  std::string key_;
-  WatchOptions options_;
+  /// Whether `after` is news: true for `current`, `created`, `updated` and `removed`.
+  [[nodiscard]] bool has_new_state() const noexcept { return change <= KeyChange::removed; }
 };
 
 namespace detail {

@@ -154,19 +154,6 @@ void Client::wait_ready(ReadyOptions options, ReadyCallback callback) {
 
 void Client::ask_fail_fast(ReadyCallback callback) { impl_->core->ask_fail_fast(std::move(callback)); }
 
-Observable<TopologyEvent> Client::topology() const { return Observable<TopologyEvent>{core()}; }
-Observable<LeadershipEvent> Client::leadership() const { return Observable<LeadershipEvent>{core()}; }
-Observable<MemberEvent> Client::members() const { return Observable<MemberEvent>{core()}; }
-Observable<ConnectionEvent> Client::connections() const { return Observable<ConnectionEvent>{core()}; }
-Observable<LoadEvent> Client::load() const { return Observable<LoadEvent>{core()}; }
-Observable<WarningEvent> Client::warnings() const { return Observable<WarningEvent>{core()}; }
-
-Observable<KeyEvent> Client::watch(std::string_view key, const WatchOptions& options) const {
-  return {core(), key, options};
-}
-
-Observable<KeyEvent> Client::watch(std::string_view key) const { return watch(key, {}); }
-
 std::shared_ptr<const ClusterView> Client::cluster() const {
   return impl_ == nullptr ? std::make_shared<const ClusterView>() : impl_->core->cluster();
 }

@@ -1,5 +1,7 @@
+#include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "client/client_core.hpp"
 #include "client/requests/refusals.hpp"
@@ -8,6 +10,21 @@
 
 // How operations enter the session: admitted and encoded on the user's thread, then handed to the loop's.
 namespace norikv::detail {
+namespace {
+
+/// One task for the next few things that have a function to discard them. A delivery for each would need megabytes of
+/// new memory for a scope with many subscriptions.
+Task take_discards(std::vector<Tied>::iterator& next, std::vector<Tied>::iterator end) {
+  constexpr std::size_t most = 16;
+  std::vector<std::function<void()>> discards;
+  for (; next != end && next->kind == Tied::Kind::other && discards.size() < most; ++next)
+    discards.push_back(std::move(next->discard));
+  return [discards = std::move(discards)] {
+    for (const auto& discard : discards) discard();
+  };
+}
+
+}  // namespace
 
 Error ClientCore::closed_error() const { return forked() ? closed_by_fork() : closed(); }
 
@@ -100,10 +117,6 @@ std::weak_ptr<ScopedTask> ClientCore::tie_task(ScopeRef& scope, Task& task) {
   return scoped;
 }
 
-std::shared_ptr<ScopeMember> ClientCore::new_member(ScopeRef scope) {
-  return scope.state_ == nullptr ? nullptr : std::make_shared<ScopeMember>(std::move(scope.state_));
-}
-
 void ClientCore::reject_for_ended_scope(const core::Request& request, core::Callback callback) {
   admission_.release(request.ticket);
   made_room();
@@ -117,16 +130,16 @@ void ClientCore::cancel(std::uint64_t id) {
   });
 }
 
-void ClientCore::cancel(std::vector<Tied> tied) {
-  enter([this, tied = std::move(tied)](Context context) {
+void ClientCore::on_scope_end(std::vector<Tied> tied) {
+  enter([this, tied = std::move(tied)](Context context) mutable {
     if (context != Context::on_loop) return;
-    for (const Tied& it : tied) {
-      if (it.kind == Tied::Kind::readiness) {
-        session_.cancel_wait(it.id);
-      } else if (it.kind == Tied::Kind::other) {
-        session_.defer(it.discard);
+    for (auto next = tied.begin(); next != tied.end();) {
+      if (next->kind == Tied::Kind::readiness) {
+        session_.cancel_wait(next++->id);
+      } else if (next->kind == Tied::Kind::operation) {
+        flow_.cancel(next++->id, now());
       } else {
-        flow_.cancel(it.id, now());
+        session_.defer(take_discards(next, tied.end()));
       }
     }
   });

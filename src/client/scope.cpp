@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/client_core.hpp"
 #include "client/scope_state.hpp"
 
 namespace norikv {
@@ -51,11 +50,11 @@ ScopeMember::~ScopeMember() {
 
 bool ScopeMember::scope_ended() const noexcept { return scope_->ended(); }
 
-bool ScopeMember::join(std::weak_ptr<ClientCore> core, const ClientCore* identity, Tied tied) {
+bool ScopeMember::join(std::weak_ptr<ScopeObserver> observer, const ScopeObserver* identity, Tied tied) {
   const std::lock_guard lock{scope_->mutex_};
   if (scope_->ended()) return false;
   joined_ = true;
-  core_ = std::move(core);
+  observer_ = std::move(observer);
   identity_ = identity;
   tied_ = std::move(tied);
   previous_ = std::exchange(scope_->last_, this);
@@ -76,24 +75,24 @@ bool ScopeMember::leave() noexcept {
 void ScopeState::end() {
   if (ended()) return;
   if (process_.forked()) return ended_.store(true, std::memory_order_release);
-  struct OfOneClient {
-    const ClientCore* identity;
-    std::weak_ptr<ClientCore> core;
+  struct OfOneObserver {
+    const ScopeObserver* identity;
+    std::weak_ptr<ScopeObserver> observer;
     std::vector<Tied> tied;
   };
-  std::vector<OfOneClient> clients;
+  std::vector<OfOneObserver> groups;
   {
     const std::lock_guard lock{mutex_};
     if (ended_.exchange(true, std::memory_order_acq_rel)) return;
-    // The latest first, see `ClientCore::cancel`.
-    for (const ScopeMember* member = last_; member != nullptr; member = member->previous_) {
-      auto found = std::ranges::find(clients, member->identity_, &OfOneClient::identity);
-      if (found == clients.end()) found = clients.insert(found, {member->identity_, member->core_, {}});
-      found->tied.push_back(member->tied_);
+    // The latest first, see `ClientCore::on_scope_end`.
+    for (ScopeMember* member = last_; member != nullptr; member = member->previous_) {
+      auto found = std::ranges::find(groups, member->identity_, &OfOneObserver::identity);
+      if (found == groups.end()) found = groups.insert(found, {member->identity_, member->observer_, {}});
+      found->tied.push_back(std::move(member->tied_));
     }
   }
-  for (OfOneClient& client : clients) {
-    if (const auto core = client.core.lock()) core->cancel(std::move(client.tied));
+  for (OfOneObserver& group : groups) {
+    if (const auto observer = group.observer.lock()) observer->on_scope_end(std::move(group.tied));
   }
 }
 

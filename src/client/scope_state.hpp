@@ -9,6 +9,7 @@
 #include <optional>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <norikv/fwd.hpp>
 #include <norikv/scope.hpp>
@@ -29,6 +30,16 @@ struct Tied {
   std::function<void()> discard{};
 };
 
+/// A client or a subject, to which something of a scope belongs.
+class ScopeObserver {
+ public:
+  /// `tied` has the newest first. [any thread]
+  virtual void on_scope_end(std::vector<Tied> tied) = 0;
+
+ protected:
+  ~ScopeObserver() = default;
+};
+
 /// A callback's node in its scope's intrusive list. The callback owns it, so a completed operation unlinks itself. It
 /// is linked on the loop's thread, when the session accepts the operation.
 class ScopeMember {
@@ -40,7 +51,7 @@ class ScopeMember {
 
   [[nodiscard]] bool scope_ended() const noexcept;
   /// Joins the list, so that ending the scope cancels `tied`. Returns false if the scope has already ended.
-  [[nodiscard]] bool join(std::weak_ptr<ClientCore> core, const ClientCore* identity, Tied tied);
+  [[nodiscard]] bool join(std::weak_ptr<ScopeObserver> observer, const ScopeObserver* identity, Tied tied);
   /// Leaves the list. False if the scope has ended: then the callback must not be called.
   [[nodiscard]] bool leave() noexcept;
 
@@ -50,8 +61,8 @@ class ScopeMember {
   // guarded by the scope's mutex
   ScopeMember* previous_ = nullptr;
   ScopeMember* next_ = nullptr;
-  std::weak_ptr<ClientCore> core_;
-  const ClientCore* identity_ = nullptr;
+  std::weak_ptr<ScopeObserver> observer_;
+  const ScopeObserver* identity_ = nullptr;
   Tied tied_;
   // the loop's thread
   bool joined_ = false;

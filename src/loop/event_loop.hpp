@@ -106,6 +106,9 @@ class EventLoop {
   /// [loop thread] Closes both handles. Tasks already queued still run (without a turn); then the mailbox is sealed and
   /// `done` runs as the last thing that touches this object, which it may destroy.
   void close(UniqueFunction<void()> done);
+  /// [loop thread, inside `done`] Runs `rest` in the next iteration of the loop. It takes the place of `done` as the
+  /// last thing that touches this object.
+  void continue_close(UniqueFunction<void()> rest);
 
   /// [loop thread] Adds a transport's handle to those that `owns` reports, or removes it.
   void add_handle(const uv_handle_s* handle);

@@ -16,7 +16,6 @@ sys.path.insert(0, str(ROOT / "tests" / "support"))
 import report  # noqa: E402
 
 libraries = {}
-EVENTS = ["TopologyEvent", "LeadershipEvent", "ConnectionEvent", "MemberEvent", "LoadEvent", "WarningEvent"]
 
 
 def declared(text):
@@ -59,7 +58,7 @@ def public_api(library):
 
 
 def plain_name(symbol):
-    """`norikv::Observable<X>::subscribe(...) const` -> `norikv::Observable::subscribe`; a class's table or type -> `a::T::`"""
+    """`a::T<X>::f(...) const` -> `a::T::f`; a class's table or type -> `a::T::`"""
     if described := re.fullmatch(r"(?:vtable|typeinfo|typeinfo name) for (.+)", symbol):
         return described[1] + "::"
     depth, name = 0, ""
@@ -105,12 +104,6 @@ class Exports(unittest.TestCase):
             self.assertIn(f"norikv::PrometheusExporter::{member}", names)
         # RTTI and `-fsanitize=vptr` need the class's typeinfo.
         self.assertIn("typeinfo for norikv::PrometheusExporter", exported(libraries["prometheus"]))
-
-    def test_events(self):
-        """every kind of event can be subscribed to"""
-        symbols = exported(libraries["norikv"])
-        missing = [e for e in EVENTS if not any(s.startswith(f"norikv::Observable<norikv::{e}>::subscribe(") for s in symbols)]
-        self.assertEqual(missing, [])
 
     def test_dynamic_section(self):
         """the libraries carry the version in their SONAME and are never unloaded"""

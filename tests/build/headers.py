@@ -133,6 +133,40 @@ class Headers(unittest.TestCase):
         for compiler in filter(shutil.which, ("c++", "clang++-14")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
 
+    def test_wrong_function_for_operator(self):
+        """the first error for a wrong function names the operator, and no other error follows"""
+        wrong = ["filter([](int) { return true; })", "filter([](const LoadEvent&) {})", "filter([](LoadEvent&) { return true; })",
+                 "filter([only = std::make_unique<int>()](const LoadEvent&) { return true; })",
+                 "map([](const LoadEvent&) {})", "map([] { return 1; })",
+                 "distinct_until_changed()", "distinct_until_changed([](const LoadEvent& event) { return event; })",
+                 "distinct_until_changed([](const LoadEvent&) {})",
+                 "map([](const LoadEvent&) { return std::make_unique<int>(); }).debounce({})"]
+        source = "#include <norikv/client.hpp>\nusing namespace norikv;\nvoid calls(Client& c) {\n"
+        source += "".join(f"static_cast<void>(c.load().{call});\n" for call in wrong) + "}"
+        expected = sorted(re.findall(r"filter|map|distinct_until_changed|debounce", call)[-1] for call in wrong)
+        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+            errors = re.findall(r"error: .*", compile_alone(compiler, source).stderr)
+            self.assertEqual(sorted(re.sub(r".*\b(\w+) needs .*", r"\1", error) for error in errors), expected)
+
+    def test_operators(self):
+        """the operators and the subject compile without exceptions, and beside the macros of Qt and Windows"""
+        source = """#include <bits/stdc++.h>
+            #include <tl/expected.hpp>
+            #define min(a, b) no
+            #define max(a, b) no
+            #define slots
+            #define emit
+            #include <norikv/norikv.hpp>
+            #include <norikv/subject.hpp>
+            using namespace norikv;
+            Observable<bool> chain(const Observable<KeyEvent>& source) {
+              return source.filter(&KeyEvent::has_new_state).distinct_until_changed(&KeyEvent::key).debounce({}, {})
+                  .map([](const auto& event) { return event.after.has_value(); }).distinct_until_changed().take(1);
+            }
+            void feed(Subject<KeyEvent>& subject) { chain(subject.observable()).subscribe({}).detach(); subject.publish({}); }"""
+        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+            self.assertEqual(compile_alone(compiler, source).stderr, "")
+
     def test_wrapped_bulk_result(self):
         """the compiler warns where a failed bulk call would look like a success, and nowhere else"""
         wrong = ["c.put_many({}, [](Result<BulkResult>) {});", "c.remove_many({}, {}, [](const Result<BulkResult>&) mutable {});",

@@ -26,7 +26,14 @@ client_fault_tests = executable('client_fault_tests', assertions, files('faults_
         '../transport/raw_peer.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
-test('client faults', client_fault_tests, suite: ['client', 'library'], timeout: 180)
+test('client faults', client_fault_tests, args: '~[slow]', suite: ['client', 'library'], timeout: 180)
+test('client faults at length', client_fault_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180)
+
+# The operators of observables, with a subject and with a client.
+operator_tests = executable('operator_tests', assertions, files('operators_test.cpp', 'subject_test.cpp', 'reactions_test.cpp'),
+  include_directories: tests_include, build_by_default: false, override_options: test_options,
+  dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
+test('operators', operator_tests, suite: ['client', 'library'], timeout: 180)
 
 # Bulk calls, combined writes, watched keys, connect, coroutines, futures and blocking calls. It counts allocations.
 adapter_tests = executable('adapter_tests', assertions,
@@ -64,7 +71,9 @@ if h2_enabled
   test('security over h2', security_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
   test('adapters over h2', adapter_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
   test('plain URL over h2', plain_url_tests, suite: ['client', 'plain-url', 'library'], timeout: 180, env: over_h2)
-  test('client faults over h2', client_fault_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
+  test('client faults over h2', client_fault_tests, args: '~[slow]', suite: ['client', 'library'], timeout: 180, env: over_h2)
+  test('client faults at length over h2', client_fault_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180, env: over_h2)
+  test('operators over h2', operator_tests, args: '[client]', suite: ['client', 'library'], timeout: 180, env: over_h2)
 endif
 
 # Not with sanitizers, which report what a running client holds at the exit.

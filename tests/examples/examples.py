@@ -179,6 +179,12 @@ class Examples(unittest.TestCase):
         self.check("members", *["node[012] joined"] * 3,
                    *(f"node3 {change}" for change in ("joined", "suspected", "failed", "recovered", "left")))
 
+    def test_alerts(self):
+        """alerts reports a start without a server and a restart once each, and eight member events as one"""
+        # The restart is a second burst, unless it is slow enough for two.
+        restart = r"unavailable\n(members: \d\n)?back\nmembers: 2"
+        self.check("alerts", "unavailable", "back", "members: 2", restart)
+
     def test_topology_watch(self):
         """topology_watch sees leaders move, each time from where they had moved to"""
         code, out, err = run("example_topology_watch")

@@ -139,8 +139,8 @@ class Cluster {
   [[nodiscard]] NORIKV_EXPORT ClientOptions client_options() const;
   /// "norikv://127.0.0.1:port,...?shards=N", for `Client::from_url`. Append further parameters with "&".
   [[nodiscard]] NORIKV_EXPORT std::string url() const;
-  /// "norikv://127.0.0.1:port,...", without parameters. A client made from it has to find the number of shards, as it
-  /// does in production. Append the first parameter with "?".
+  /// "norikv://127.0.0.1:port,...", without parameters. A client made from it has to find the number of shards.
+  /// Append the first parameter with "?".
   [[nodiscard]] NORIKV_EXPORT std::string plain_url() const;
 
   /// Stores a value directly on every node, bypassing the network and all faults, as if it predated the start. A shard

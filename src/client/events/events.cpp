@@ -25,31 +25,26 @@ bool may_not_exist(std::uint32_t shard, const ClusterView& view) {
 
 }  // namespace
 
-void Events::replay(EventSlot<TopologyEvent>& slot, const State& state) {
+std::vector<TopologyEvent> Events::replay(std::type_identity<TopologyEvent>, const State& state) {
   TopologyEvent event;
   event.kind = EventKind::replay;
   event.before = state.cluster;
   event.after = state.cluster;
   event.cause = "subscription";
-  slot.deliver(event);
+  return {event};
 }
 
-void Events::replay(EventSlot<LeadershipEvent>& slot, const State& state) {
-  slot.deliver({EventKind::replay, known_leaders(*state.cluster)});
+std::vector<LeadershipEvent> Events::replay(std::type_identity<LeadershipEvent>, const State& state) {
+  std::vector<LeadershipEvent> events;
+  events.push_back({EventKind::replay, known_leaders(*state.cluster)});
+  return events;
 }
 
-void Events::replay(EventSlot<ConnectionEvent>& slot, const State& state) {
-  for (const ConnectionEvent& stream : state.streams) slot.deliver(stream);
-}
-
-void Events::replay(EventSlot<MemberEvent>& slot, const State& state) {
+std::vector<MemberEvent> Events::replay(std::type_identity<MemberEvent>, const State& state) {
+  std::vector<MemberEvent> events;
   for (const MemberView& member : state.cluster->members)
-    slot.deliver({EventKind::replay, util::change_between(MemberState::left, member.state), member});
-}
-
-void Events::remove(Slot& slot) {
-  std::apply([&](auto&... each) { (each.remove(&slot), ...); }, publishers_);
-  slot.release();
+    events.push_back({EventKind::replay, util::change_between(MemberState::left, member.state), member});
+  return events;
 }
 
 void Events::end() {
@@ -77,9 +72,10 @@ void Events::publish(TopologyEvent event) {
              (change.after.empty() ? "unknown" : change.after) + " (" + event.cause + ")";
     });
   }
-  publisher<TopologyEvent>().publish(event);
+  publisher<TopologyEvent>().publish(&event);
   if (event.leaders_changed.empty() || publisher<LeadershipEvent>().empty()) return;
-  publisher<LeadershipEvent>().publish({EventKind::change, std::move(event.leaders_changed)});
+  const LeadershipEvent leadership{EventKind::change, std::move(event.leaders_changed)};
+  publisher<LeadershipEvent>().publish(&leadership);
 }
 
 void Events::publish(const ConnectionEvent& event) {
@@ -95,18 +91,18 @@ void Events::publish(const ConnectionEvent& event) {
     return "topology stream of " + event.node + ": " + std::string{to_string(event.state)} +
            (event.detail.empty() ? "" : " (" + event.detail + ")");
   });
-  publisher<ConnectionEvent>().publish(event);
+  publisher<ConnectionEvent>().publish(&event);
 }
 
 void Events::publish(const MemberEvent& event) {
   log(LogLevel::debug,
       [&] { return "member " + util::one_line(event.member.id) + ": " + std::string{to_string(event.change)}; });
-  publisher<MemberEvent>().publish(event);
+  publisher<MemberEvent>().publish(&event);
 }
 
 void Events::publish(const WarningEvent& event) {
   log(LogLevel::warning, [&] { return event.message; });
-  publisher<WarningEvent>().publish(event);
+  publisher<WarningEvent>().publish(&event);
 }
 
 }  // namespace norikv::detail

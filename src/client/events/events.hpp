@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <tuple>
+#include <type_traits>
 #include <vector>
 
 #include <norikv/cluster.hpp>
@@ -25,11 +26,10 @@ class Events {
     LoadEvent load;
   };
   template <class Event>
-  void add(const std::shared_ptr<EventSlot<Event>>& slot, const State& state) {
-    replay(*slot, state);
+  void add(const std::shared_ptr<Slot>& slot, const State& state) {
+    for (const Event& event : replay(std::type_identity<Event>{}, state)) slot->deliver(&event);
     publisher<Event>().add(slot);
   }
-  void remove(Slot& slot);
   /// Ends all subscriptions.
   void end();
 
@@ -37,7 +37,7 @@ class Events {
   void publish(const ConnectionEvent& event);
   void publish(const MemberEvent& event);
   void publish(const WarningEvent& event);
-  void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
+  void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(&event); }
   /// Logs a warning that has no event.
   void warn(const std::string& line) const {
     log(LogLevel::warning, [&] { return line; });
@@ -51,12 +51,15 @@ class Events {
   };
 
   void log_health(const TopologyEvent& event);
-  static void replay(EventSlot<TopologyEvent>& slot, const State& state);
-  static void replay(EventSlot<LeadershipEvent>& slot, const State& state);
-  static void replay(EventSlot<ConnectionEvent>& slot, const State& state);
-  static void replay(EventSlot<MemberEvent>& slot, const State& state);
-  static void replay(EventSlot<LoadEvent>& slot, const State& state) { slot.deliver(state.load); }
-  static void replay(EventSlot<WarningEvent>&, const State&) {}
+  // The events with which a subscription begins.
+  static std::vector<TopologyEvent> replay(std::type_identity<TopologyEvent>, const State& state);
+  static std::vector<LeadershipEvent> replay(std::type_identity<LeadershipEvent>, const State& state);
+  static std::vector<ConnectionEvent> replay(std::type_identity<ConnectionEvent>, const State& state) {
+    return state.streams;
+  }
+  static std::vector<MemberEvent> replay(std::type_identity<MemberEvent>, const State& state);
+  static std::vector<LoadEvent> replay(std::type_identity<LoadEvent>, const State& state) { return {state.load}; }
+  static std::vector<WarningEvent> replay(std::type_identity<WarningEvent>, const State&) { return {}; }
 
   template <class Event>
   [[nodiscard]] Publisher<Event>& publisher() {

@@ -18,7 +18,8 @@ KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, con
 
 // --- subscribers ---
 
-void KeyWatches::add(const KeySlot& slot, const std::string& key, const WatchOptions& options, TimePoint now) {
+void KeyWatches::add(const std::shared_ptr<Slot>& slot, const std::string& key, const WatchOptions& options,
+                     TimePoint now) {
   client::Draft draft = client::Drafts{options_, now}.get(key, {});
   if (options.interval < std::chrono::milliseconds{1} || options.interval > max_duration)
     draft.check(client::invalid("WatchOptions::interval must be between 1 ms and ten years"));
@@ -29,32 +30,30 @@ void KeyWatches::add(const KeySlot& slot, const std::string& key, const WatchOpt
     return reject(slot, key, util::make_error(ErrorCode::overloaded, why));
   }
   slots_.emplace(*id, slot);
-  ids_.emplace(slot.get(), *id);
+  slot->set_removal([this, subscriber = *id] {
+    poller_.unsubscribe(subscriber);
+    slots_.erase(subscriber);
+  });
   queue_events();
 }
 
-void KeyWatches::reject(const KeySlot& slot, const std::string& key, Error error) {
+void KeyWatches::reject(const std::shared_ptr<Slot>& slot, const std::string& key, Error error) {
   session_.defer([slot, event = KeyEvent{KeyChange::rejected, key, {}, {}, std::move(error)}] {
-    slot->deliver(event);
+    slot->deliver(&event);
     slot->end();
   });
 }
 
-void KeyWatches::remove(const Slot& slot) {
-  const auto found = ids_.extract(&slot);
-  if (found.empty()) return;
-  poller_.unsubscribe(found.mapped());
-  slots_.erase(found.mapped());
-}
-
 void KeyWatches::queue_events() {
   for (watch::Notice& notice : poller_.take_notices())
-    session_.defer([slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot->deliver(*event); });
+    session_.defer(
+        [slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot->deliver(event.get()); });
 }
 
-void KeyWatches::end() {
-  ids_.clear();
-  for (const auto& [id, slot] : std::exchange(slots_, {})) slot->end();
+bool KeyWatches::end_some() {
+  constexpr std::size_t most = 4096;  // a few milliseconds
+  for (std::size_t ended = 0; ended < most && !slots_.empty(); ++ended) slots_.extract(slots_.begin()).mapped()->end();
+  return slots_.empty();
 }
 
 // --- polls ---
@@ -125,20 +124,6 @@ std::uint64_t KeyWatches::progress() const {
   for (const NodeView& node : view.nodes) progress += node.incarnation << 32U;
   for (const ShardView& shard : view.shards) progress += shard.listed ? 1 : 0;
   return progress;
-}
-
-// --- the way from the user's thread ---
-
-std::shared_ptr<Slot> ClientCore::watch(std::string key, const WatchOptions& options,
-                                        UniqueFunction<void(const KeyEvent&)> on_event, UniqueFunction<void()> on_end) {
-  auto slot = std::make_shared<EventSlot<KeyEvent>>(weak_from_this(), std::move(on_event), std::move(on_end));
-  enter([this, slot, key = std::move(key), options](Context context) {
-    if (context == Context::after_close) return slot->end();
-    if (shutdown_.stage >= Shutdown::Stage::dropping_connections) return session_.defer([slot] { slot->end(); });
-    if (watches_ == nullptr) watches_ = std::make_unique<KeyWatches>(options_, session_, admission_, next_operation_);
-    watches_->add(slot, key, options, now());
-  });
-  return slot;
 }
 
 }  // namespace norikv::detail

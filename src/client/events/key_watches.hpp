@@ -10,7 +10,7 @@
 
 #include <norikv/watch.hpp>
 
-#include "client/events/publisher.hpp"
+#include "client/events/slot.hpp"
 #include "client/requests/draft.hpp"
 #include "core/session.hpp"
 #include "flow/admission.hpp"
@@ -22,15 +22,11 @@ namespace norikv::detail {
 /// deliveries. `ClientCore` creates it for its first watch. [loop thread]
 class KeyWatches final : private watch::Server {
  public:
-  using KeySlot = std::shared_ptr<EventSlot<KeyEvent>>;
-
   /// The arguments must outlive it.
   KeyWatches(const ClientOptions& options, core::Session& session, const flow::Admission& admission,
              std::atomic<std::uint64_t>& next_operation);
 
-  void add(const KeySlot& slot, const std::string& key, const WatchOptions& options, TimePoint now);
-  /// Does nothing for a slot that is not one of its own.
-  void remove(const Slot& slot);
+  void add(const std::shared_ptr<Slot>& slot, const std::string& key, const WatchOptions& options, TimePoint now);
   void on_written(std::uint64_t hash, TimePoint now) { poller_.on_written(hash, now); }
 
   /// Starts the polls that are due. Call it after the deliveries of each turn.
@@ -39,8 +35,8 @@ class KeyWatches final : private watch::Server {
 
   /// Cancels the polls. Call it after the session has begun to close.
   void close(TimePoint now);
-  /// Ends all subscriptions.
-  void end();
+  /// Ends a bounded number of subscriptions, and returns whether none is left.
+  [[nodiscard]] bool end_some();
 
  private:
   [[nodiscard]] bool awaits_listing(std::uint64_t hash) const override;
@@ -52,15 +48,14 @@ class KeyWatches final : private watch::Server {
   void poll(watch::Poller::Key& key, TimePoint now);
   core::OpId submit(client::Draft draft, GetCallback callback, TimePoint now);
   void queue_events();
-  void reject(const KeySlot& slot, const std::string& key, Error error);
+  void reject(const std::shared_ptr<Slot>& slot, const std::string& key, Error error);
 
   const ClientOptions& options_;
   core::Session& session_;
   const flow::Admission& admission_;
   std::atomic<std::uint64_t>& next_operation_;
   watch::Poller poller_;
-  std::map<watch::SubscriberId, KeySlot> slots_;
-  std::unordered_map<const Slot*, watch::SubscriberId> ids_;
+  std::map<watch::SubscriberId, std::shared_ptr<Slot>> slots_;
   std::unordered_map<const watch::Poller::Key*, core::OpId> polls_;
   core::OpId test_{};
 };

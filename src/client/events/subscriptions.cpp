@@ -1,97 +1,88 @@
-#include <norikv/observable.hpp>
-#include <norikv/watch.hpp>
-
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "client/client_core.hpp"
 
-// The public API of events: forwards to ClientCore. The observables of a moved-from client have no core.
+// The observables of a client, and the way of a subscription from the user's thread to its source.
 namespace norikv {
+namespace detail {
+
+template <class Add>
+void ClientCore::add_slot(std::shared_ptr<Slot> slot, Add add) {
+  enter([this, slot = std::move(slot), add = std::move(add)](Context context) {
+    if (context == Context::after_close) return slot->end();
+    if (shutdown_.stage >= Shutdown::Stage::dropping_connections) return session_.defer([slot] { slot->end(); });
+    slot->join_scope();
+    add(slot);
+  });
+}
+
+template <class Event>
+void ClientCore::subscribe(std::shared_ptr<Slot> new_slot) {
+  add_slot(std::move(new_slot), [this](const std::shared_ptr<Slot>& slot) {
+    // Undelivered events are older than the replayed state, so add the subscriber only after they are delivered.
+    std::vector<ConnectionEvent> states = session_.connection_states();
+    for (ConnectionEvent& state : states) wording_.apply(state.detail);
+    session_.defer([this, slot, view = session_.cluster(), streams = std::move(states)] {
+      if (shutdown_.stage >= Shutdown::Stage::dropping_connections)
+        return slot->end();  // the publishers end, or have ended
+      if (!slot->is_open()) return slot->release();
+      events_.add<Event>(slot, {view, streams, load(EventKind::replay)});
+    });
+  });
+}
+
+void ClientCore::watch(std::shared_ptr<Slot> new_slot, std::string key, const WatchOptions& options) {
+  add_slot(std::move(new_slot), [this, key = std::move(key), options](const std::shared_ptr<Slot>& slot) {
+    if (!slot->is_open()) return release_later(slot);
+    if (watches_ == nullptr) watches_ = std::make_unique<KeyWatches>(options_, session_, admission_, next_operation_);
+    watches_->add(slot, key, options, now());
+  });
+}
+
+void ClientCore::release_later(std::shared_ptr<Slot> slot) {
+  enter_later([this, slot = std::move(slot)](Context context) {
+    if (context == Context::after_close) return;  // closing releases the slot
+    session_.defer([slot] { slot->release(); });
+  });
+}
+
+void ClientCore::end_later(std::shared_ptr<Slot> slot) {
+  enter([this, slot = std::move(slot)](Context context) {
+    if (context == Context::after_close) return slot->end();
+    session_.defer([slot] { slot->end(); });
+  });
+}
+
+}  // namespace detail
+
 namespace {
 
-/// Adds a subscriber with `add(on_event, on_end)`, and ties it to the scope. Null if there is no subscription.
-template <class Event, class Add>
-std::shared_ptr<detail::Slot> add_subscriber(detail::ClientCore* core, ScopeRef scope,
-                                             UniqueFunction<void(const Event&)> on_event, Task on_end, Add add) {
-  if (core == nullptr) {
-    if (on_end) on_end();
-    return nullptr;
-  }
-  std::shared_ptr<detail::ScopeMember> member = detail::ClientCore::new_member(std::move(scope));
-  if (member == nullptr) return add(std::move(on_event), std::move(on_end));
-  if (member->scope_ended()) {
-    core->post([on_event = std::move(on_event), on_end = std::move(on_end)] {});  // to destroy them on the loop
-    return nullptr;
-  }
-  // The client unsubscribes only some time after the scope has ended, so each call checks the scope.
-  std::shared_ptr<detail::Slot> slot = add(
-      [member, on_event = std::move(on_event)](const Event& event) mutable {
-        if (on_event && !member->scope_ended()) on_event(event);
-      },
-      [member, on_end = std::move(on_end)]() mutable {
-        if (on_end && !member->scope_ended()) on_end();
-      });
-  core->end_with_scope(std::move(member), slot);
-  return slot;
+/// A moved-from client has no core.
+template <class Event>
+Observable<Event> observable_of(const std::shared_ptr<detail::ClientCore>& core) {
+  const auto add = [core](std::shared_ptr<detail::Slot> slot) { core->subscribe<Event>(std::move(slot)); };
+  return detail::typed<Event>(detail::SlotOwner::observable(core, add));
 }
 
 }  // namespace
 
-Subscription::Subscription() noexcept = default;
-Subscription::Subscription(Subscription&&) noexcept = default;
+Observable<TopologyEvent> Client::topology() const { return observable_of<TopologyEvent>(core()); }
+Observable<LeadershipEvent> Client::leadership() const { return observable_of<LeadershipEvent>(core()); }
+Observable<MemberEvent> Client::members() const { return observable_of<MemberEvent>(core()); }
+Observable<ConnectionEvent> Client::connections() const { return observable_of<ConnectionEvent>(core()); }
+Observable<LoadEvent> Client::load() const { return observable_of<LoadEvent>(core()); }
+Observable<WarningEvent> Client::warnings() const { return observable_of<WarningEvent>(core()); }
 
-Subscription& Subscription::operator=(Subscription&& other) noexcept {
-  if (this != &other) {
-    unsubscribe();
-    slot_ = std::move(other.slot_);
-  }
-  return *this;
+Observable<KeyEvent> Client::watch(std::string_view key, const WatchOptions& options) const {
+  const auto add = [client = core(), name = std::string{key}, options](std::shared_ptr<detail::Slot> slot) {
+    client->watch(std::move(slot), name, options);
+  };
+  return detail::typed<KeyEvent>(detail::SlotOwner::observable(core(), add));
 }
 
-Subscription::~Subscription() { unsubscribe(); }
-
-void Subscription::unsubscribe() noexcept {
-  const std::shared_ptr<detail::Slot> slot = std::move(slot_);
-  if (slot == nullptr || !slot->active.exchange(false, std::memory_order_relaxed)) return;
-  if (const auto core = slot->owner.lock()) core->unsubscribe(slot);
-}
-
-void Subscription::detach() noexcept { slot_.reset(); }
-
-bool Subscription::active() const noexcept { return slot_ != nullptr && slot_->active.load(std::memory_order_relaxed); }
-
-template <class Event>
-Subscription Observable<Event>::subscribe(UniqueFunction<void(const Event&)> on_event, Task on_end) const {
-  return subscribe_in({}, std::move(on_event), std::move(on_end));
-}
-
-template <class Event>
-Subscription Observable<Event>::subscribe_in(ScopeRef scope, UniqueFunction<void(const Event&)> on_event,
-                                             Task on_end) const {
-  const auto add = [this](auto... functions) { return core_->subscribe<Event>(std::move(functions)...); };
-  Subscription subscription;
-  subscription.slot_ = add_subscriber(core_.get(), std::move(scope), std::move(on_event), std::move(on_end), add);
-  return subscription;
-}
-
-Subscription Observable<KeyEvent>::subscribe(UniqueFunction<void(const KeyEvent&)> on_event, Task on_end) const {
-  return subscribe_in({}, std::move(on_event), std::move(on_end));
-}
-
-Subscription Observable<KeyEvent>::subscribe_in(ScopeRef scope, UniqueFunction<void(const KeyEvent&)> on_event,
-                                                Task on_end) const {
-  const auto add = [this](auto... functions) { return core_->watch(key_, options_, std::move(functions)...); };
-  Subscription subscription;
-  subscription.slot_ = add_subscriber(core_.get(), std::move(scope), std::move(on_event), std::move(on_end), add);
-  return subscription;
-}
-
-template class Observable<TopologyEvent>;
-template class Observable<LeadershipEvent>;
-template class Observable<ConnectionEvent>;
-template class Observable<MemberEvent>;
-template class Observable<LoadEvent>;
-template class Observable<WarningEvent>;
+Observable<KeyEvent> Client::watch(std::string_view key) const { return watch(key, {}); }
 
 }  // namespace norikv

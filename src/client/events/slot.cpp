@@ -1,0 +1,101 @@
+#include "client/events/slot.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace norikv {
+namespace detail {
+
+Slot::Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope)
+    : owner_(std::move(owner)),
+      member_(scope ? std::make_unique<ScopeMember>(std::move(scope.state_)) : nullptr),
+      is_active_(!has_ended_scope()) {}
+
+void Slot::end_later() { owner_.lock()->end_later(shared_from_this()); }
+
+void Slot::join_scope() {
+  if (member_ == nullptr) return;
+  const auto discard = [weak = weak_from_this()] {
+    if (const std::shared_ptr<Slot> slot = weak.lock()) slot->release();
+  };
+  const std::shared_ptr<SlotOwner> owner = owner_.lock();
+  if (!member_->join(owner, owner.get(), {Tied::Kind::other, 0, discard})) owner->release_later(shared_from_this());
+}
+
+void Slot::add_timer(TimePoint time, UniqueFunction<void()> task) {
+  SlotTimers& timers = owner_.lock()->timers();
+  std::erase_if(timers_, [&](const SlotTimers::Id& id) { return !timers.is_pending(id); });
+  timers_.push_back(timers.add(time, [self = shared_from_this(), task = std::move(task)]() mutable {
+    if (self->is_open()) task();
+  }));
+}
+
+bool Slot::unsubscribe() {
+  if (!is_active_.exchange(false, std::memory_order_relaxed)) return false;
+  if (const std::shared_ptr<SlotOwner> owner = owner_.lock()) owner->release_later(shared_from_this());
+  return true;
+}
+
+bool Slot::try_close() {
+  const bool was_active = is_ending_ ? is_active_.exchange(false, std::memory_order_relaxed) : unsubscribe();
+  return was_active && !has_ended_scope();
+}
+
+void Slot::end() {
+  is_ending_ = true;
+  remove_ = {};
+  if (is_open()) subscriber_.on_end();
+  release();
+}
+
+void Slot::release() {
+  is_active_.store(false, std::memory_order_relaxed);
+  if (UniqueFunction<void()> remove = std::move(remove_)) remove();
+  for (const SlotTimers::Id& id : std::exchange(timers_, {})) owner_.lock()->timers().cancel(id);
+  subscriber_ = {};
+  member_.reset();
+}
+
+// --- for the templates of observables ---
+
+std::shared_ptr<Slot> make_slot(const std::shared_ptr<SlotOwner>& owner, ScopeRef scope) {
+  return std::make_shared<Slot>(owner, std::move(scope));
+}
+
+void end_slot_later(Slot& slot, UniqueFunction<void()> on_end) {
+  slot.set_subscriber({[](AnyEvent) {}, std::move(on_end)});
+  slot.end_later();
+}
+
+bool is_slot_open(const Slot& slot) noexcept { return slot.is_open(); }
+
+bool try_close_slot(Slot& slot) { return slot.try_close(); }
+
+void add_slot_timer(Slot& slot, TimePoint time, UniqueFunction<void()> task) { slot.add_timer(time, std::move(task)); }
+
+}  // namespace detail
+
+// --- the user's handle ---
+
+Subscription::Subscription() noexcept = default;
+Subscription::Subscription(Subscription&&) noexcept = default;
+
+Subscription& Subscription::operator=(Subscription&& other) noexcept {
+  if (this != &other) {
+    unsubscribe();
+    slot_ = std::move(other.slot_);
+  }
+  return *this;
+}
+
+Subscription::~Subscription() { unsubscribe(); }
+
+void Subscription::unsubscribe() noexcept {
+  if (const std::shared_ptr<detail::Slot> slot = std::move(slot_)) slot->unsubscribe();
+}
+
+void Subscription::detach() noexcept { slot_.reset(); }
+
+bool Subscription::active() const noexcept { return slot_ != nullptr && slot_->is_active(); }
+
+}  // namespace norikv

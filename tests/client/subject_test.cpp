@@ -1,0 +1,104 @@
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <thread>
+#include <vector>
+
+#include <norikv/subject.hpp>
+
+#include "client/number_source.hpp"
+#include "client/recorder.hpp"
+
+namespace norikv::client_subject_test {
+
+using namespace std::chrono_literals;
+using namespace test;
+using Numbers = std::vector<int>;
+
+TEST_CASE("A subject delivers on its loop what is published between a subscription and the end") {
+  LoopFixture loop;
+  Subject<int> subject{loop.loop()};
+  subject.publish(1);
+  Recorder<int> recorder{subject.observable()};
+  subject.publish(2);
+  subject.end();
+  subject.publish(3);
+  Recorder<int> too_late{subject.observable()};
+  CHECK((recorder.events.empty() && recorder.ends == 0));
+  REQUIRE(loop.run_until_idle());
+  CHECK((recorder.events == Numbers{2} && recorder.ends == 1));
+  CHECK((too_late.events.empty() && too_late.ends == 1));
+}
+
+TEST_CASE("A subscriber can publish to its subject, and destroy it") {
+  LoopFixture loop;
+  auto subject = std::make_unique<Subject<int>>(loop.loop());
+  const Subscription feedback = subject->observable().subscribe([&](int number) {
+    if (number < 3) return subject->publish(number + 1);
+    subject.reset();
+  });
+  Recorder<int> recorder{subject->observable()};
+  subject->publish(1);
+  REQUIRE(loop.run_until_idle());
+  CHECK((recorder.events == Numbers{1, 2, 3} && recorder.ends == 1));
+}
+
+TEST_CASE("Assigning to a subject ends it, and its observable outlives it") {
+  LoopFixture loop;
+  Subject<int> subject{loop.loop()};
+  const Observable<int> former = subject.observable().debounce(1h);
+  Recorder<int> recorder{former};
+  subject = Subject<int>{nullptr};
+  subject.publish(1);
+  REQUIRE(loop.run_until_idle());
+  CHECK((recorder.events.empty() && recorder.ends == 1));
+  CHECK(Recorder<int>{former}.ends == 1);
+  CHECK(Recorder<int>{former.take(0)}.ends == 1);
+  CHECK(Recorder<int>{subject.observable().take(1)}.ends == 1);
+}
+
+TEST_CASE("A subscription to a subject with a scope that has ended gets no call") {
+  NumberSource source;
+  Scope scope;
+  scope.end();
+  int calls = 0;
+  for (const Observable<int>& events : {source.all, source.all.take(0)})
+    CHECK_FALSE(events
+                    .subscribe(
+                        {.scope = scope}, [&](int) { ++calls; }, [&] { ++calls; })
+                    .active());
+  source.feed({1});
+  CHECK(calls == 0);
+  CHECK(scope.operations() == 0);
+}
+
+TEST_CASE("Other threads publish and subscribe, and the subscribers run on the loop's thread") {
+  constexpr int threads = 3, events_of_each = 300;
+  NumberSource source;
+  const std::thread::id loop_thread = std::this_thread::get_id();
+  std::atomic<int> elsewhere = 0;
+  const Observable<int> checked = source.all.filter([&](int) {
+    elsewhere += std::this_thread::get_id() == loop_thread ? 0 : 1;
+    return true;
+  });
+  Recorder<int> recorder{checked};
+  std::vector<std::thread> feeders;
+  for (int thread = 0; thread < threads; ++thread) {
+    feeders.emplace_back([&, thread] {
+      for (int number = 0; number < events_of_each; ++number) {
+        const Scope scope;
+        checked.debounce(0s).subscribe({.scope = scope}, [](int) {});
+        const Subscription brief = checked.debounce(0s).take(1).subscribe([](int) {});
+        source.subject.publish(thread * events_of_each + number);
+      }
+    });
+  }
+  const bool has_all = source.loop.run_until([&] { return recorder.events.size() == threads * events_of_each; });
+  for (std::thread& feeder : feeders) feeder.join();
+  REQUIRE(has_all);
+  CHECK(elsewhere == 0);
+  std::erase_if(recorder.events, [](int number) { return number >= events_of_each; });
+  CHECK(std::ranges::is_sorted(recorder.events));
+}
+
+}  // namespace norikv::client_subject_test
