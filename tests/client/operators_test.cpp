@@ -198,7 +198,7 @@ TEST_CASE("debounce and take work in either order") {
 
 TEST_CASE("Unsubscribing, and the end of a scope, destroy a waiting event and its timer") {
   NumberSource source;
-  const auto mark = std::make_shared<int>();
+  auto mark = std::make_shared<int>();
   Scope scope;
   int calls = 0;
   ScopedSubscription subscription = source.all.map([&](int) { return mark; })

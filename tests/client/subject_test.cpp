@@ -62,11 +62,9 @@ TEST_CASE("A subscription to a subject with a scope that has ended gets no call"
   Scope scope;
   scope.end();
   int calls = 0;
+  const auto count = [&](const auto&...) { ++calls; };
   for (const Observable<int>& events : {source.all, source.all.take(0)})
-    CHECK_FALSE(events
-                    .subscribe(
-                        {.scope = scope}, [&](int) { ++calls; }, [&] { ++calls; })
-                    .active());
+    CHECK_FALSE(events.subscribe({.scope = scope}, count, count).active());
   source.feed({1});
   CHECK(calls == 0);
   CHECK(scope.operations() == 0);
@@ -74,6 +72,7 @@ TEST_CASE("A subscription to a subject with a scope that has ended gets no call"
 
 TEST_CASE("Other threads publish and subscribe, and the subscribers run on the loop's thread") {
   constexpr int threads = 3, events_of_each = 300;
+  constexpr std::size_t all_events = std::size_t{threads} * events_of_each;
   NumberSource source;
   const std::thread::id loop_thread = std::this_thread::get_id();
   std::atomic<int> elsewhere = 0;
@@ -83,6 +82,7 @@ TEST_CASE("Other threads publish and subscribe, and the subscribers run on the l
   });
   Recorder<int> recorder{checked};
   std::vector<std::thread> feeders;
+  feeders.reserve(threads);
   for (int thread = 0; thread < threads; ++thread) {
     feeders.emplace_back([&, thread] {
       for (int number = 0; number < events_of_each; ++number) {
@@ -93,7 +93,7 @@ TEST_CASE("Other threads publish and subscribe, and the subscribers run on the l
       }
     });
   }
-  const bool has_all = source.loop.run_until([&] { return recorder.events.size() == threads * events_of_each; });
+  const bool has_all = source.loop.run_until([&] { return recorder.events.size() == all_events; });
   for (std::thread& feeder : feeders) feeder.join();
   REQUIRE(has_all);
   CHECK(elsewhere == 0);
