@@ -11,7 +11,9 @@ client_tests = executable('client_tests', assertions,
 foreach part : test_parts
   test('client', client_tests, args: '~[slow]~[.]', suite: ['client', 'library'], timeout: 180, priority: 1, env: part)
 endforeach
-test('client at length', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180)
+test('client at length', client_tests, args: '[slow]~[timed]', suite: ['client', 'long'], timeout: 180)
+# It counts gets that are 20 ms late, which other tests would cause by taking the processors.
+test('client latency', client_tests, args: '[timed]', suite: ['client', 'long'], timeout: 180, is_parallel: false)
 
 # TLS and tokens, with certificates that the command `openssl` makes.
 security_tests = executable('security_tests', assertions,
@@ -67,7 +69,9 @@ if h2_enabled
     test('client over h2', client_tests, args: '~[slow]~[.]', suite: ['client', 'library'], timeout: 180, priority: 1,
       env: [over_h2, part])
   endforeach
-  test('client at length over h2', client_tests, args: '[slow]', suite: ['client', 'long'], timeout: 180, env: over_h2)
+  test('client at length over h2', client_tests, args: '[slow]~[timed]', suite: ['client', 'long'], timeout: 180, env: over_h2)
+  test('client latency over h2', client_tests, args: '[timed]', suite: ['client', 'long'], timeout: 180, env: over_h2,
+    is_parallel: false)
   test('security over h2', security_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
   test('adapters over h2', adapter_tests, suite: ['client', 'library'], timeout: 180, env: over_h2)
   test('plain URL over h2', plain_url_tests, suite: ['client', 'plain-url', 'library'], timeout: 180, env: over_h2)

@@ -73,7 +73,8 @@ TEST_CASE("A client with silences for another process", "[.process]") {
   }
 }
 
-TEST_CASE("A get after a silence is as fast as any, thanks to the heartbeat; without it there are stalls", "[slow]") {
+TEST_CASE("A get after a silence is as fast as any, thanks to the heartbeat; without it there are stalls",
+          "[slow][timed]") {
   // Real time: the silences are what is tested; they pass in all processes side by side.
   Process server = server_process();
   const auto node = server.read_line(20s);
