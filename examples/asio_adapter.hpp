@@ -40,7 +40,7 @@ class PendingGets : public asio::execution_context::service {
     bool is_shut_down = false;
   };
 
-  // The destructor of the io_context calls this first.
+  // The destructor of the io_context calls this before it destroys anything.
   void shutdown() override {
     std::list<norikv::GetCallback> abandoned;  // their destructors run without the lock
     const std::lock_guard lock{state_->mutex};

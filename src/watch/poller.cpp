@@ -223,11 +223,18 @@ void Poller::check_polls(std::size_t limit, TimePoint now) {
   }
   if (failing < limit) return;
   // Failing polls take all the room, so the keys that are due can't be read either.
-  for (const Schedule* const keys : {&small_keys_, &large_keys_}) {
-    for (auto due = keys->begin(); due != keys->end() && due->first + shortest_outage <= now; ++due) {
-      if (!try_interrupt(*due->second, *failure, now)) return;
-    }
+  if (try_interrupt_due(small_keys_, small_checked_, *failure, now) &&
+      try_interrupt_due(large_keys_, large_checked_, *failure, now))
+    small_checked_ = large_checked_ = TimePoint::min();
+}
+
+/// Begins with the keys that are due at `checked`, and moves that time on. False if the check has reached its limit.
+bool Poller::try_interrupt_due(const Schedule& keys, TimePoint& checked, const Error& error, TimePoint now) {
+  for (auto due = keys.lower_bound(checked); due != keys.end() && due->first + shortest_outage <= now; ++due) {
+    checked = due->first;
+    if (!try_interrupt(*due->second, error, now)) return false;
   }
+  return true;
 }
 
 // --- keys that wait for a view that lists their shard ---

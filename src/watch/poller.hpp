@@ -109,6 +109,7 @@ class Poller {
   /// False if this check has reached `keys_per_turn`.
   [[nodiscard]] bool try_interrupt(Key& key, const Error& error, TimePoint now);
   void check_polls(std::size_t limit, TimePoint now);
+  [[nodiscard]] bool try_interrupt_due(const Schedule& keys, TimePoint& checked, const Error& error, TimePoint now);
   [[nodiscard]] static bool is_due_for_report(const Key& key, TimePoint now);
   void erase(Key& key);
 
@@ -133,6 +134,9 @@ class Poller {
   TimePoint tested_at_{};
   TimePoint next_check_{};
   std::size_t interruptions_ = 0;  // of the current check
+  // The due times from which `check_polls` goes on, after it has reached its limit.
+  TimePoint small_checked_ = TimePoint::min();
+  TimePoint large_checked_ = TimePoint::min();
 };
 
 /// The client, as far as the poller needs it. Keys are given by their hashes, because the number of shards can change.

@@ -99,6 +99,20 @@ TEST_CASE("Closing ends thousands of watches in several iterations, in order and
   CHECK((late.came() && late_watch.ends == 1));
 }
 
+TEST_CASE("A client that watches the most keys can replace one of them", "[client]") {
+  Cluster cluster = start();
+  Guest guest{cluster};
+  const auto hang = cluster.delay(1h);
+  std::vector<Subscription> watches;
+  watches.reserve(max_watched_keys);
+  for (std::size_t key = 0; key < max_watched_keys; ++key)
+    watches.push_back(guest->watch(std::to_string(key)).subscribe({}));
+  watches.pop_back();
+  Recorder<KeyEvent> replacement{guest->watch("replacement")}, too_many{guest->watch("one more")};
+  REQUIRE(guest.loop().run_until([&] { return too_many.ends > 0; }));
+  CHECK(replacement.ends == 0);
+}
+
 TEST_CASE("Closing a client reports no node as down", "[client]") {
   const Cluster cluster = start();
   Guest guest{cluster};

@@ -48,9 +48,13 @@ void Slot::end() {
   release();
 }
 
+void Slot::leave_source() {
+  if (UniqueFunction<void()> remove = std::move(remove_)) remove();
+}
+
 void Slot::release() {
   is_active_.store(false, std::memory_order_relaxed);
-  if (UniqueFunction<void()> remove = std::move(remove_)) remove();
+  leave_source();
   for (const SlotTimers::Id& id : std::exchange(timers_, {})) owner_.lock()->timers().cancel(id);
   subscriber_ = {};
   member_.reset();

@@ -47,7 +47,7 @@ class Slot : public std::enable_shared_from_this<Slot> {
 
   /// Makes the end of the slot's scope release it. Call it first when the slot reaches the loop.
   void join_scope();
-  /// `remove` takes the slot from its source. It runs in `release`, but not in `end`.
+  /// `remove` takes the slot from its source. It runs in `leave_source` or `release`, but not in `end`.
   void set_removal(UniqueFunction<void()> remove) { remove_ = std::move(remove); }
 
   void deliver(AnyEvent event) {
@@ -64,6 +64,8 @@ class Slot : public std::enable_shared_from_this<Slot> {
   [[nodiscard]] bool try_close();
   /// The source has ended, and has dropped the slot. Tells the subscriber, and releases the slot.
   void end();
+  /// Takes the slot from its source. Requires that the source is not delivering an event. Idempotent.
+  void leave_source();
   /// Destroys the subscriber and its timers. Requires that the subscriber is not running. Idempotent.
   void release();
 

@@ -45,6 +45,7 @@ void ClientCore::watch(std::shared_ptr<Slot> new_slot, std::string key, const Wa
 void ClientCore::release_later(std::shared_ptr<Slot> slot) {
   enter_later([this, slot = std::move(slot)](Context context) {
     if (context == Context::after_close) return;  // closing releases the slot
+    slot->leave_source();                         // A watch that follows may need its place.
     session_.defer([slot] { slot->release(); });
   });
 }
