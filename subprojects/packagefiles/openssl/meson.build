@@ -20,8 +20,10 @@ cd "$0"
 make build_generated
 printf %s "$*" >arguments
 '''
+# Each shared library gets its own copy of OpenSSL, and the client can turn off the exit handler only in its own. In gRPC's copy
+# that handler would free memory that a connecting thread still uses.
 arguments = [perl.full_path(), meson.current_source_dir() / 'Configure', target,
-  'no-shared', 'no-module', 'no-tests', '--openssldir=' + get_option('openssldir'), get_option('configure'),
+  'no-shared', 'no-module', 'no-tests', 'no-atexit', '--openssldir=' + get_option('openssldir'), get_option('configure'),
   'CC=' + ' '.join(cc.cmd_array()), 'CFLAGS=' + ' '.join(flags)]
 run_command('sh', '-c', configure, meson.current_build_dir(), arguments, check: true)
 arguments_file = configure_file(output: 'arguments.h', configuration: {'ARGUMENTS': ' '.join(arguments)})

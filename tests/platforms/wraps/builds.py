@@ -55,6 +55,11 @@ class Wraps(unittest.TestCase):
     def check_client(self, url: str) -> None:
         self.assertRegex(run(self.out / "client", url, timeout=LIMIT), r"^got value\nmember \S+\n$", url)
 
+    def check_exits(self, url: str) -> None:
+        """A program may exit during a TLS handshake, although gRPC and the client each have their own copy of OpenSSL."""
+        for microseconds in range(0, 40_000, 1000):
+            run(self.out / "exiting", url, str(microseconds), timeout=LIMIT)
+
     def check_transports(self) -> None:
         """With TLS and a host name, the client also uses OpenSSL, and gRPC uses c-ares."""
         certificate, key = self.project / "certificate.pem", self.project / "key.pem"
@@ -64,7 +69,9 @@ class Wraps(unittest.TestCase):
             with self.cluster() as address:
                 self.check_client(f"norikv://{address}?transport={transport}")
             with self.cluster(certificate, key) as address:
-                self.check_client(f"norikvs://localhost:{address.split(':')[1]}?transport={transport}&tls_ca={certificate}")
+                url = f"norikvs://localhost:{address.split(':')[1]}?transport={transport}&tls_ca={certificate}"
+                self.check_client(url)
+                self.check_exits(url)
 
     def check_conformance(self) -> None:
         """The tests also need the wrap of Catch2, and gRPC's generator of stubs."""

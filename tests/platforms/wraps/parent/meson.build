@@ -1,6 +1,8 @@
 project('parent', 'cpp', default_options: ['cpp_std=c++20'])
 
-executable('client', 'client.cpp', dependencies: dependency('norikv'))
+norikv_dep = dependency('norikv')
+executable('client', 'client.cpp', dependencies: norikv_dep)
+executable('exiting', 'exiting.cpp', dependencies: norikv_dep)
 
 # A build without gRPC has no test cluster, and Meson would warn of that if it asked the subproject again.
 testing_dep = dependency('norikv-testing', required: false, allow_fallback: false)
