@@ -23,6 +23,7 @@ FOLDER, OUTSIDE_NODE = Path(sys.argv.pop(1)), sys.argv.pop(1)
 NEWEST_TOOLS = FOLDER / "newest-compiler" / "bin" / "x86_64-conda-linux-gnu"
 COMPILERS = {"system": {"CC": "gcc", "CXX": "g++"}, "oldest": {"CC": "gcc-12", "CXX": "g++-12"},
              "newest": {"CC": f"{NEWEST_TOOLS}-gcc", "CXX": f"{NEWEST_TOOLS}-g++"}}
+MESONS = {"system": Path("/usr"), "oldest": FOLDER / "meson-1.0", "newest": FOLDER / "meson-newest"}
 LIMIT = 600  # seconds; catches a hang of a program
 
 
@@ -32,17 +33,21 @@ class Wraps(unittest.TestCase):
                         **self.compiler)
         return said
 
-    def build(self, meson: str, compiler: str, *options: str) -> str:
-        """Builds a new copy of the parent, and returns what Meson said when it configured."""
-        self.tools, self.compiler = FOLDER / f"meson-{meson}", COMPILERS[compiler]
+    def configure(self, meson: str, compiler: str, *options: str) -> str:
+        """Configures a new copy of the parent, and returns what Meson said."""
+        self.tools, self.compiler = MESONS[meson], COMPILERS[compiler]
         self.project = Path(shutil.copytree(FOLDER / "parent", FOLDER / self._testMethodName))
         self.out = self.project / "build"
+        said = self.meson("setup", self.out, *options)
+        self.assertEqual([line for line in said.splitlines() if "WARNING" in line], [])
+        return said
+
+    def build(self, meson: str, compiler: str, *options: str) -> str:
         start = time.monotonic()
-        said = self.meson("setup", self.out, "--wrap-mode=forcefallback", *options)
+        said = self.configure(meson, compiler, "--wrap-mode=forcefallback", *options)
         steps = self.meson("compile", "-C", self.out).count("\n[")
         version = run(self.compiler["CXX"], "-dumpfullversion").strip()
         print(f"Meson {self.meson('--version').strip()}, g++ {version}: {steps} steps in {time.monotonic() - start:.0f} s", flush=True)
-        self.assertEqual([line for line in said.splitlines() if "WARNING" in line], [])
         return said
 
     @contextlib.contextmanager
@@ -92,8 +97,13 @@ class Wraps(unittest.TestCase):
         self.assertNotIn("abseil", self.build(meson, compiler, "-Dnorikv:grpc=disabled"))
         self.check_client(f"norikv://{OUTSIDE_NODE}")
 
+    def test_as_in_manual(self) -> None:
+        """Debian's Meson takes the wraps without any option"""
+        self.assertEqual(self.configure("system", "system").count("-Dnorikv:grpc=disabled"), 1)
+        self.assertIn("libnorikv_h2", (self.out / "build.ninja").read_text())
+
     def test_default(self) -> None:
-        """the newest Meson builds the parent without options"""
+        """the newest Meson builds the parent with norikv's default options"""
         self.check_with_grpc("newest", "system")
 
     def test_newest_compiler(self) -> None:
@@ -106,7 +116,7 @@ class Wraps(unittest.TestCase):
 
     def test_oldest_tools(self) -> None:
         """the oldest supported Meson and compiler build the parent without gRPC, and then with all wraps"""
-        self.check_without_grpc("1.0", "oldest")
+        self.check_without_grpc("oldest", "oldest")
         self.meson("configure", self.out, "-Dnorikv:grpc=enabled")
         self.meson("compile", "-C", self.out)
         self.check_transports()
