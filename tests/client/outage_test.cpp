@@ -1,10 +1,10 @@
-#include <fstream>
 #include <thread>
 
 #include <norikv/testing/loop_runner.hpp>
 #include <norikv/testing/proxy.hpp>
 
 #include "client/guest.hpp"
+#include "support/packets.hpp"
 #include "transport/raw_peer.hpp"
 
 // These cases take real time, because only a real transport notices an outage.
@@ -64,15 +64,9 @@ TEST_CASE("An outage behind a forwarder of TCP names a proxy whose server is dow
   CHECK(found.error().message.find(has_tls ? "speaks no TLS" : "gRPC port") != std::string::npos);
 }
 
-static bool can_drop_packets() {
-  int time_to_live = 255;
-  std::ifstream("/proc/sys/net/ipv4/ip_default_ttl") >> time_to_live;
-  return time_to_live != 255;
-}
-
 // docs/testing.md quotes this case. With `freeze` in place of `isolate`, the get waits for its timeout.
 TEST_CASE("With fail_fast, a call to an isolated node of the test cluster does not wait for its timeout") {
-  if (!can_drop_packets()) return skip("this system can't drop packets");
+  if (!system_drops_packets()) return skip("this system can't drop packets");
 
   auto cluster = norikv::testing::Cluster::start().value();
   norikv::ClientOptions options = over_chosen_transport(cluster.client_options());
@@ -119,7 +113,7 @@ TEST_CASE("With fail_fast, a job that runs its loop only for each call finds tha
 }
 
 TEST_CASE("With fail_fast, an attempt to connect that began before a pause of the loop does not count", "[slow]") {
-  if (!can_drop_packets()) return skip("this system can't drop packets");
+  if (!system_drops_packets()) return skip("this system can't drop packets");
   Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.fail_fast = true;

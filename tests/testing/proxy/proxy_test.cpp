@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <fstream>
 #include <future>
 
 #include <arpa/inet.h>
@@ -15,6 +14,7 @@
 #include <norikv/testing/proxy.hpp>
 
 #include "support/catch.hpp"
+#include "support/packets.hpp"
 #include "support/privileges.hpp"
 #include "support/resources.hpp"
 #include "testing/cluster_stub.hpp"
@@ -23,6 +23,7 @@ namespace norikv::proxy_test {
 
 using namespace cluster_tests;
 using norikv::test::NewDescriptors;
+using norikv::test::system_drops_packets;
 
 namespace {
 
@@ -36,12 +37,6 @@ sockaddr_in loopback(std::uint16_t port) {
 
 std::uint16_t port_of(const std::string& address) {
   return static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1)));
-}
-
-/// Whether this is one of the systems on which `Isolation::silent` promises to drop packets.
-bool system_drops_packets() {
-  int time_to_live = 0;
-  return std::ifstream("/proc/sys/net/ipv4/ip_default_ttl") >> time_to_live && time_to_live < 255;
 }
 
 /// One end of a TCP connection.
