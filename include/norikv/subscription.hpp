@@ -21,7 +21,10 @@ class [[nodiscard("no event arrives unless you keep the Subscription, or detach 
 
   /// Ends the subscription. [any thread] On the loop's thread no event is delivered after this returns, even when
   /// called from inside the subscriber. From another thread an event that is being delivered may still be running. The
-  /// subscriber is destroyed on the loop's thread; its `on_end` is not called.
+  /// subscriber's `on_end` is not called.
+  ///
+  /// The subscriber, and the functions of its operators, are destroyed on the loop's thread. That happens before a task
+  /// runs that you pass to its client's `post` after this call, so such a task can release what they have used.
   NORIKV_EXPORT void unsubscribe() noexcept;
 
   /// Releases this handle; the subscription stays active until its observable ends.

@@ -2,6 +2,7 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -111,6 +112,26 @@ TEST_CASE("A client that watches the most keys can replace one of them", "[clien
   Recorder<KeyEvent> replacement{guest->watch("replacement")}, too_many{guest->watch("one more")};
   REQUIRE(guest.loop().run_until([&] { return too_many.ends > 0; }));
   CHECK(replacement.ends == 0);
+}
+
+TEST_CASE("A subscriber is destroyed before a task that is posted after unsubscribing", "[client]") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  const auto always = [](const auto&) { return true; };
+  const std::vector sources{guest->topology().map(always), guest->watch("key").map(always),
+                            guest->topology().map(always).debounce(0s)};
+  const Observable<bool>& source = sources.at(GENERATE(0U, 1U, 2U));
+  const bool has_reached_loop = GENERATE(false, true);
+  auto events = std::make_shared<int>(0);
+  const std::weak_ptr<int> captured = events;
+  Subscription subscription = source.subscribe([events = std::move(events)](bool) { ++*events; });
+  REQUIRE(guest.loop().run_until([&] { return !has_reached_loop || *captured.lock() > 0; }));
+
+  std::optional<bool> was_destroyed;
+  subscription.unsubscribe();
+  guest->post([&] { was_destroyed = captured.expired(); });
+  REQUIRE(guest.loop().run_until([&] { return was_destroyed.has_value(); }));
+  CHECK(was_destroyed == true);
 }
 
 TEST_CASE("Closing a client reports no node as down", "[client]") {

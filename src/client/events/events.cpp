@@ -72,10 +72,10 @@ void Events::publish(TopologyEvent event) {
              (change.after.empty() ? "unknown" : change.after) + " (" + event.cause + ")";
     });
   }
-  publisher<TopologyEvent>().publish(&event);
+  publisher<TopologyEvent>().publish(event);
   if (event.leaders_changed.empty() || publisher<LeadershipEvent>().empty()) return;
   const LeadershipEvent leadership{EventKind::change, std::move(event.leaders_changed)};
-  publisher<LeadershipEvent>().publish(&leadership);
+  publisher<LeadershipEvent>().publish(leadership);
 }
 
 void Events::publish(const ConnectionEvent& event) {
@@ -91,18 +91,18 @@ void Events::publish(const ConnectionEvent& event) {
     return "topology stream of " + event.node + ": " + std::string{to_string(event.state)} +
            (event.detail.empty() ? "" : " (" + event.detail + ")");
   });
-  publisher<ConnectionEvent>().publish(&event);
+  publisher<ConnectionEvent>().publish(event);
 }
 
 void Events::publish(const MemberEvent& event) {
   log(LogLevel::debug,
       [&] { return "member " + util::one_line(event.member.id) + ": " + std::string{to_string(event.change)}; });
-  publisher<MemberEvent>().publish(&event);
+  publisher<MemberEvent>().publish(event);
 }
 
 void Events::publish(const WarningEvent& event) {
   log(LogLevel::warning, [&] { return event.message; });
-  publisher<WarningEvent>().publish(&event);
+  publisher<WarningEvent>().publish(event);
 }
 
 }  // namespace norikv::detail

@@ -26,8 +26,8 @@ class Events {
     LoadEvent load;
   };
   template <class Event>
-  void add(const std::shared_ptr<Slot>& slot, const State& state) {
-    for (const Event& event : replay(std::type_identity<Event>{}, state)) slot->deliver(&event);
+  void add(const SlotOf<Event>& slot, const State& state) {
+    for (const Event& event : replay(std::type_identity<Event>{}, state)) slot.deliver(event);
     publisher<Event>().add(slot);
   }
   /// Ends all subscriptions.
@@ -37,7 +37,7 @@ class Events {
   void publish(const ConnectionEvent& event);
   void publish(const MemberEvent& event);
   void publish(const WarningEvent& event);
-  void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(&event); }
+  void publish(const LoadEvent& event) { publisher<LoadEvent>().publish(event); }
   /// Logs a warning that has no event.
   void warn(const std::string& line) const {
     log(LogLevel::warning, [&] { return line; });

@@ -18,7 +18,7 @@ KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, con
 
 // --- subscribers ---
 
-void KeyWatches::add(const std::shared_ptr<Slot>& slot, const std::string& key, const WatchOptions& options,
+void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options,
                      TimePoint now) {
   client::Draft draft = client::Drafts{options_, now}.get(key, {});
   if (options.interval < std::chrono::milliseconds{1} || options.interval > max_duration)
@@ -37,9 +37,9 @@ void KeyWatches::add(const std::shared_ptr<Slot>& slot, const std::string& key, 
   queue_events();
 }
 
-void KeyWatches::reject(const std::shared_ptr<Slot>& slot, const std::string& key, Error error) {
+void KeyWatches::reject(const SlotOf<KeyEvent>& slot, const std::string& key, Error error) {
   session_.defer([slot, event = KeyEvent{KeyChange::rejected, key, {}, {}, std::move(error)}] {
-    slot->deliver(&event);
+    slot.deliver(event);
     slot->end();
   });
 }
@@ -47,7 +47,7 @@ void KeyWatches::reject(const std::shared_ptr<Slot>& slot, const std::string& ke
 void KeyWatches::queue_events() {
   for (watch::Notice& notice : poller_.take_notices())
     session_.defer(
-        [slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot->deliver(event.get()); });
+        [slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot.deliver(*event); });
 }
 
 bool KeyWatches::end_some() {

@@ -3,7 +3,6 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -26,7 +25,7 @@ class KeyWatches final : private watch::Server {
   KeyWatches(const ClientOptions& options, core::Session& session, const flow::Admission& admission,
              std::atomic<std::uint64_t>& next_operation);
 
-  void add(const std::shared_ptr<Slot>& slot, const std::string& key, const WatchOptions& options, TimePoint now);
+  void add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options, TimePoint now);
   void on_written(std::uint64_t hash, TimePoint now) { poller_.on_written(hash, now); }
 
   /// Starts the polls that are due. Call it after the deliveries of each turn.
@@ -48,14 +47,14 @@ class KeyWatches final : private watch::Server {
   void poll(watch::Poller::Key& key, TimePoint now);
   core::OpId submit(client::Draft draft, GetCallback callback, TimePoint now);
   void queue_events();
-  void reject(const std::shared_ptr<Slot>& slot, const std::string& key, Error error);
+  void reject(const SlotOf<KeyEvent>& slot, const std::string& key, Error error);
 
   const ClientOptions& options_;
   core::Session& session_;
   const flow::Admission& admission_;
   std::atomic<std::uint64_t>& next_operation_;
   watch::Poller poller_;
-  std::map<watch::SubscriberId, std::shared_ptr<Slot>> slots_;
+  std::map<watch::SubscriberId, SlotOf<KeyEvent>> slots_;
   std::unordered_map<const watch::Poller::Key*, core::OpId> polls_;
   core::OpId test_{};
 };

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <list>
-#include <memory>
 #include <utility>
 
 #include "client/events/slot.hpp"
@@ -13,20 +12,20 @@ namespace norikv::detail {
 template <class Event>
 class Publisher {
  public:
-  void add(const std::shared_ptr<Slot>& slot) {
+  void add(const SlotOf<Event>& slot) {
     slot->set_removal([this, place = slots_.insert(slots_.end(), slot)] { slots_.erase(place); });
   }
   [[nodiscard]] bool empty() const { return slots_.empty(); }
 
-  void publish(const Event* event) {
-    for (const auto& slot : slots_) slot->deliver(event);
+  void publish(const Event& event) {
+    for (const auto& slot : slots_) slot.deliver(event);
   }
   void end() {
     for (const auto& slot : std::exchange(slots_, {})) slot->end();
   }
 
  private:
-  std::list<std::shared_ptr<Slot>> slots_;  // in the order of subscription
+  std::list<SlotOf<Event>> slots_;  // in the order of subscription
 };
 
 }  // namespace norikv::detail

@@ -11,8 +11,6 @@ Slot::Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope)
       member_(scope ? std::make_unique<ScopeMember>(std::move(scope.state_)) : nullptr),
       is_active_(!has_ended_scope()) {}
 
-void Slot::end_later() { owner_.lock()->end_later(shared_from_this()); }
-
 void Slot::join_scope() {
   if (member_ == nullptr) return;
   const auto discard = [weak = weak_from_this()] {
@@ -31,30 +29,24 @@ void Slot::add_timer(TimePoint time, UniqueFunction<void()> task) {
 }
 
 bool Slot::unsubscribe() {
-  if (!is_active_.exchange(false, std::memory_order_relaxed)) return false;
-  if (const std::shared_ptr<SlotOwner> owner = owner_.lock()) owner->release_later(shared_from_this());
-  return true;
-}
-
-bool Slot::try_close() {
-  const bool was_active = is_ending_ ? is_active_.exchange(false, std::memory_order_relaxed) : unsubscribe();
-  return was_active && !has_ended_scope();
+  const bool was_active = is_active_.exchange(false, std::memory_order_relaxed);
+  // An inactive slot is released too, because the thread that has stopped it may not have posted its own request yet.
+  const std::shared_ptr<SlotOwner> owner = owner_.lock();
+  if (owner != nullptr && needs_release_.load(std::memory_order_relaxed)) owner->release_later(shared_from_this());
+  return was_active;
 }
 
 void Slot::end() {
-  is_ending_ = true;
+  needs_release_.store(false, std::memory_order_relaxed);
   remove_ = {};
   if (is_open()) subscriber_.on_end();
   release();
 }
 
-void Slot::leave_source() {
-  if (UniqueFunction<void()> remove = std::move(remove_)) remove();
-}
-
 void Slot::release() {
+  needs_release_.store(false, std::memory_order_relaxed);
   is_active_.store(false, std::memory_order_relaxed);
-  leave_source();
+  if (UniqueFunction<void()> remove = std::move(remove_)) remove();
   for (const SlotTimers::Id& id : std::exchange(timers_, {})) owner_.lock()->timers().cancel(id);
   subscriber_ = {};
   member_.reset();
@@ -68,12 +60,12 @@ std::shared_ptr<Slot> make_slot(const std::shared_ptr<SlotOwner>& owner, ScopeRe
 
 void end_slot_later(Slot& slot, UniqueFunction<void()> on_end) {
   slot.set_subscriber({[](AnyEvent) {}, std::move(on_end)});
-  slot.end_later();
+  slot.owner()->end_later(slot.shared_from_this());
 }
 
 bool is_slot_open(const Slot& slot) noexcept { return slot.is_open(); }
 
-bool try_close_slot(Slot& slot) { return slot.try_close(); }
+bool try_close_slot(Slot& slot) { return slot.is_open() && slot.unsubscribe(); }
 
 void add_slot_timer(Slot& slot, TimePoint time, UniqueFunction<void()> task) { slot.add_timer(time, std::move(task)); }
 

@@ -15,9 +15,10 @@ namespace norikv::detail {
 /// A client or a subject: what runs subscriptions on a loop.
 class SlotOwner : public ScopeObserver {
  public:
-  /// `add` gets each new slot, and must make its owner deliver events to it and end it. [any thread]
-  template <class Add>
-  [[nodiscard]] static Observable<AnyEvent> observable(std::shared_ptr<SlotOwner> owner, Add add);
+  /// `add` gets each new slot as a `SlotOf<Event>`, and must make its owner deliver events to it and end it.
+  /// [any thread]
+  template <class Event, class Add>
+  [[nodiscard]] static Observable<Event> observable(std::shared_ptr<SlotOwner> owner, Add add);
 
   // [any thread] Both wait for a later turn, because the subscriber may be running.
   virtual void release_later(std::shared_ptr<Slot> slot) = 0;
@@ -36,57 +37,74 @@ class SlotOwner : public ScopeObserver {
 
 /// One subscription, shared by the user's `Subscription` and the source of its events. The subscriber is called and
 /// destroyed on the loop's thread, and so are the methods that do not say otherwise.
+///
+/// Its source ends it with `end`, and its user or an operator with `unsubscribe`. Both lead to `release`, as the end of
+/// its scope does.
 class Slot : public std::enable_shared_from_this<Slot> {
  public:
   /// [any thread]
   Slot(std::weak_ptr<SlotOwner> owner, ScopeRef scope);
   /// Call it once, before the owner gets the slot. [any thread]
   void set_subscriber(Subscriber<AnyEvent> subscriber) { subscriber_ = std::move(subscriber); }
-  /// Gives the slot to its owner, which ends it. [any thread]
-  void end_later();
+  /// Null once the client or subject is destroyed. [any thread]
+  [[nodiscard]] std::shared_ptr<SlotOwner> owner() const { return owner_.lock(); }
 
   /// Makes the end of the slot's scope release it. Call it first when the slot reaches the loop.
   void join_scope();
-  /// `remove` takes the slot from its source. It runs in `leave_source` or `release`, but not in `end`.
+  /// `remove` takes the slot from its source. It runs in `release`, unless `end` has been called.
   void set_removal(UniqueFunction<void()> remove) { remove_ = std::move(remove); }
-
-  void deliver(AnyEvent event) {
-    if (is_open()) subscriber_.on_event(event);
-  }
   void add_timer(TimePoint time, UniqueFunction<void()> task);
 
   /// [any thread]
   [[nodiscard]] bool is_active() const noexcept { return is_active_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool is_open() const noexcept { return is_active() && !has_ended_scope(); }
-  /// Stops the deliveries, and releases the slot later. False if it was not active. [any thread]
+  /// Stops the deliveries, and releases the slot before any task that is posted afterwards. False if it was not active.
+  /// [any thread]
   bool unsubscribe();
-  /// The subscriber has got its end, from the source or from an operator. False if the slot was not open.
-  [[nodiscard]] bool try_close();
   /// The source has ended, and has dropped the slot. Tells the subscriber, and releases the slot.
   void end();
-  /// Takes the slot from its source. Requires that the source is not delivering an event. Idempotent.
-  void leave_source();
-  /// Destroys the subscriber and its timers. Requires that the subscriber is not running. Idempotent.
+  /// Takes the slot from its source, and destroys the subscriber and its timers. Requires that the source is not
+  /// delivering an event. Idempotent.
   void release();
 
  private:
+  template <class Event>
+  friend class SlotOf;
+
   [[nodiscard]] bool has_ended_scope() const noexcept { return member_ != nullptr && member_->scope_ended(); }
 
   const std::weak_ptr<SlotOwner> owner_;
   std::unique_ptr<ScopeMember> member_;  // null without a scope
   std::atomic<bool> is_active_;
-  bool is_ending_ = false;  // `end` has been called
+  std::atomic<bool> needs_release_{true};  // until `end` or `release` begins
   Subscriber<AnyEvent> subscriber_;
   UniqueFunction<void()> remove_;
   std::vector<SlotTimers::Id> timers_;
 };
 
-template <class Add>
-Observable<AnyEvent> SlotOwner::observable(std::shared_ptr<SlotOwner> owner, Add add) {
-  return {std::move(owner), [add = std::move(add)](Slot& slot, Subscriber<AnyEvent> subscriber) {
-            slot.set_subscriber(std::move(subscriber));
-            add(slot.shared_from_this());
-          }};
+/// Shares a slot whose subscriber takes this type of event. A slot does not know that type, so only this class delivers.
+template <class Event>
+class SlotOf {
+ public:
+  void deliver(const Event& event) const {
+    if (slot_->is_open()) slot_->subscriber_.on_event(&event);
+  }
+  Slot* operator->() const { return slot_.get(); }
+
+ private:
+  friend class SlotOwner;
+  explicit SlotOf(Slot& slot) : slot_(slot.shared_from_this()) {}
+
+  std::shared_ptr<Slot> slot_;
+};
+
+template <class Event, class Add>
+Observable<Event> SlotOwner::observable(std::shared_ptr<SlotOwner> owner, Add add) {
+  const auto connect = [add = std::move(add)](Slot& slot, Subscriber<AnyEvent> subscriber) {
+    slot.set_subscriber(std::move(subscriber));
+    add(SlotOf<Event>{slot});
+  };
+  return typed<Event>(Observable<AnyEvent>{std::move(owner), connect});
 }
 
 }  // namespace norikv::detail

@@ -25,7 +25,7 @@ class SubjectCore final : public SlotOwner, private loop::TurnHandler {
     return core;
   }
 
-  void add(const std::shared_ptr<Slot>& slot) {
+  void add(const SlotOf<AnyEvent>& slot) {
     const bool is_posted = try_post([this, slot] {
       if (has_ended_) return slot->end();
       slot->join_scope();
@@ -70,7 +70,7 @@ class SubjectCore final : public SlotOwner, private loop::TurnHandler {
   std::unique_ptr<loop::EventLoop> loop_;
   // the loop's thread
   std::shared_ptr<SubjectCore> self_;
-  Publisher<void> publisher_;
+  Publisher<AnyEvent> publisher_;
   bool has_ended_ = false;
 };
 
@@ -94,7 +94,7 @@ void AnySubject::end() noexcept {
 }
 
 Observable<AnyEvent> AnySubject::observable() const {
-  return SlotOwner::observable(core_, [core = core_](const std::shared_ptr<Slot>& slot) { core->add(slot); });
+  return SlotOwner::observable<AnyEvent>(core_, [core = core_](const SlotOf<AnyEvent>& slot) { core->add(slot); });
 }
 
 }  // namespace norikv::detail

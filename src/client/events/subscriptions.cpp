@@ -9,8 +9,8 @@
 namespace norikv {
 namespace detail {
 
-template <class Add>
-void ClientCore::add_slot(std::shared_ptr<Slot> slot, Add add) {
+template <class Event, class Add>
+void ClientCore::add_slot(SlotOf<Event> slot, Add add) {
   enter([this, slot = std::move(slot), add = std::move(add)](Context context) {
     if (context == Context::after_close) return slot->end();
     if (shutdown_.stage >= Shutdown::Stage::dropping_connections) return session_.defer([slot] { slot->end(); });
@@ -20,8 +20,8 @@ void ClientCore::add_slot(std::shared_ptr<Slot> slot, Add add) {
 }
 
 template <class Event>
-void ClientCore::subscribe(std::shared_ptr<Slot> new_slot) {
-  add_slot(std::move(new_slot), [this](const std::shared_ptr<Slot>& slot) {
+void ClientCore::subscribe(SlotOf<Event> new_slot) {
+  add_slot(std::move(new_slot), [this](const SlotOf<Event>& slot) {
     // Undelivered events are older than the replayed state, so add the subscriber only after they are delivered.
     std::vector<ConnectionEvent> states = session_.connection_states();
     for (ConnectionEvent& state : states) wording_.apply(state.detail);
@@ -34,9 +34,9 @@ void ClientCore::subscribe(std::shared_ptr<Slot> new_slot) {
   });
 }
 
-void ClientCore::watch(std::shared_ptr<Slot> new_slot, std::string key, const WatchOptions& options) {
-  add_slot(std::move(new_slot), [this, key = std::move(key), options](const std::shared_ptr<Slot>& slot) {
-    if (!slot->is_open()) return release_later(slot);
+void ClientCore::watch(SlotOf<KeyEvent> new_slot, std::string key, const WatchOptions& options) {
+  add_slot(std::move(new_slot), [this, key = std::move(key), options](const SlotOf<KeyEvent>& slot) {
+    if (!slot->is_open()) return release_later(slot->shared_from_this());
     if (watches_ == nullptr) watches_ = std::make_unique<KeyWatches>(options_, session_, admission_, next_operation_);
     watches_->add(slot, key, options, now());
   });
@@ -45,8 +45,7 @@ void ClientCore::watch(std::shared_ptr<Slot> new_slot, std::string key, const Wa
 void ClientCore::release_later(std::shared_ptr<Slot> slot) {
   enter_later([this, slot = std::move(slot)](Context context) {
     if (context == Context::after_close) return;  // closing releases the slot
-    slot->leave_source();                         // A watch that follows may need its place.
-    session_.defer([slot] { slot->release(); });
+    run_user_code([&] { slot->release(); });
   });
 }
 
@@ -64,8 +63,8 @@ namespace {
 /// A moved-from client has no core.
 template <class Event>
 Observable<Event> observable_of(const std::shared_ptr<detail::ClientCore>& core) {
-  const auto add = [core](std::shared_ptr<detail::Slot> slot) { core->subscribe<Event>(std::move(slot)); };
-  return detail::typed<Event>(detail::SlotOwner::observable(core, add));
+  const auto add = [core](detail::SlotOf<Event> slot) { core->subscribe(std::move(slot)); };
+  return detail::SlotOwner::observable<Event>(core, add);
 }
 
 }  // namespace
@@ -78,10 +77,10 @@ Observable<LoadEvent> Client::load() const { return observable_of<LoadEvent>(cor
 Observable<WarningEvent> Client::warnings() const { return observable_of<WarningEvent>(core()); }
 
 Observable<KeyEvent> Client::watch(std::string_view key, const WatchOptions& options) const {
-  const auto add = [client = core(), name = std::string{key}, options](std::shared_ptr<detail::Slot> slot) {
+  const auto add = [client = core(), name = std::string{key}, options](detail::SlotOf<KeyEvent> slot) {
     client->watch(std::move(slot), name, options);
   };
-  return detail::typed<KeyEvent>(detail::SlotOwner::observable(core(), add));
+  return detail::SlotOwner::observable<KeyEvent>(core(), add);
 }
 
 Observable<KeyEvent> Client::watch(std::string_view key) const { return watch(key, {}); }
