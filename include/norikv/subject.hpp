@@ -6,6 +6,7 @@
 #include <norikv/export.hpp>
 #include <norikv/observable.hpp>
 
+struct uv_handle_s;
 struct uv_loop_s;
 
 namespace norikv {
@@ -24,6 +25,7 @@ class AnySubject {
   NORIKV_EXPORT void publish(std::shared_ptr<const void> event);
   NORIKV_EXPORT void end() noexcept;
   [[nodiscard]] NORIKV_EXPORT Observable<AnyEvent> observable() const;
+  [[nodiscard]] NORIKV_EXPORT bool owns(const uv_handle_s* handle) const noexcept;
 
  private:
   std::shared_ptr<SubjectCore> core_;
@@ -37,7 +39,7 @@ class AnySubject {
 /// a later turn and never inside `publish`, and `debounce` uses that loop too. So the loop must run. There is no
 /// replay: a subscriber gets the events that are published after its `subscribe`.
 ///
-/// Every method may be called from any thread, also inside a subscriber. The number of events that wait for the loop is
+/// Every method but `owns` may be called from any thread, also inside a subscriber. The number of events that wait for the loop is
 /// not limited. They keep the loop alive only if its own thread has published them; for other threads, your program
 /// must keep it running. Move-only. A moved-from subject, and one that a forked child inherits, behave as if they had
 /// ended.
@@ -57,6 +59,11 @@ class Subject {
   void end() noexcept { any_.end(); }
 
   [[nodiscard]] Observable<Event> observable() const { return detail::typed<Event>(any_.observable()); }
+
+  /// [loop thread] Whether a libuv handle belongs to this subject. An application that closes handles with `uv_walk`
+  /// must skip these, and call `end`. If it closes them anyway after the loop has run, calling `end` on the loop's thread
+  /// after the walk still releases everything.
+  [[nodiscard]] bool owns(const uv_handle_s* handle) const noexcept { return any_.owns(handle); }
 
  private:
   detail::AnySubject any_;

@@ -57,6 +57,37 @@ TEST_CASE("Assigning to a subject ends it, and its observable outlives it") {
   CHECK(Recorder<int>{subject.observable().take(1)}.ends == 1);
 }
 
+TEST_CASE("A host that walks its loop can skip the handles of a subject, before or after its end") {
+  NumberSource source;
+  Recorder<int> recorder{source.all};
+  source.feed({1});
+  const bool ends_first = GENERATE(false, true);
+  if (ends_first) source.subject.end();
+  struct Walk {
+    const Subject<int>& subject;
+    int skipped = 0, others = 0;
+  } walk{source.subject};
+  const auto count = [](uv_handle_t* handle, void* argument) {
+    auto& counts = *static_cast<Walk*>(argument);
+    ++(counts.subject.owns(handle) ? counts.skipped : counts.others);
+    CHECK_FALSE(Subject<int>{nullptr}.owns(handle));
+  };
+  uv_walk(source.loop.loop(), count, &walk);
+  CHECK(walk.skipped == 2);
+  CHECK(walk.others == 1);  // the fixture's timer
+  source.end();
+  CHECK(recorder.ends == 1);
+}
+
+TEST_CASE("Ending a subject releases everything after a host has closed its handles") {
+  NumberSource source;
+  Recorder<int> recorder{source.all.debounce(1h)};
+  source.feed({1});
+  source.loop.close_every_handle();
+  source.end();
+  CHECK((recorder.events == Numbers{1} && recorder.ends == 1));
+}
+
 TEST_CASE("A subscription to a subject with a scope that has ended gets no call") {
   NumberSource source;
   Scope scope;

@@ -43,6 +43,7 @@ class SubjectCore final : public SlotOwner, private loop::TurnHandler {
       loop_->close([this] { const std::shared_ptr<SubjectCore> last = std::move(self_); });
     });
   }
+  [[nodiscard]] bool owns(const uv_handle_s* handle) const noexcept { return loop_->owns(handle); }
 
   // SlotOwner
   void release_later(std::shared_ptr<Slot> slot) override {
@@ -92,6 +93,8 @@ void AnySubject::publish(std::shared_ptr<const void> event) {
 void AnySubject::end() noexcept {
   if (const std::shared_ptr<SubjectCore> core = core_) core->end();
 }
+
+bool AnySubject::owns(const uv_handle_s* handle) const noexcept { return core_ != nullptr && core_->owns(handle); }
 
 Observable<AnyEvent> AnySubject::observable() const {
   return SlotOwner::observable<AnyEvent>(core_, [core = core_](const SlotOf<AnyEvent>& slot) { core->add(slot); });
