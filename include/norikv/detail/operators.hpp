@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <norikv/detail/kept_key.hpp>
 #include <norikv/detail/subscriber.hpp>
 
 // Each operator takes the subscriber of its result, and returns a subscriber for its source.
@@ -78,7 +79,7 @@ class HasNewKey {
 
   bool operator()(const Event& event) {
     const Value& key = std::invoke(key_of_, event);
-    if (last_ && *last_ == key) return false;
+    if (last_ && last_->equals(key)) return false;
     last_.emplace(key);
     return true;
   }
@@ -86,7 +87,7 @@ class HasNewKey {
  private:
   using Value = typename ResultFor<KeyFunction, Event>::Type;
   KeyFunction key_of_;
-  std::optional<Value> last_;
+  std::optional<KeptKey<Value>> last_;
 };
 
 /// Decides when a burst of events is over. Pure.

@@ -1,0 +1,75 @@
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "client/number_source.hpp"
+
+// The keys of `distinct_until_changed` that refer to their events.
+namespace norikv::client_distinct_keys_test {
+
+using namespace test;
+
+namespace {
+
+struct Event {
+  std::string name;
+  std::string_view view;  // of `name`
+  int number = 0;
+  std::vector<std::unique_ptr<int>> owned;
+  std::map<int, std::unique_ptr<int>> owned_by_number;
+};
+
+/// How many of the events 1, 1, 2, 2, 1 pass. They all use one object, so a key that still refers to it never changes.
+template <class KeyFunction>
+int passed(KeyFunction key_of) {
+  NumberSource source;
+  Event event;
+  const auto describe = [&event](int number) -> const Event& {
+    event.name.assign(40, static_cast<char>('a' + number));
+    event.view = event.name;
+    event.number = number;
+    return event;
+  };
+  int count = 0;
+  const Subscription subscription =
+      source.all.map(describe).distinct_until_changed(key_of).subscribe([&](const Event&) { ++count; });
+  source.feed({1, 1, 2, 2, 1});
+  return count;
+}
+
+struct Interface {
+  virtual ~Interface() = default;
+  [[nodiscard]] virtual bool equals(const Interface& other) const = 0;
+  bool operator==(const Interface& other) const { return equals(other); }
+};
+struct Implementation final : Interface {
+  [[nodiscard]] bool equals(const Interface& /*other*/) const override { return true; }
+};
+
+}  // namespace
+
+TEST_CASE("distinct_until_changed keeps what the views and references of a key refer to") {
+  CHECK(passed([](const Event& event) { return event.view; }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.number); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.name, event.number); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.view); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tuple{0, event.view}; }) == 3);
+  CHECK(passed([](const Event& event) { return std::optional{event.view}; }) == 3);
+  CHECK(passed([](const Event& event) { return std::pair<const std::string&, int>{event.name, 0}; }) == 3);
+  CHECK(passed([](const Event& event) { return std::pair{0, std::tuple{std::tie(event.name), 0}}; }) == 3);
+}
+
+TEST_CASE("The key of distinct_until_changed can refer to something that can't be copied") {
+  const Implementation implementation;
+  const Interface& abstract = implementation;
+  std::unique_ptr<int> unique;
+  CHECK(passed([&](const Event& event) { return std::tie(abstract, unique, event.number); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.owned, event.owned_by_number, event.name); }) == 3);
+}
+
+}  // namespace norikv::client_distinct_keys_test
