@@ -79,7 +79,7 @@ class Operation {
 ///
 /// Lifetime: create the client after `fork`; on a client inherited by a child every operation fails with `closed`. If
 /// the parent has ever had a gRPC client, the child can only use `TransportKind::h2`. A moved-from client behaves like
-/// a closed one.
+/// a closed one, except that `set_nodes` fails with `closed` instead of doing nothing.
 class Client {
  public:
   /// Creates a client on the application's loop, which must not be running on another thread during this call. The

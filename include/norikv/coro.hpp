@@ -30,7 +30,9 @@
 /// - When the scope in an operation's options ends, the coroutine resumes with `cancelled`. To end a coroutine
 ///   with its object, keep its `Task` as a member. Catch exceptions inside such a task, because nobody awaits it.
 /// - Before version 13 g++ destroys temporaries twice in such expressions (GCC bug 99576). There options, lists of keys
-///   and functions with captured objects have to be variables; temporaries do not compile.
+///   and functions with captured objects have to be variables. As arguments of the functions in this header, such
+///   temporaries do not compile. Others compile and can crash, such as the function of an operator like `filter`. So
+///   make the events a variable: `Events events{source.filter(...)};`, and then `co_await events.next()`.
 namespace norikv::coro {
 
 /// An operation that has not started yet. `co_await` starts it and yields an `Outcome`.
