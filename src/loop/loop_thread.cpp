@@ -86,7 +86,7 @@ int LoopThread::start(std::shared_ptr<void> keep_alive) {
   const std::lock_guard starting(state_->starting);
   auto body = std::make_unique<LoopBody>(std::move(state_->unstarted), std::move(keep_alive), state_->starting);
   // The application's threads are to handle the signals.
-  const platform::SignalsBlocked blocked{platform::SignalsBlocked::Which::all_but_faults};
+  const platform::SignalsBlocked blocked{platform::SignalsBlocked::Which::all_but_diagnostics};
   if (const int error = state_->thread.start(*body); error != 0) {
     state_->unstarted = std::move(body->loop);
     return error;

@@ -103,7 +103,7 @@ TEST_CASE("The thread has a name and leaves the host's signals alone", "[thread]
   REQUIRE(core->thread->start(core) == 0);
   struct Seen {
     std::string name;
-    bool terminate_blocked = false, child_blocked = false, fault_blocked = true;
+    bool terminate_blocked = false, child_blocked = false, fault_blocked = true, profiler_blocked = true;
   };
   std::promise<Seen> seen;
   REQUIRE(core->loop->post([&] {
@@ -112,13 +112,14 @@ TEST_CASE("The thread has a name and leaves the host's signals alone", "[thread]
     sigset_t blocked;
     pthread_sigmask(SIG_SETMASK, nullptr, &blocked);
     seen.set_value({name, sigismember(&blocked, SIGTERM) == 1, sigismember(&blocked, SIGCHLD) == 1,
-                    sigismember(&blocked, SIGSEGV) == 1});
+                    sigismember(&blocked, SIGSEGV) == 1, sigismember(&blocked, SIGPROF) == 1});
   }));
   const Seen result = seen.get_future().get();
   CHECK(result.name == "norikv-loop");
   CHECK(result.terminate_blocked);
   CHECK(result.child_blocked);
   CHECK_FALSE(result.fault_blocked);
+  CHECK_FALSE(result.profiler_blocked);
   sigset_t here;
   pthread_sigmask(SIG_SETMASK, nullptr, &here);
   CHECK(sigismember(&here, SIGTERM) == 0);

@@ -16,8 +16,9 @@ SignalsBlocked::SignalsBlocked(Which which) noexcept {
   } else {
     sigfillset(&blocked);
   }
-  if (which == Which::all_but_faults) {
-    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGSYS}) sigdelset(&blocked, fault);
+  if (which == Which::all_but_diagnostics) {
+    for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGSYS, SIGPROF})
+      sigdelset(&blocked, signal);
   }
   sigset_t before{};
   pthread_sigmask(SIG_BLOCK, &blocked, &before);
