@@ -88,6 +88,15 @@ class Category final : public std::error_category {
   }
 };
 
+/// It is never destroyed, because errors are still compared while the process exits. It is no static of a function,
+/// because a forked child can hang in the guard of such a variable.
+union LastingCategory {
+  constexpr LastingCategory() : category() {}
+  ~LastingCategory() {}  // NOLINT(modernize-use-equals-default): the default would be deleted
+  Category category;
+};
+constinit LastingCategory lasting_category;
+
 std::string to_text(Version version) { return detail::Printable{version}.text; }
 
 /// Whether the error is that of an interrupted operation, so that its phase is worth reporting.
@@ -139,11 +148,7 @@ std::string describe_attempts(const std::vector<Attempt>& attempts) {
 
 std::string_view to_string(ErrorCode code) noexcept { return facts(code).name; }
 
-const std::error_category& error_category() noexcept {
-  // Leaked on purpose: errors are still compared while the process exits.
-  static const auto& category = *new Category;
-  return category;
-}
+const std::error_category& error_category() noexcept { return lasting_category.category; }
 
 std::string_view to_string(Phase phase) noexcept {
   switch (phase) {

@@ -78,9 +78,8 @@ Shard from_proto(pb::ShardInfo& info) {
 
 }  // namespace
 
-const std::string& path(Method method) noexcept {
-  // Leaked on purpose: a gRPC thread may still use a path while the process exits.
-  static const auto& paths = *new std::array<std::string, method_count>{
+std::string_view path(Method method) noexcept {
+  static constexpr std::array<std::string_view, method_count> paths{
       "/norikv.v1.Kv/Put",
       "/norikv.v1.Kv/Get",
       "/norikv.v1.Kv/Delete",

@@ -38,8 +38,8 @@ inline constexpr std::size_t method_count = 12;
 /// Whether the method belongs to the Admin service.
 [[nodiscard]] constexpr bool is_admin(Method method) noexcept { return method >= Method::snapshot_shard; }
 
-/// The HTTP/2 path, such as "/norikv.v1.Kv/Put". The reference stays valid forever.
-[[nodiscard]] const std::string& path(Method method) noexcept;
+/// The HTTP/2 path, such as "/norikv.v1.Kv/Put". The view stays valid forever.
+[[nodiscard]] std::string_view path(Method method) noexcept;
 
 /// One encoded request, shared between the attempts of an operation and the transport that still sends it.
 using Payload = std::shared_ptr<const std::string>;

@@ -115,6 +115,18 @@ class Exports(unittest.TestCase):
             self.assertIn(f"[{stem}.so.{major}.{minor}]" if major == "0" else f"[{stem}.so.{major}]", dynamic)
             self.assertIn("NODELETE", dynamic)
 
+    def test_guards(self):
+        """no thread of an h2 client initialises the static of a function, in whose guard a forked child would hang"""
+        harmless = [
+            "fork_generation()", "certificate_without_key()",  # the creation of a client uses them first
+            "ensure_identity(", "tls_sockets()", "Retirement::", "Keeper::", "path_of(",  # a child does not use gRPC
+            "norikv::v1::",  # unused generated code
+        ]
+        symbols = subprocess.run(["nm", "-C", libraries["norikv"]], capture_output=True, text=True, check=True).stdout
+        guarded = re.findall(r"guard variable for (norikv::.*)", symbols)
+        self.assertTrue(guarded, "the library has no table of symbols")
+        self.assertEqual([name for name in guarded if not any(part in name for part in harmless)], [])
+
     def test_parser(self):
         """the header parser recognises classes, overloads, operators and namespaces"""
         text = ("namespace a::b {\nclass [[nodiscard]] C {\n NORIKV_EXPORT C(); static NORIKV_EXPORT R<C> f(int);\n"

@@ -41,7 +41,7 @@ class Receiver final : public SessionListener {
       exchanges_.push_back(std::make_unique<Exchange>(largest_message));
       Exchange& exchange = *exchanges_.back();
       exchange.kind = exchanges_.size() % 2 == 0 ? Exchange::Kind::watch : Exchange::Kind::call;
-      exchange.path = &wire::path(wire::Method::get);
+      exchange.path = wire::path(wire::Method::get);
       exchange.payload = payload_;
       exchange.deadline = TimePoint{} + std::chrono::seconds{5};
       if (!session_.open(exchange, "http", "node:1", TimePoint{})) return;

@@ -46,7 +46,7 @@ struct Exchange {
   // The request.
   Kind kind = Kind::call;
   std::uint64_t id = 0;
-  const std::string* path = nullptr;
+  std::string_view path;
   wire::Payload payload{};
   std::string suffix{};
   core::Metadata metadata{};

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <memory>
 #include <new>
 #include <utility>
 #include <vector>
@@ -219,31 +220,33 @@ struct Session::Callbacks {
     return 0;
   }
 
-  static const nghttp2_session_callbacks* table() {
-    static const auto* const made = [] {
-      nghttp2_session_callbacks* callbacks = nullptr;
-      if (nghttp2_session_callbacks_new(&callbacks) != 0) throw std::bad_alloc();
-      nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
-      nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
-      nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
-      nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
-      nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
-      nghttp2_session_callbacks_set_before_frame_send_callback(callbacks, before_frame_send);
-      nghttp2_session_callbacks_set_send_data_callback(callbacks, append_body);
-      return callbacks;
-    }();
-    return made;
+  using Table = std::unique_ptr<nghttp2_session_callbacks, decltype(&nghttp2_session_callbacks_del)>;
+
+  /// Each session makes its own. A static one would have a guard, in which a child hangs if its parent forks while
+  /// another thread holds that guard.
+  static Table make_table() {
+    nghttp2_session_callbacks* callbacks = nullptr;
+    if (nghttp2_session_callbacks_new(&callbacks) != 0) throw std::bad_alloc();
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
+    nghttp2_session_callbacks_set_before_frame_send_callback(callbacks, before_frame_send);
+    nghttp2_session_callbacks_set_send_data_callback(callbacks, append_body);
+    return {callbacks, nghttp2_session_callbacks_del};
   }
 };
 
 Session::Session(SessionListener& listener) : listener_(listener) {
+  const Callbacks::Table callbacks = Callbacks::make_table();  // copied by nghttp2
   nghttp2_option* option = nullptr;
   if (nghttp2_option_new(&option) != 0) throw std::bad_alloc();
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_option_set_no_auto_window_update(option, 1);
   allow_glitches(option);
   nghttp2_mem memory = functions_of(memory_);  // copied by nghttp2
-  const int made = nghttp2_session_client_new3(&session_, Callbacks::table(), this, option, &memory);
+  const int made = nghttp2_session_client_new3(&session_, callbacks.get(), this, option, &memory);
   nghttp2_option_del(option);
   if (made != 0) throw std::bad_alloc();
   const std::array<nghttp2_settings_entry, 4> settings{{{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
@@ -304,7 +307,7 @@ bool Session::open(Exchange& exchange, std::string_view scheme, std::string_view
   std::size_t count = 0;
   headers[count++] = lasting(":method", "POST");
   headers[count++] = lasting(":scheme", scheme);
-  headers[count++] = lasting(":path", *exchange.path);
+  headers[count++] = lasting(":path", exchange.path);
   headers[count++] = lasting(":authority", authority);
   headers[count++] = lasting("te", "trailers");
   const wire::TimeoutText timeout(exchange.deadline == TimePoint::max() ? Duration::max() : exchange.deadline - now);

@@ -147,7 +147,7 @@ class Wire final : public SessionListener {
     exchanges.push_back(std::make_unique<Exchange>(100'000));
     Exchange& exchange = *exchanges.back();
     exchange.kind = kind;
-    exchange.path = &wire::path(wire::Method::put);
+    exchange.path = wire::path(wire::Method::put);
     exchange.payload = std::make_shared<const std::string>(body);
     exchange.metadata = {{"x-own", "metadata"}};
     exchange.deadline = TimePoint{} + 5s;
