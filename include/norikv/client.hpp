@@ -227,6 +227,7 @@ class Client {
   /// - What a node lists just after its start revives no member that another node reports as failed or left.
   /// - A state that no connected node reports any more gives way to the worst that one does. A member that nobody
   ///   reports on has failed if it is a node of this client and `NodeHealth::down`.
+  /// - For 2 s after a member's change, a report that only repeats itself on its stream does not revive that member.
   ///
   /// A member is its id. If another id takes its address, it has left, or failed while a peer still lists it. A new
   /// address shows in `cluster()` and in the next event, and raises none itself. The client keeps at most 4,096 members

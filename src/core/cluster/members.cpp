@@ -37,6 +37,7 @@ void Members::on_view(const std::string& reporter, std::span<const wire::Node> e
   Reporter& source = reporters_[reporter];
   ++source.views;
   source.latest_view = ++views_;
+  source.latest_view_at = now;
   source.id = self != nullptr ? self->id : std::string{};
   const bool has_returned = !std::exchange(source.counts, true);
   for (const wire::Node& entry : entries.first(std::min(entries.size(), max_per_view))) {
@@ -82,7 +83,9 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
     member.lost_address.clear();
   const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
   const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listed_as;
-  const Report before = std::exchange(report, {state, true, source.views, entry.address, is_self, listed_as});
+  const std::uint64_t changed_in = report.of_this_stream && report.state == state ? report.changed_in : views_;
+  const Report before =
+      std::exchange(report, {state, true, source.views, entry.address, is_self, listed_as, changed_in});
   if (has_arrived && state == MemberState::alive) take_address(source, entry);
   if (is_self ? has_moved || !before.of_this_stream : !before.of_this_stream && member.state == MemberState::left) {
     member.address = entry.address;
@@ -106,7 +109,7 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
     else if (!outdated)
       on_changed_report(*place, reporter, MemberState::left, state, now);
   }
-  // A report that is unchanged can revive a member too, if the reporter's previous view came before the failure.
+  // A report that is unchanged can revive a member too, once the failure has had the time to spread.
   const bool may_revive = state == MemberState::alive && member.state != MemberState::alive;
   if (state != before.state || !before.of_this_stream || may_revive) review(*place, now);
 }
@@ -176,7 +179,10 @@ void Members::review(Entry& member, TimePoint now) {
     // What an earlier process has reported keeps a state, but is too old to change one.
     if (state == MemberState::left || !report->second.of_this_stream) continue;
     worst = std::max(worst.value_or(state), state);
-    has_later_report = has_later_report || source.latest_view > member.second.changed_after;
+    // Views of different connections have no order, so an unchanged report that arrives soon may be the older one.
+    const bool is_late_enough = source.latest_view_at >= member.second.spread_by;
+    const std::uint64_t view = is_late_enough ? source.latest_view : report->second.changed_in;
+    has_later_report = has_later_report || view > member.second.changed_after;
   }
   if (!worst && is_down) worst = std::max(current, MemberState::failed);
   if (!worst) return;

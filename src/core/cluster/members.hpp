@@ -55,13 +55,15 @@ class Members {
     std::string address{};
     bool is_own = false;                        // the member was the reporter
     MemberState listed_as = MemberState::left;  // `state`, unless the member has lost its address
+    std::uint64_t changed_in = 0;  // the view that brought `state` on this stream, among those of all reporters
   };
   struct Reporter {
     std::string id;
     std::map<std::string, Report> reports;  // by member id
     std::uint64_t views = 0;
     std::uint64_t latest_view = 0;  // its number among the views of all reporters
-    TimePoint first_view{};         // of its current stream
+    TimePoint latest_view_at{};
+    TimePoint first_view{};  // of its current stream
     bool counts = false;
     bool is_down = false;
     bool is_removed = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 
+#include "core/server_assumptions.hpp"
 #include "support/catch.hpp"
 
 namespace norikv::core_members_test {
@@ -63,12 +64,36 @@ TEST_CASE("Members: the first reporter of a change raises the event, the others 
   CHECK(gossip.members.list().back() == MemberView{"x", "gossip", MemberState::alive, {"a", "b", "c"}});
 }
 
-TEST_CASE("Members: a view from before a failure revives nobody, and a later one does even if it is unchanged") {
+TEST_CASE("Members: an unchanged report revives nobody until a failure has had the time to spread") {
   Gossip gossip;
-  const std::string role = GENERATE("suspect", "failed");
+  const std::string role = GENERATE("suspect", "failed", "");
   REQUIRE_FALSE(gossip.says("a", role).empty());
+  CHECK(gossip.says("b", "follower", 1ms).empty());
+  CHECK(gossip.loses("a", GENERATE(Loss::down, Loss::refuses_stream, Loss::removed)).empty());
+  CHECK(gossip.says("b", "follower", core::server::gossip_delay - 2ms).empty());
+  CHECK(gossip.says("b", "follower", 1ms) == (role.empty() ? "joined" : "recovered"));
+}
+
+TEST_CASE("Members: the late view of a stopped node does not revive it") {
+  Gossip gossip;
+  gossip.starts("x", "");
+  REQUIRE(gossip.says("a", "failed") == "failed");
   CHECK(gossip.loses("a", Loss::down).empty());
-  CHECK(gossip.says("b", "follower", 1ms) == "recovered");
+  CHECK(gossip.says("x", "", 1ms).empty());
+  for (const char* reporter : {"b", "c", "x"}) CHECK(gossip.loses(reporter, Loss::down).empty());
+}
+
+TEST_CASE("Members: a new stream, or a node's own view after it was down, revives at once") {
+  Gossip gossip;
+  gossip.starts("x", "");
+  REQUIRE(gossip.says("a", "failed") == "failed");
+  CHECK(gossip.loses("a", Loss::down).empty());
+  SECTION("a new stream of a peer") { CHECK(gossip.starts("b", "follower") == "recovered"); }
+  SECTION("a new stream of the node") { CHECK(gossip.starts("x", "") == "recovered"); }
+  SECTION("the former stream of the node") {
+    CHECK(gossip.loses("x", Loss::down).empty());
+    CHECK(gossip.says("x", "", 1ms) == "recovered");
+  }
 }
 
 TEST_CASE("Members: a reporter that is several changes behind repeats none of them") {
