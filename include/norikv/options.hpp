@@ -170,7 +170,8 @@ struct ConnectionOptions {
   /// that led many shards hangs, the new leaders are found a few at a time, as requests to that node time out.
   bool watch_topology = true;
   /// A stream without a message for this long is reported as silent, and another one is opened after a pause as in
-  /// `reconnect`. Positive.
+  /// `reconnect`. A node is down after twice this time without a message or an answer, or later if the new stream would
+  /// have less than nine tenths of this time to answer. Positive.
   Duration silence = std::chrono::seconds{3};
   TransportKind transport = TransportKind::automatic;
 };

@@ -129,8 +129,13 @@ std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth he
   const bool has_paused = now - stream.due > Outages::shortest_pause;
   const WatchOp::Step step = stream.op.on_timer(now, env_.random.unit());
   execute(node, step);
-  if (health == NodeHealth::down || step.new_state != ConnectionState::silent) return std::nullopt;
-  count_silence_from(node, has_paused ? now : std::max(stream.answered, now - env_.options.connection.silence), now);
+  if (health == NodeHealth::down) return std::nullopt;
+  const Duration silence = env_.options.connection.silence;
+  // The first replacement gets nine tenths of `silence` to answer. The default pause before it then delays nothing.
+  if (step.open && !step.new_state && stream.op.silences() == 1)
+    count_silence_from(node, std::max(stream.silent_since, now - silence - silence / 10), now);
+  if (step.new_state != ConnectionState::silent) return std::nullopt;
+  count_silence_from(node, has_paused ? now : std::max(stream.answered, now - silence), now);
   return Report{NodeHealth::suspect, "silence of " + stream.address};
 }
 
@@ -150,10 +155,12 @@ std::optional<Streams::Report> Streams::on_silence_timer(std::size_t node, TimeP
   const Duration paused = late > Outages::shortest_pause ? late : Duration{0};
   const Duration not_counted = paused + (stream.awaits_token ? silence_step : Duration{0});
   const TimePoint since = std::min(stream.silent_since + not_counted, now);
-  if (now - since >= 2 * env_.options.connection.silence)
-    return Report{NodeHealth::down, "long silence of " + stream.address};
-  count_silence_from(node, since, now);
-  return std::nullopt;
+  if (now - since < 2 * env_.options.connection.silence) {
+    count_silence_from(node, since, now);
+    return std::nullopt;
+  }
+  if (stream.op.silences() == 0) return std::nullopt;  // `on_timer` counts again when it replaces the stream
+  return Report{NodeHealth::down, "long silence of " + stream.address};
 }
 
 std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd& end, NodeHealth health,

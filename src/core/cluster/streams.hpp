@@ -66,8 +66,9 @@ class Streams {
     if (is(node, ConnectionState::backing_off)) env_.timers.bring_forward(streams_[node]->timer, now);
   }
   [[nodiscard]] std::optional<Report> on_timer(std::size_t node, NodeHealth health, TimePoint now);
-  /// A node with a silent stream is down after twice `ConnectionOptions::silence` without a view or an answer. Once the
-  /// stream is silent, pauses of the loop do not count, so the silence is added up in short steps.
+  /// A node with a silent stream is down after twice `ConnectionOptions::silence` without a view or an answer, but not
+  /// before a new stream has been tried. Once the stream is silent, pauses of the loop do not count, so the silence is
+  /// added up in short steps.
   [[nodiscard]] std::optional<Report> on_silence_timer(std::size_t node, TimePoint now);
   /// `health`: the node's current one. `back_off` follows once the report has been published.
   [[nodiscard]] std::optional<Report> on_end(std::size_t node, const StreamEnd& end, NodeHealth health, TimePoint now);

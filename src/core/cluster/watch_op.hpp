@@ -33,6 +33,8 @@ class WatchOp {
   [[nodiscard]] ConnectionState state() const { return state_; }
   /// Streams that ended in a row without a single view.
   [[nodiscard]] std::uint32_t failures() const { return failures_; }
+  /// Streams that were replaced for their silence since the last view.
+  [[nodiscard]] std::uint32_t silences() const { return silences_; }
 
  private:
   Backoff reconnect_;
@@ -41,7 +43,7 @@ class WatchOp {
   bool started_ = false;
   TimePoint last_heard_{};  // the last view, or when the stream was opened
   std::uint32_t failures_ = 0;
-  std::uint32_t silences_ = 0;  // streams that were replaced for their silence since the last view
+  std::uint32_t silences_ = 0;
 };
 
 }  // namespace norikv::core

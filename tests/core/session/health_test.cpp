@@ -51,6 +51,20 @@ TEST_CASE("A silent node is down twice `silence` after its last view or answer")
   CHECK(script.session().cluster()->nodes[0].health == NodeHealth::down);
 }
 
+TEST_CASE("A silent node is not down before a new stream has had the time to answer") {
+  ClientOptions options = watched_nodes(1);
+  options.connection.silence = 400ms;
+  options.connection.reconnect.base = GENERATE(300ms, 1000ms, 30'000ms);
+  options.connection.reconnect.cap = 1min;
+  Led script{options};
+  const auto is_down = [&] { return script.session().cluster()->nodes[0].health == NodeHealth::down; };
+  while (script.counters().cluster.stream_reconnects.value() == 0 && !is_down()) script.wait(1ms);
+  script.wait(359ms);
+  CHECK_FALSE(is_down());
+  script.wait(41ms);
+  CHECK(is_down());
+}
+
 TEST_CASE("Time in which the loop has not run does not count as silence") {
   Led script{1};
   script.wait(GENERATE(0s, 2s, 4s));
