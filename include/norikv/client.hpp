@@ -321,7 +321,7 @@ class Client {
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;
-  NORIKV_EXPORT void ask_fail_fast(ReadyCallback callback);
+  NORIKV_EXPORT void ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback);
   std::unique_ptr<Impl> impl_;
 };
 

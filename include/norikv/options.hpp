@@ -235,8 +235,9 @@ struct ClientOptions {
   /// While every node is down, single operations and `get_many` that were not sent end at once with `unavailable`,
   /// instead of waiting for their timeout. A node is down if connecting to it fails, or if the check of its connection
   /// goes unanswered. Operations still wait for the first attempt to connect, and for a new one after new TLS settings
-  /// or a pause of the loop. They also wait for an election and for the opening of a shard. A `get_many` keeps the
-  /// results that it already has. Watches and bulk writes wait as without this option.
+  /// or a pause of the loop. If further pauses disturb that attempt, each operation waits for `connect_timeout` without
+  /// the pauses. They also wait for an election and for the opening of a shard. A `get_many` keeps the results that it
+  /// already has. Watches and bulk writes wait as without this option.
   bool fail_fast = false;
 };
 

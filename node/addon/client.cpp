@@ -9,7 +9,7 @@
 
 /// Reaches a private method of the client, which is no part of the library's API.
 struct norikv::detail::FailFastQuery {
-  static void ask(Client& client, ReadyCallback callback) { client.ask_fail_fast(std::move(callback)); }
+  static void ask(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) { client.ask_fail_fast(std::move(callback)); }
 };
 
 namespace norikv::node {
@@ -224,8 +224,12 @@ napi_value NativeClient::outage(const Arguments&) {
   napi_value promise = nullptr;
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
-  detail::FailFastQuery::ask(*client_, [this, pending](Result<void> result) {
-    if (!environment_.ends()) pending.resolve(result ? null(env_) : to_js(env_, result.error(), wording_));
+  detail::FailFastQuery::ask(*client_, [this, pending](Result<void> result, Duration from_age) {
+    if (environment_.ends()) return;
+    if (result) return pending.resolve(null(env_));
+    napi_value outage = to_js(env_, result.error(), wording_);
+    check(env_, napi_set_named_property(env_, outage, "fromAge", to_js(env_, from_age)));
+    pending.resolve(outage);
   });
   return promise;
 }

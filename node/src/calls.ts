@@ -1,7 +1,7 @@
 import { Clock } from './clock';
 import type { Stats } from './cluster';
 import { detached } from './context';
-import { cancelled, closed, type NativeError, toError } from './errors';
+import { cancelled, closed, type Outage, toError } from './errors';
 import { Call, Gate, type Host, type Start } from './gate';
 import { addon } from './load';
 import type { NativeClient, NativeOptions } from './native';
@@ -61,7 +61,7 @@ export class Calls implements Host {
     return this.native.shardOf(key);
   }
 
-  outage(): Promise<NativeError | null> | undefined {
+  outage(): Promise<Outage | null> | undefined {
     return this.native.settings.failsFast ? this.native.outage() : undefined;
   }
 

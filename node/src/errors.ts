@@ -37,6 +37,12 @@ export interface NativeError {
   attempts: { node: string; code: string; detail: string; duration: number }[];
 }
 
+/** The error that `failFast` gives to calls. While the outage is in doubt, only calls of a certain age get it. */
+export interface Outage extends NativeError {
+  /** Milliseconds. */
+  fromAge?: number;
+}
+
 /** A call that failed. */
 export class NorikvError extends Error {
   override name = 'NorikvError';

@@ -1,5 +1,5 @@
 import type { Clock } from './clock';
-import { type NativeError, unsent } from './errors';
+import { type NativeError, type Outage, unsent } from './errors';
 import type { Bytes } from './options';
 import { Progress } from './progress';
 import { type Linked, Queue } from './queue';
@@ -21,7 +21,7 @@ export interface Host {
   clock: Clock;
   shardOf(key: Bytes): number;
   /** Asks the library for the error with which it is failing fast; null if it is not. Undefined without `failFast`. */
-  outage?(): Promise<NativeError | null> | undefined;
+  outage?(): Promise<Outage | null> | undefined;
 }
 
 /** Decides whether a call may wait, and is told what becomes of the calls. */
@@ -68,6 +68,10 @@ const expired: NativeError = {
   advice: 'retry_later',
 };
 
+function isOldEnough(call: Call, outage: Outage): boolean {
+  return realTime() - call.made >= (outage.fromAge ?? 0);
+}
+
 /**
  * Limits the calls and bytes in flight. Further calls are queued, start in order, and expire as `Progress` decides. The
  * writes of one key run one after the other, so together they take only one of `Limits.calls`. While the
@@ -89,7 +93,7 @@ export class Gate {
   /** Exists only while calls wait. `shortest` is a lower bound of their timeouts. */
   #backlog: { progress: Progress; shortest: number; stop: () => void } | undefined;
   /** The answer that `#askForOutage` waits for. */
-  #outage: Promise<NativeError | null> | undefined;
+  #outage: Promise<Outage | null> | undefined;
   #scheduled = false;
   readonly #whenIdle: (() => void)[] = [];
 
@@ -196,7 +200,7 @@ export class Gate {
       this.#drop(call);
       // In an outage the call would not have needed room in the queue, so the outage is the true reason.
       if (outage === undefined) call.reject(refusal);
-      else void outage.then((error) => call.reject(error ?? refusal));
+      else void outage.then((error) => call.reject(error !== null && isOldEnough(call, error) ? error : refusal));
       return;
     }
     queue.push(call);
@@ -209,10 +213,15 @@ export class Gate {
    * Ends the queued calls if the library is failing fast. They would not reach it in time, because a frozen server
    * keeps the calls in flight from making room. An answer is never kept, because it can change without an event.
    */
-  #askForOutage(): Promise<NativeError | null> | undefined {
+  #askForOutage(): Promise<Outage | null> | undefined {
     this.#outage ??= this.host.outage?.()?.then((error) => {
       this.#outage = undefined;
-      if (error !== null) this.withdrawAll(error);
+      if (error === null) return null;
+      for (const queue of this.#queues()) {
+        queue.each((call) => {
+          if (isOldEnough(call, error)) this.withdraw(call, error);
+        });
+      }
       return error;
     });
     return this.#outage;

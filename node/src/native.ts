@@ -1,5 +1,5 @@
 import type { ClusterState, Stats } from './cluster';
-import type { NativeError } from './errors';
+import type { NativeError, Outage } from './errors';
 import type {
   Bytes, ClientOptions, DefaultEncoding, Entry, GetOptions, IndexOptions, PutManyOptions, SearchOptions, TlsOptions,
   TokenReason, Version,
@@ -63,8 +63,8 @@ export interface NativeClient {
   removeMany(ask: (supply: Supply) => void, options: PutManyOptions, call: number): Promise<NativeBulkResult>;
   vectors(request: VectorRequest, timeout: number, call: number): Promise<unknown>;
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
-  /** The error that `failFast` gives a new call, or null if the call would wait. Asking sends nothing. */
-  outage(): Promise<NativeError | null>;
+  /** Null if all calls would wait. Asking sends nothing. */
+  outage(): Promise<Outage | null>;
   cancel(call: number): void;
   cluster(): ClusterState;
   totalShards(): number;

@@ -154,6 +154,19 @@ test('a call that has to wait asks the library at once, and no earlier answer ap
   assert.equal(it.flying(), 'a2');
 });
 
+test('while an outage is in doubt, only the calls that have waited long enough leave the queue', async () => {
+  const it = fixture({ calls: 1 }, { failFast: true });
+  await it.add('a young');
+  const end = (error) => { it.ended.old = error.code; };
+  const old = new Call('old', 1, 100, 0, () => assert.fail('it has started'), end, end);
+  old.made -= 3_600_000;
+  it.gate.add(old);
+  await settled();
+  it.questions.pop()({ code: 'unavailable', fromAge: 3_600_000 });
+  await settled();
+  assert.deepEqual([it.ended, it.gate.queued], [{ old: 'unavailable' }, 1]);
+});
+
 test('a gate asks the library only while calls wait, and one question at a time', async () => {
   const it = fixture({ calls: 1 }, { failFast: true });
   await it.add('a');

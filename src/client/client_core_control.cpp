@@ -23,12 +23,14 @@ void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
   });
 }
 
-void ClientCore::ask_fail_fast(ReadyCallback callback) {
+void ClientCore::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback) {
   enter([this, callback = std::move(callback)](Context context) mutable {
-    if (context == Context::after_close) return fail(callback, closed_error());
+    if (context == Context::after_close) return callback(tl::make_unexpected(closed_error()), Duration{0});
     session_.defer([this, callback = std::move(callback)]() mutable {
-      callback(session_.is_failing_fast(now()) ? Result<void>{tl::make_unexpected(session_.outage_error())}
-                                               : Result<void>{});
+      const TimePoint time = now();
+      const std::optional<TimePoint> cutoff = session_.fail_fast_cutoff(time);
+      if (!cutoff) return callback(Result<void>{}, Duration{0});
+      callback(tl::make_unexpected(session_.outage_error()), time - std::min(*cutoff, time));
     });
   });
 }

@@ -205,7 +205,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
     handle_abandoned_reply(*call, reply, now);
   }
   // An operation whose request has failed must not wait for its retry.
-  if (is_failing_fast(now) && call->operation) {
+  if (fail_fast_cutoff(now) && call->operation) {
     if (Operation* const pending = operations_.find(*call->operation)) try_fail_fast(*pending, now);
   }
   run(now);

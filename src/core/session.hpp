@@ -107,13 +107,15 @@ class Session {
   [[nodiscard]] std::uint32_t total_shards() const { return total_shards_; }
 
   // `fail_fast`, for the work that waits outside the session (session_outages.cpp).
-  /// Whether the option is set and every node has an outage that is not in doubt.
-  [[nodiscard]] bool is_failing_fast(TimePoint now) const {
-    return env_.options.fail_fast && has_only_outages() && !outages_.is_any_in_doubt(now);
+  /// Operations that have started at this time or earlier fail fast. There is none unless the option is set and every
+  /// node has an outage. It is `TimePoint::max()` unless an outage is in doubt.
+  [[nodiscard]] std::optional<TimePoint> fail_fast_cutoff(TimePoint now) const {
+    if (!env_.options.fail_fast || !has_only_outages()) return std::nullopt;
+    return outages_.is_any_in_doubt(now) ? outages_.waited_enough_since() : TimePoint::max();
   }
   /// Whether `submit` would end the request at once for that reason.
   [[nodiscard]] bool fails_fast(const Request& request, TimePoint now) const;
-  /// Requires `is_failing_fast`.
+  /// Requires a `fail_fast_cutoff`.
   [[nodiscard]] Error outage_error() const;
 
   // Outputs.

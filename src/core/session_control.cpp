@@ -92,6 +92,9 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return on_silence_timer(token.subject, now);
     case TimerKind::reconnect:
       return outages_.on_timer(token.subject, now);
+    case TimerKind::doubt:
+      outages_.on_doubt_timer(now);
+      return fail_unsent_operations(now);
     case TimerKind::ready_deadline:
       return on_ready_deadline(token.subject);
     case TimerKind::token:

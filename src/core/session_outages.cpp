@@ -17,14 +17,14 @@ void Session::on_outage(const std::string& address, Outage outage, TimePoint now
   const auto node = static_cast<std::size_t>(index);
   outage.message = util::one_line(outage.message);
   const bool begins = outages_.find(node) == nullptr;
-  const bool was_failing_fast = is_failing_fast(now);
+  const std::optional<TimePoint> former_cutoff = fail_fast_cutoff(now);
   outages_.set(node, address, outage, now);
   if (begins) {
     // A restart ends the node's topology stream. Without one, the outage may be the only sign of it.
     if (!streams_.is(node, ConnectionState::connected)) topology_.on_possible_restart(node, now);
     topology_.on_outage(node, std::move(outage.message), now);
   }
-  if (!was_failing_fast) fail_unsent_operations(now);
+  if (fail_fast_cutoff(now) > former_cutoff) fail_unsent_operations(now);
   run(now);
 }
 
@@ -43,7 +43,7 @@ void Session::on_outage_end(const std::string& address, TimePoint now) {
 // --- fail_fast ---
 
 bool Session::fails_fast(const Request& request, TimePoint now) const {
-  return is_failing_fast(now) && may_fail_fast(request);
+  return fail_fast_cutoff(now) >= request.submitted && may_fail_fast(request);
 }
 
 Error Session::outage_error() const {
@@ -81,7 +81,7 @@ void Session::resume_connection_waiters() {
 }
 
 void Session::fail_unsent_operations(TimePoint now) {
-  if (!is_failing_fast(now)) return;
+  if (!fail_fast_cutoff(now)) return;
   for (const OpId id : operations_.ids()) try_fail_fast(operations_.at(id), now);
 }
 

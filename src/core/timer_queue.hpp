@@ -23,6 +23,7 @@ enum class TimerKind : std::uint8_t {
   watch,
   silence,    // checks for how long a node has been silent
   reconnect,  // of a node that has an outage
+  doubt,      // checks for how long operations have waited for outages in doubt
   ready_deadline,
   close_grace,
   token

@@ -19,7 +19,7 @@ void BulkTable::add(BulkOrder order, TimePoint now) {
   }
   const std::uint64_t id = order.id;
   if (order.deadline) deadlines_.emplace(*order.deadline, id);
-  pending_[id] = {std::make_unique<Bulk>(std::move(order), context_), context_.session.hold()};
+  pending_[id] = {std::make_unique<Bulk>(std::move(order), context_), context_.session.hold(), now};
   Pending& pending = pending_.at(id);
   // The first entries of a container start before later operations do, as far as there is room.
   std::size_t taken = 0;
@@ -107,9 +107,9 @@ bool BulkTable::try_cancel(std::uint64_t id, TimePoint now) {
 }
 
 /// A call whose reads were all sent goes on, because a frozen server can still answer them.
-void BulkTable::fail_reads_fast(TimePoint now) {
+void BulkTable::fail_reads_fast(TimePoint cutoff, TimePoint now) {
   for (const auto& [id, pending] : pending_) {
-    if (pending.bulk->order().effect == core::Effect::read && !pending.bulk->has_started_all())
+    if (pending.bulk->order().effect == core::Effect::read && pending.added <= cutoff && !pending.bulk->has_started_all())
       pending.bulk->stop(context_.session.outage_error(), now);
   }
 }

@@ -32,8 +32,8 @@ class BulkTable {
   void on_supplied(std::uint64_t id, Result<std::vector<KeyValue>> entries);
   /// False if the id is not that of a bulk call.
   [[nodiscard]] bool try_cancel(std::uint64_t id, TimePoint now);
-  /// Stops each `get_many`. Requires `Session::is_failing_fast`.
-  void fail_reads_fast(TimePoint now);
+  /// Stops each `get_many` that is not newer than `cutoff`, which is the `Session::fail_fast_cutoff`.
+  void fail_reads_fast(TimePoint cutoff, TimePoint now);
   /// The calls may go on until `grace_ends`.
   void close(TimePoint grace_ends, TimePoint now);
 
@@ -48,6 +48,7 @@ class BulkTable {
   struct Pending {
     std::unique_ptr<Bulk> bulk;
     core::Operations::Hold hold{};
+    TimePoint added{};
     bool is_due = false;  // it is in `due_`
   };
 

@@ -33,9 +33,9 @@ std::size_t Flow::run(TimePoint now) {
     submitter_.combiner().on_new_shard_count(now);
   }
   submitter_.combiner().run(now);
-  const bool was_failing_fast = std::exchange(is_failing_fast_, session_.is_failing_fast(now));
-  if (is_failing_fast_ && !was_failing_fast) submitter_.combiner().fail_waiting_fast(now);
-  if (is_failing_fast_) bulks_.fail_reads_fast(now);
+  const std::optional<TimePoint> former_cutoff = std::exchange(fail_fast_cutoff_, session_.fail_fast_cutoff(now));
+  if (fail_fast_cutoff_ > former_cutoff) submitter_.combiner().fail_waiting_fast(now);
+  if (fail_fast_cutoff_) bulks_.fail_reads_fast(*fail_fast_cutoff_, now);
   const std::size_t started = scheduler_.start_jobs(now);
   waiters_.wake();
   bulks_.run();

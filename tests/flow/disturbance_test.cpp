@@ -187,6 +187,30 @@ TEST_CASE("With fail_fast, writes behind a sent one and a get_many end at an out
   CHECK(ends.back() == "ok");
 }
 
+TEST_CASE("With fail_fast, combined writes and a get_many wait for a prolonged doubt as long as one attempt takes") {
+  ClientOptions options = combining();
+  options.writes.confirm = Confirm::never;
+  options.fail_fast = true;
+  World world{options};
+  world.serve = [](const Seen&) { return Service{std::nullopt}; };
+  world.submit(Effect::write, {"100", "sent"}, 1h, [](const Error*) {});
+  world.run_for(50ms);
+  world.session.on_outage(test::address_of(0), {"No answer"}, world.now);
+  for (int pause = 0; pause < 2; ++pause) {
+    world.now += 1s;
+    world.run_for(1ms);
+  }
+  std::optional<ErrorCode> code;
+  world.submit(Effect::write, {"100", "waiting"}, 1h, [&](const Error* error) { code = error->code; });
+  const auto reads = world.start(world.order(Effect::read, 10'000));
+  world.run_for(990ms);
+  CHECK((!code && !reads->has_value()));
+  world.run_for(70ms);
+  CHECK(code == ErrorCode::unavailable);
+  REQUIRE(reads->has_value());
+  CHECK((*reads)->stopped.value().code == ErrorCode::unavailable);
+}
+
 TEST_CASE("With fail_fast, a get_many that was sent whole waits for its answers") {
   ClientOptions options = combining();
   options.fail_fast = true;

@@ -34,9 +34,21 @@ void Outages::on_timer(std::size_t node, TimePoint now) {
   entry.timer = env_.timers.schedule(now + reconnect_interval, {TimerKind::reconnect, node});
 }
 
+void Outages::on_doubt_timer(TimePoint now) {
+  waited_enough_since_.reset();
+  if (!has_node_in_doubt()) return;
+  waited_enough_since_ = in_doubt_.start_of_last(env_.options.connection.connect_timeout, now);
+  doubt_timer_ = env_.timers.schedule(now + doubt_step, {TimerKind::doubt});
+}
+
 void Outages::on_turn(TimePoint now) {
   if (has_paused(now)) {
     is_catching_up_ = true;
+    if (has_node_in_doubt()) {
+      // The loop may have run until its next turn was due.
+      in_doubt_.add_pause(last_turn_ + reconnect_interval, now);
+      if (in_doubt_.began() <= last_turn_) limit_waiting(now);
+    }
     for (auto& [index, node] : nodes_) {
       if (node.doubt == Doubt::none) start_over(node, now);
       if (node.doubt == Doubt::awaits_attempt) node.doubt = Doubt::attempt_was_paused;
@@ -46,6 +58,7 @@ void Outages::on_turn(TimePoint now) {
 }
 
 void Outages::on_new_tls_settings(TimePoint now) {
+  if (has_node_in_doubt()) limit_waiting(now);
   for (auto& [index, node] : nodes_) start_over(node, now);
 }
 
@@ -57,14 +70,25 @@ bool Outages::has_paused(TimePoint now) const {
 
 void Outages::start_over(Node& node, TimePoint now) {
   if (!env_.options.fail_fast) return;  // Operations then make their own attempts.
+  if (!has_node_in_doubt()) {
+    in_doubt_ = RunningTime{now};
+    env_.timers.cancel(doubt_timer_);
+    waited_enough_since_.reset();
+  }
   node.doubt = Doubt::must_start_over;
   env_.timers.bring_forward(node.timer, now);
 }
 
-bool Outages::is_any_in_doubt(TimePoint now) const {
-  return has_paused(now) ||
-         std::ranges::any_of(nodes_, [](const auto& each) { return each.second.doubt != Doubt::none; });
+/// A doubt that is not prolonged needs no limit. Its attempt ends it, and may take longer for a name look-up.
+void Outages::limit_waiting(TimePoint now) {
+  if (!env_.timers.pending(doubt_timer_)) doubt_timer_ = env_.timers.schedule(now, {TimerKind::doubt});
 }
+
+bool Outages::has_node_in_doubt() const {
+  return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.doubt != Doubt::none; });
+}
+
+bool Outages::is_any_in_doubt(TimePoint now) const { return has_paused(now) || has_node_in_doubt(); }
 
 bool Outages::has_any_connection() const {
   return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.outage.has_connection; });
@@ -72,6 +96,7 @@ bool Outages::has_any_connection() const {
 
 void Outages::stop_reconnecting() {
   for (auto& [index, node] : nodes_) env_.timers.cancel(node.timer);
+  env_.timers.cancel(doubt_timer_);
 }
 
 Verdict Outages::verdict() const {

@@ -174,6 +174,85 @@ TEST_CASE("With fail_fast, a new attempt goes on after another pause, but its fa
   CHECK(get.failed_with(ErrorCode::unavailable));
 }
 
+TEST_CASE("With fail_fast, an operation waits for a prolonged doubt as long as one attempt takes, without pauses") {
+  ClientOptions options = failing_fast();
+  options.connection.connect_timeout = 3s;
+  Led script{options};
+  static_cast<void>(script.put(0, {.timeout = 1h}));  // It is sent, so later writes wait in its lane.
+  script.begin_outage(0);
+  script.oversleep(1min);
+  const auto start = [&, writes = GENERATE(false, true)] {
+    return writes ? script.put(0, {.timeout = 1h}) : script.get(0, {.timeout = 1h});
+  };
+  const auto first = start();
+  script.wait(1s);
+  const auto second = start();
+  // The first 200 ms of a pause count, because the loop may have been idle in them.
+  script.oversleep(1min);
+  script.begin_outage(0);  // The attempt has failed, which does not count.
+  script.wait(600ms);
+  script.oversleep(1min);
+  script.wait(999ms);
+  CHECK(first.pending());
+  script.wait(1ms);
+  CHECK(has_failed_fast(first));
+  script.wait(999ms);
+  CHECK(second.pending());
+  script.wait(1ms);
+  CHECK(has_failed_fast(second));
+}
+
+TEST_CASE("With fail_fast, a loop that pauses in each iteration still ends its operations") {
+  Led script{failing_fast()};
+  script.begin_outage(0);
+  script.oversleep(600ms);
+  const auto get = script.get(0);
+  for (int iteration = 0; iteration < 5; ++iteration) script.oversleep(600ms);
+  CHECK(has_failed_fast(get));
+}
+
+TEST_CASE("With fail_fast, TLS settings that keep changing prolong no operation's wait") {
+  Led script{failing_fast()};
+  script.begin_outage(0);
+  script.session().on_new_tls_settings(script.now());
+  const auto get = script.get(0);
+  for (int change = 0; change < 4; ++change) {
+    CHECK(get.pending());
+    script.wait(250ms);
+    script.session().on_new_tls_settings(script.now());
+  }
+  CHECK(has_failed_fast(get));
+}
+
+TEST_CASE("With fail_fast, an operation waits for the whole of an attempt that nothing disturbs") {
+  Led script{failing_fast()};
+  script.begin_outage(0);
+  for (int pause = 0; pause < 10; ++pause) script.oversleep(600ms);
+  for (int attempt = 0; attempt < 2; ++attempt) {  // The second one ends that doubt.
+    script.begin_outage(0);
+    script.oversleep(0s);
+  }
+  REQUIRE(has_failed_fast(script.get(0)));
+  script.block(1min);
+  const auto get = script.get(0);
+  script.wait(3s);  // as for a slow name server
+  CHECK(get.pending());
+}
+
+TEST_CASE("With fail_fast, a new operation waits for a new attempt, however long the doubt has lasted") {
+  Led script{failing_fast()};
+  script.begin_outage(0);
+  for (int pause = 0; pause < 10; ++pause) script.oversleep(600ms);
+  script.block(1min);
+  const auto get = script.get(0);
+  script.begin_outage(0);
+  script.wait(900ms);
+  script.end_outage(0);
+  script.claims(0, {0});
+  script.answer(script.expect(a_get), missing());
+  CHECK(get.succeeded());
+}
+
 TEST_CASE("With fail_fast, an operation that waits for a new attempt goes on when a node is added") {
   Led script{failing_fast()};
   script.begin_outage(0);

@@ -1,7 +1,8 @@
 #include "simulation/guarantees/guarantees.hpp"
 
 // With `fail_fast`, an operation that was not sent ends at once while every node is down, and at no other time.
-// After a pause of the loop the outages are in doubt, and operations wait for one attempt to connect.
+// After a pause of the loop the outages are in doubt, and operations wait for one attempt to connect, or for as long as
+// one may take.
 namespace norikv::simulation {
 
 void Guarantees::set_all_nodes_down(bool are_down, bool is_in_doubt) {
@@ -35,7 +36,8 @@ void Guarantees::check_failed_fast(const ObservedOperation& operation) const {
     fail("fail-fast", operation, "it should have waited for the nodes");
   if (!all_down_since_ && all_down_until_ < operation.begin)
     fail("fail-fast", operation, "its error says that every node is down, which was never so");
-  if (awaits_attempt_since_ && operation.begin > *awaits_attempt_since_)
+  const bool has_waited_enough = agenda_.now() - operation.submitted >= scenario_.options.connection.connect_timeout;
+  if (awaits_attempt_since_ && operation.begin > *awaits_attempt_since_ && !has_waited_enough)
     fail("fail-fast", operation, "it should have waited for the new attempt to connect");
   for (const ObservedRequest& request : operation.requests) {
     if (!request.ended && !operation.is_write() && !operation.in_bulk)
