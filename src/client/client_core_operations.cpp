@@ -49,8 +49,13 @@ std::uint64_t ClientCore::start(client::Draft& draft, ScopeMember* member, core:
   }
   if (const auto admitted = flow_.submitter().admit(draft.request); !admitted) {
     if (admitted.error() == flow::Admission::Full::client) filled_up();
-    refuse(
-        draft.request, [what = admitted.error()] { return flow::error_of(what); }, std::move(callback));
+    const bool writes = draft.request.effect() == core::Effect::write;
+    const auto make_error = [this, what = admitted.error(), writes, lane = draft.request.place().lane] {
+      Error error = flow::error_of(what);
+      if (writes) core::name_slow_loop(error, session_.timer_lateness(lane, now()));
+      return error;
+    };
+    refuse(draft.request, make_error, std::move(callback));
     return 0;
   }
   used_room();

@@ -10,6 +10,14 @@
 
 // The life cycle of an operation, from top to bottom. The other files of `Session` have the details of each step.
 namespace norikv::core {
+namespace {
+
+WriteFsm::Waited reason_of_wait(const Operation& op, bool has_got_slot) {
+  if (has_got_slot) return WriteFsm::Waited::for_slot;
+  return op.waits() == Waits::send_interval ? WriteFsm::Waited::for_interval : WriteFsm::Waited::otherwise;
+}
+
+}  // namespace
 
 // --- 1. enter, and wait for earlier writes ---
 
@@ -82,8 +90,7 @@ void Session::advance(Operation& op, TimePoint now, std::optional<std::size_t> a
   // The next event is a reply to one of its two requests, or its deadline timer.
   if (op.in_flight.two() || op.stopped_at_deadline) return;
   if (try_fail_fast(op, now) || try_await_connection(op)) return;
-  const auto waited = admitted_at.has_value() ? WriteFsm::Waited::for_slot : WriteFsm::Waited::otherwise;
-  if (op.writes() && !prepare_write(op, waited, now)) return;
+  if (op.writes() && !prepare_write(op, reason_of_wait(op, admitted_at.has_value()), now)) return;
   // Checked before routing, which marks the chosen node as tried.
   if (!may_send(op, now)) return await_token(op);
   const Router::Target target = router_.next_target(op, now, admitted_at);

@@ -129,9 +129,13 @@ class Session {
   /// The ticket of an operation that waits for its update function; null if the operation has ended.
   [[nodiscard]] Ticket* undecided(OpId id);
   /// The error that the operation would have if it ended now; none if it has ended.
-  [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why);
+  [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   /// The facts of that error.
-  [[nodiscard]] std::optional<ErrorFacts> facts_so_far(OpId id, ErrorCode code, std::string_view why);
+  [[nodiscard]] std::optional<ErrorFacts> facts_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now);
+  /// For `name_slow_loop`, if a write of this lane fails outside the session.
+  [[nodiscard]] std::optional<Duration> timer_lateness(std::uint32_t lane, TimePoint now) const {
+    return writes_.timer_lateness(lane, now);
+  }
   /// The shard's operation that was submitted first; none if it has none.
   [[nodiscard]] std::optional<OpId> oldest_operation(std::uint32_t shard);
   [[nodiscard]] bool has_operations() const { return operations_.size() > 0; }
@@ -178,7 +182,7 @@ class Session {
   void interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
   void finish_with_error(const Operation& op, const ErrorFacts& facts, TimePoint now);
   [[nodiscard]] ErrorFacts facts_of(const Operation& op, Ending ending, const Verdict& verdict,
-                                    Duration noticed_late) const;
+                                    Duration noticed_late, TimePoint now) const;
   void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);

@@ -63,7 +63,7 @@ std::optional<TimePoint> Session::answer_due(const CallRecord& write, const Plac
 }
 
 /// Collects the facts from all parts. `noticed_late`: the time since the deadline, if that ends the operation.
-ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late) const {
+ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late, TimePoint now) const {
   // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
   // more than a timeout would.
   const bool tried_all = ending == Ending::out_of_time && op.route.searching() && !op.in_flight.any() &&
@@ -87,17 +87,18 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
   facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;
+  if (op.writes()) facts.write.timer_lateness = timer_lateness(op.request().place().lane, now);
   return facts;
 }
 
-std::optional<ErrorFacts> Session::facts_so_far(OpId id, ErrorCode code, std::string_view why) {
+std::optional<ErrorFacts> Session::facts_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now) {
   const Operation* const op = operations_.find(id);
   if (op == nullptr) return std::nullopt;
-  return facts_of(*op, ending_of(code), verdict_of(code, why), Duration{0});
+  return facts_of(*op, ending_of(code), verdict_of(code, why), Duration{0}, now);
 }
 
-std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_view why) {
-  const std::optional<ErrorFacts> facts = facts_so_far(id, code, why);
+std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now) {
+  const std::optional<ErrorFacts> facts = facts_so_far(id, code, why, now);
   if (!facts) return std::nullopt;
   return report_error(*facts);
 }
@@ -113,7 +114,7 @@ void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now)
 
 /// Ends an operation after a reply, or because the queue of its shard refuses it.
 void Session::fail(const Operation& op, Ending ending, const Verdict& verdict, TimePoint now) {
-  finish_with_error(op, facts_of(op, ending, verdict, Duration{0}), now);
+  finish_with_error(op, facts_of(op, ending, verdict, Duration{0}, now), now);
 }
 
 /// Ends an operation for a reason other than a reply, wherever it waits.
@@ -132,7 +133,7 @@ void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, Ti
   // The user's deadline can lie any time before the call, so the plain difference could overflow.
   const Duration late = out_of_time ? now - std::max(op.request().deadline, op.request().submitted) : Duration{0};
   const bool answer_is_late = out_of_time && late < noticeable_delay;
-  finish_with_error(op, facts_of(op, ending, verdict, late), now);
+  finish_with_error(op, facts_of(op, ending, verdict, late, now), now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
   for (const CallRecord& call : unanswered) {
     calls_.on_no_answer(call.node, now);

@@ -209,21 +209,21 @@ bool Bulk::may_requeue(Item& item, const Error& error) const {
 
 void Bulk::expire(Job& job, Stall stall, TimePoint now) {
   const std::uint32_t shard = job.demand.shard;
-  Error error = stall == Stall::client ? error_of(Admission::Full::client) : explain_stall(shard);
+  Error error = stall == Stall::client ? error_of(Admission::Full::client) : explain_stall(shard, now);
   tally_.set_last_error(error);
   skip(static_cast<Item&>(job), now);
   on_stall(stall, shard, std::move(error), now);
 }
 
 /// The error of an operation that is waiting for the shard, or else for any shard of this call.
-Error Bulk::explain_stall(std::uint32_t shard) const {
+Error Bulk::explain_stall(std::uint32_t shard, TimePoint now) const {
   core::Session& session = context_.session;
   std::optional<core::OpId> witness = session.oldest_operation(shard);
   const auto running = std::ranges::find_if(entries_, [](const Item& item) { return item.operation.has_value(); });
   if (!witness && running != entries_.end()) witness = session.oldest_operation(running->demand.shard);
   if (!witness)
     return tally_.listed() > 0 ? tally_.last_error() : util::make_error(ErrorCode::deadline_exceeded, "out of time");
-  return *session.error_so_far(*witness, ErrorCode::deadline_exceeded, "out of time");
+  return *session.error_so_far(*witness, ErrorCode::deadline_exceeded, "out of time", now);
 }
 
 void Bulk::on_stall(Stall stall, std::uint32_t shard, Error error, TimePoint now) {

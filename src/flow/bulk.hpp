@@ -119,7 +119,7 @@ class Bulk final : private JobSource {
   void on_error(Item& item, Error error, TimePoint now);
   [[nodiscard]] bool may_requeue(Item& item, const Error& error) const;
   void on_stall(Stall stall, std::uint32_t shard, Error error, TimePoint now);
-  [[nodiscard]] Error explain_stall(std::uint32_t shard) const;
+  [[nodiscard]] Error explain_stall(std::uint32_t shard, TimePoint now) const;
   template <class Predicate>
   void skip_waiting(Predicate applies, TimePoint now);
   void skip(Item& item, TimePoint now);

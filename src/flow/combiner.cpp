@@ -218,6 +218,7 @@ void Combiner::finish_group(Key& key, const core::Outcome& outcome, TimePoint no
       error.code = *member->leaving;
       error.message = reason_for(error.code);
       error.cause = ErrorCause::none;
+      core::name_slow_loop(error, session_.timer_lateness(member->request.place().lane, now));
     }
     if (!names_obstacle) explain_timeout(error, *member, key);
     member->request.ticket.refused = error.code == ErrorCode::overloaded;
@@ -323,7 +324,7 @@ void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
   const auto [key, member] = position;
   if (member->leaving) return;
   // If the group has just ended, the member waits for its result, which may have the cause.
-  const std::optional<core::ErrorFacts> so_far = session_.facts_so_far(key->group.id, code, {});
+  const std::optional<core::ErrorFacts> so_far = session_.facts_so_far(key->group.id, code, {}, now);
   if (so_far) note_obstacle(*key, core::obstacle_of(*so_far), now);
   if (!member->grouped && (so_far || code == ErrorCode::cancelled))
     return fail_alone(position, code, reason_for(code), now);
@@ -343,7 +344,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
   const Member& member = *position.member;
   const Key& key = *position.key;
   // The attempts of the group also explain why a write behind it has waited.
-  const std::optional<core::ErrorFacts> facts = session_.facts_so_far(key.group.id, code, why);
+  const std::optional<core::ErrorFacts> facts = session_.facts_so_far(key.group.id, code, why, now);
   Error error = facts ? core::report_error(*facts) : Error{};
   const bool is_in_running_group = facts && member.grouped;
   if (!is_in_running_group) {
@@ -354,6 +355,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     error.shard_may_not_exist = session_.shard_knowledge().may_not_exist(*error.shard);
     error.phase = Phase::queued;
     error.maybe_applied = member.has_stored;
+    if (facts) core::name_slow_loop(error, facts->write.timer_lateness);
   } else if (member.request.is_update()) {
     // Later updates have built on its value, so it can't be taken out of the round.
     error.maybe_applied = member.stores || (member.has_stored && error.maybe_applied);

@@ -53,6 +53,32 @@ TEST_CASE("A loop that was blocked for longer than attempts may take repeats no 
   CHECK(guest->stats().retries == retries);
 }
 
+TEST_CASE("A put that a full client refuses names the slow loop that has filled the client") {
+  const Cluster cluster = start();
+  ClientOptions options = cluster.client_options();
+  options.writes = pipelined;
+  options.writes.spacing = 10ms;
+  options.timeout = 1h;
+  options.limits.operations = 100;
+  Guest guest{std::move(options)};
+  REQUIRE(ended(guest.put(key_of(0), "value")) == "ok");
+  const std::vector<std::string> keys = keys_of(0, 300);
+  std::string message;
+  const auto keep_refusal = [&](const Result<Written>& written) {
+    if (!written && written.error().code == ErrorCode::overloaded) message = written.error().message;
+  };
+  for (std::size_t index = 0; index < keys.size() && message.empty(); ++index) {
+    guest->put(keys[index], "value", keep_refusal);
+    if (index % 10 != 9) continue;
+    uv_run(guest.loop().loop(), UV_RUN_NOWAIT);
+    std::this_thread::sleep_for(50ms);
+  }
+  REQUIRE(guest.close());
+  INFO(message);
+  CHECK(message.find("LimitOptions") != std::string::npos);
+  CHECK(message.find("loop is slow") != std::string::npos);
+}
+
 TEST_CASE("Answers that came while the loop was blocked count, also after the deadline") {
   Cluster cluster = start();
   // Sending and answering must each fit into a third of it on a busy machine.

@@ -67,6 +67,21 @@ TEST_CASE("A combined write that times out behind a write in flight has no cause
   CHECK_FALSE(behind->maybe_applied);
 }
 
+TEST_CASE("A combined write that times out behind its key's group names a slow loop") {
+  World world{combining()};
+  world.serve = [](const Seen&) { return Service{std::nullopt}; };
+  for (int key = 0; key < 200; key += 4)
+    world.submit(core::Effect::write, {std::to_string(key), "value"}, 5s, [](const Error*) {});
+  std::optional<Error> error;
+  world.submit(core::Effect::write, {"0", "value"}, 500ms, [&](const Error* found) { error = *found; });
+  while (!error) {
+    world.now += 50ms;
+    world.run_for(0s);
+  }
+  CHECK(error->code == ErrorCode::deadline_exceeded);
+  CHECK(error->message.find("loop is slow") != std::string::npos);
+}
+
 TEST_CASE("A combined write does not report an outage that had ended before it") {
   World world{combining()};
   world.serve = [](const Seen&) { return Service{1ms, refused_connection()}; };

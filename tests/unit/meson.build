@@ -77,6 +77,7 @@ unit_test_files = files(
   '../core/token_cache_test.cpp',
   '../core/cluster/topology_test.cpp',
   '../core/cluster/watch_op_test.cpp',
+  '../core/writes/late_timers_test.cpp',
   '../core/writes/write_fsm_test.cpp',
   '../core/writes/write_pipeline_test.cpp',
   '../support/session_script.cpp',

@@ -103,7 +103,7 @@ bool KeyWatches::awaits_listing(std::uint64_t hash) const {
 }
 
 std::optional<Error> KeyWatches::failure_of(const watch::Poller::Key& key) const {
-  std::optional<Error> error = session_.error_so_far(polls_.at(&key), ErrorCode::deadline_exceeded, {});
+  std::optional<Error> error = session_.error_so_far(polls_.at(&key), ErrorCode::deadline_exceeded, {}, now());
   return error && !error->attempts.empty() ? error : std::nullopt;
 }
 

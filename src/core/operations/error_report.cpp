@@ -151,6 +151,8 @@ void add_refusal(Error& error, const WriteSummary& write, const std::string& ref
         "the key is busy: set WriteOptions::combine to send the waiting writes of a key as one");
     return add(error, ErrorCause::none, refusal);
   }
+  // The other ways to write have the same limit on a slow loop.
+  if (write.timer_lateness) return add(error, ErrorCause::busy_shard, refusal);
   add(error, ErrorCause::busy_shard,
       refusal + "; put_many takes any number of entries" +
           (write.one_at_a_time ? ", and norikv::pipelined is faster" : ""));
@@ -243,6 +245,7 @@ Error report_error(const ErrorFacts& facts) {
   if (!unreached || error.code != ErrorCode::unavailable) add_ending(error, facts);
   add_outcome_of_write(error, facts);
   set_code_of_connect_failure(error);
+  name_slow_loop(error, facts.write.timer_lateness);
   return error;
 }
 
@@ -266,6 +269,16 @@ void explain_timeout(Error& error, const Obstacle& obstacle) {
   error.cause = obstacle.cause;
   error.message = obstacle.text + "; " + error.message;
   set_code_of_connect_failure(error);
+}
+
+void name_slow_loop(Error& error, std::optional<Duration> timer_lateness) {
+  const ErrorCode code = error.code;
+  const bool may_come_from_waiting =
+      code == ErrorCode::overloaded || code == ErrorCode::deadline_exceeded || code == ErrorCode::aborted;
+  if (!timer_lateness || !may_come_from_waiting) return;
+  add(error, ErrorCause::none,
+      "the event loop is slow: its timers are " + util::to_text(*timer_lateness) +
+          " late, and a shard gets one write in each iteration, so give the client a thread of its own");
 }
 
 std::string nothing_listens_at(const std::vector<std::string_view>& addresses) {

@@ -47,6 +47,7 @@ struct WriteSummary {
   bool could_be_repeatable = false;  ///< The option `repeatable` applies to this write, and is not set.
   bool key_is_busy = false;          ///< Most writes in the queue of the shard wait for this write's key.
   bool one_at_a_time = false;        ///< `WriteOptions::in_flight_per_shard` is 1.
+  std::optional<Duration> timer_lateness{};  ///< Set if a slow loop limits the writes of the shard (`LateTimers`).
 };
 
 /// What is known about an operation and its shard when the operation fails.
@@ -90,6 +91,9 @@ inline constexpr std::size_t max_detail = 200;
 
 /// Puts the obstacle of an earlier operation in front of a timeout that has no cause. Other errors stay as they are.
 void explain_timeout(Error& error, const Obstacle& obstacle);
+
+/// Adds to the error of a write that a slow loop limits its shard, if that can have caused the error.
+void name_slow_loop(Error& error, std::optional<Duration> timer_lateness);
 
 [[nodiscard]] constexpr bool is_connect_failure(ErrorCause cause) {
   return cause == ErrorCause::connection_refused || cause == ErrorCause::no_connection;

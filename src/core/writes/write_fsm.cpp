@@ -87,6 +87,8 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
     context.pipeline.on_send_delayed(lane, earliest - *delayed_since_);
     return {earliest};
   }
+  // Anything else that the write has waited for may have lasted beyond the interval.
+  if (delayed_since_ && waited == Waited::for_interval) context.pipeline.on_send_resumed(lane, earliest, context.now);
   delayed_since_.reset();
 
   // If only this client checks the condition, the key may have changed while the write waited, so it is read again.

@@ -63,7 +63,7 @@ class WriteFsm {
   /// Whether the deadline would leave the outcome of the write request unknown. Ask before `on_ready_to_send`.
   [[nodiscard]] bool is_too_late(const WriteContext& context) const;
   /// What the request has last waited for.
-  enum class Waited : std::uint8_t { for_slot, otherwise };
+  enum class Waited : std::uint8_t { for_slot, for_interval, otherwise };
   /// The write request is about to be sent. The step may delay it, or go back to a read.
   [[nodiscard]] step::Send on_ready_to_send(const WriteContext& context, Waited waited);
   /// No node can take the current request now.

@@ -17,6 +17,7 @@
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
 #include "core/writes/contention.hpp"
+#include "core/writes/late_timers.hpp"
 #include "core/writes/write_backlog.hpp"
 #include "util/take_last.hpp"
 
@@ -126,6 +127,12 @@ class WritePipeline {
   void end_fast_start(TimePoint now);
   /// A started write has `waited` for `next_send`. No more start while such writes accumulate.
   void on_send_delayed(std::uint32_t lane, Duration waited);
+  /// Such a write goes on, which it was allowed to do from `due`.
+  void on_send_resumed(std::uint32_t lane, TimePoint due, TimePoint now) { lanes_[lane].timers.on_timer(due, now); }
+  /// See `LateTimers::lateness`.
+  [[nodiscard]] std::optional<Duration> timer_lateness(std::uint32_t lane, TimePoint now) const {
+    return lane_at(lane).timers.lateness(now);
+  }
 
   // Feedback from read-backs.
   /// `late`: the read-back was almost too late to detect a loss.
@@ -173,6 +180,11 @@ class WritePipeline {
     TimePoint closed_until{};       // while an exclusive operation settles
     TimePoint next_start{};
     TimePoint next_send{};
+    LateTimers timers{};
+  };
+  struct Wake {
+    TimerId timer;
+    TimePoint due;
   };
 
   [[nodiscard]] const Lane& lane_at(std::uint32_t id) const;
@@ -227,7 +239,7 @@ class WritePipeline {
   std::pmr::unordered_map<Place, Taken, PlaceHash> places_;
   Contention contention_;
   std::vector<std::uint32_t> changed_;                // lanes
-  std::unordered_map<std::uint32_t, TimerId> wakes_;  // by lane
+  std::unordered_map<std::uint32_t, Wake> wakes_;  // by lane
 };
 
 }  // namespace norikv::core

@@ -45,6 +45,46 @@ TEST_CASE("A write to which those before it left too little time is not sent, an
   CHECK(script.expect(a_put).is_about(last));
 }
 
+TEST_CASE("The error of a write names a loop that limits its shard, and then recommends no bulk call") {
+  WriteOptions writes = pipelined;
+  writes.spacing = 10ms;
+  Led script{with_writes(writes)};
+  const bool is_slow = GENERATE(false, true);
+  const auto run_for = [&](Duration time) {
+    if (!is_slow) return script.wait(time);
+    for (Duration passed{0}; passed < time; passed += 50ms) script.oversleep(50ms);
+  };
+  const auto unanswered = script.put(0, {.timeout = 300ms});
+  const auto of_idle_shard = script.put(1, {.timeout = 300ms});
+  for (int write = 0; write < 50; ++write) script.put(0);
+  run_for(300ms);
+  const auto refused = script.put(0, {.timeout = 50ms});
+
+  const auto says = [](const Submitted& write, const char* text) {
+    return write.error().message.find(text) != std::string::npos;
+  };
+  CHECK((refused.failed_with(ErrorCode::overloaded) && refused.error().cause == ErrorCause::busy_shard));
+  CHECK(says(refused, "loop is slow: its timers are 40 ms late") == is_slow);
+  CHECK(says(refused, "put_many") == !is_slow);
+  CHECK(unanswered.failed_with(ErrorCode::deadline_exceeded));
+  CHECK(says(unanswered, "loop") == is_slow);
+  CHECK_FALSE(says(of_idle_shard, "loop"));
+}
+
+TEST_CASE("A loop is named if its writes have started in time, and then wait to be sent") {
+  ClientOptions options = with_writes(pipelined);
+  options.writes.spacing = 10ms;
+  Script script{options};
+  std::vector<Submitted> writes;
+  for (int write = 0; write < 20; ++write) {
+    writes.push_back(script.put(0, {.timeout = 600ms}));
+    script.wait(10ms);
+  }
+  script.claims(0, {0});  // They have all waited for the leader.
+  while (writes.back().pending()) script.oversleep(50ms);
+  CHECK(writes.back().error().message.find("loop is slow") != std::string::npos);
+}
+
 TEST_CASE("Reads do not wait for writes") {
   Led script;
   static_cast<void>(script.put(0));
