@@ -84,9 +84,9 @@ class Observable {
   /// The first event, and each one whose key differs from that of the event before it. Without `key_of` the event is
   /// its own key, which requires `==`; the client's events have none.
   ///
-  /// The last key is kept as a copy. So is what a string view refers to, and a reference as in `std::tie`, also inside a
-  /// tuple, pair or optional. Any other key must not refer to the event: a pointer, a type of your own that has a view,
-  /// or a reference to something that can't be copied.
+  /// The last key is kept as a copy. So is what a string view refers to, and a reference as in `std::tie`, also inside
+  /// a tuple, pair or optional. Any other key must not refer to the event: a pointer, a type of your own that has a
+  /// view, or a reference to something that can't be copied.
   template <class KeyFunction = std::identity>
   [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
     constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
@@ -104,9 +104,9 @@ class Observable {
   /// long after its first event. Negative times count as zero.
   ///
   /// The waiting event is a copy, so it must not refer to another event, as a `std::string_view` or a `std::tie` from
-  /// `map` does. If the observable ends, the waiting event is delivered at once, before `on_end`. Unsubscribing, and the
-  /// end of a scope, discard it. The timer runs on the loop of the client or subject, and does not keep that loop alive
-  /// (see `Client::ref`).
+  /// `map` does. If the observable ends, the waiting event is delivered at once, before `on_end`. Unsubscribing, and
+  /// the end of a scope, discard it. The timer runs on the loop of the client or subject, and does not keep that loop
+  /// alive (see `Client::ref`).
   [[nodiscard]] Observable debounce(Duration quiet, std::optional<Duration> max_wait = std::nullopt) const {
     constexpr bool fits = std::is_copy_constructible_v<Event>;
     static_assert(fits, "debounce needs events that can be copied");

@@ -39,10 +39,10 @@ class AnySubject {
 /// a later turn and never inside `publish`, and `debounce` uses that loop too. So the loop must run. There is no
 /// replay: a subscriber gets the events that are published after its `subscribe`.
 ///
-/// Every method but `owns` may be called from any thread, also inside a subscriber. The number of events that wait for the loop is
-/// not limited. They keep the loop alive only if its own thread has published them; for other threads, your program
-/// must keep it running. Move-only. A moved-from subject, and one that a forked child inherits, behave as if they had
-/// ended.
+/// Every method but `owns` may be called from any thread, also inside a subscriber. The number of events that wait for
+/// the loop is not limited. They keep the loop alive only if its own thread has published them; for other threads, your
+/// program must keep it running. Move-only. A moved-from subject, and one that a forked child inherits, behave as if
+/// they had ended.
 ///
 /// Destroying or assigning to a subject ends it. Like a client, it then needs its loop to run until `uv_run` returns 0,
 /// to deliver what is left and to release its handles.
@@ -61,8 +61,8 @@ class Subject {
   [[nodiscard]] Observable<Event> observable() const { return detail::typed<Event>(any_.observable()); }
 
   /// [loop thread] Whether a libuv handle belongs to this subject. An application that closes handles with `uv_walk`
-  /// must skip these, and call `end`. If it closes them anyway after the loop has run, calling `end` on the loop's thread
-  /// after the walk still releases everything.
+  /// must skip these, and call `end`. If it closes them anyway after the loop has run, calling `end` on the loop's
+  /// thread after the walk still releases everything.
   [[nodiscard]] bool owns(const uv_handle_s* handle) const noexcept { return any_.owns(handle); }
 
  private:

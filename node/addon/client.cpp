@@ -9,7 +9,9 @@
 
 /// Reaches a private method of the client, which is no part of the library's API.
 struct norikv::detail::FailFastQuery {
-  static void ask(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) { client.ask_fail_fast(std::move(callback)); }
+  static void ask(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) {
+    client.ask_fail_fast(std::move(callback));
+  }
 };
 
 namespace norikv::node {

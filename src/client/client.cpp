@@ -152,7 +152,9 @@ void Client::wait_ready(ReadyOptions options, ReadyCallback callback) {
   impl_->core->wait_ready(std::move(options), std::move(callback));
 }
 
-void Client::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback) { impl_->core->ask_fail_fast(std::move(callback)); }
+void Client::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback) {
+  impl_->core->ask_fail_fast(std::move(callback));
+}
 
 std::shared_ptr<const ClusterView> Client::cluster() const {
   return impl_ == nullptr ? std::make_shared<const ClusterView>() : impl_->core->cluster();

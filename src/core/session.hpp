@@ -181,8 +181,8 @@ class Session {
   void fail(const Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
   void interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now);
   void finish_with_error(const Operation& op, const ErrorFacts& facts, TimePoint now);
-  [[nodiscard]] ErrorFacts facts_of(const Operation& op, Ending ending, const Verdict& verdict,
-                                    Duration noticed_late, TimePoint now) const;
+  [[nodiscard]] ErrorFacts facts_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late,
+                                    TimePoint now) const;
   void on_deadline(OpId id, TimePoint now);
   void stop_waiting(Operation& op);
   void stop_searching(Operation& op);

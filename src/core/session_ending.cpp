@@ -63,7 +63,8 @@ std::optional<TimePoint> Session::answer_due(const CallRecord& write, const Plac
 }
 
 /// Collects the facts from all parts. `noticed_late`: the time since the deadline, if that ends the operation.
-ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late, TimePoint now) const {
+ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& verdict, Duration noticed_late,
+                             TimePoint now) const {
   // A searcher backs off until its deadline, because a view may still name the leader. Its last failure then explains
   // more than a timeout would.
   const bool tried_all = ending == Ending::out_of_time && op.route.searching() && !op.in_flight.any() &&

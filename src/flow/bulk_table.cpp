@@ -109,7 +109,8 @@ bool BulkTable::try_cancel(std::uint64_t id, TimePoint now) {
 /// A call whose reads were all sent goes on, because a frozen server can still answer them.
 void BulkTable::fail_reads_fast(TimePoint cutoff, TimePoint now) {
   for (const auto& [id, pending] : pending_) {
-    if (pending.bulk->order().effect == core::Effect::read && pending.added <= cutoff && !pending.bulk->has_started_all())
+    if (pending.bulk->order().effect == core::Effect::read && pending.added <= cutoff &&
+        !pending.bulk->has_started_all())
       pending.bulk->stop(context_.session.outage_error(), now);
   }
 }

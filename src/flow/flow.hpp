@@ -51,7 +51,7 @@ class Flow {
   Scheduler scheduler_;
   BulkTable bulks_;
   std::uint32_t total_shards_ = session_.total_shards();  // under which the waiting work has its shards
-  std::optional<TimePoint> fail_fast_cutoff_;  // at the last `run`
+  std::optional<TimePoint> fail_fast_cutoff_;             // at the last `run`
 };
 
 }  // namespace norikv::flow

@@ -11,8 +11,8 @@ class SignalsBlocked {
  public:
   enum class Which : std::uint8_t {
     all,
-    /// All but the signals of faults, and SIGPROF. A fault whose signal is blocked kills the process without running its
-    /// handlers, and a profiler gets no sample from a thread that blocks SIGPROF.
+    /// All but the signals of faults, and SIGPROF. A fault whose signal is blocked kills the process without running
+    /// its handlers, and a profiler gets no sample from a thread that blocks SIGPROF.
     all_but_diagnostics,
     /// SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2, which a program may want to take with `sigwait`. Crash
     /// handlers and profilers need the others.

@@ -32,7 +32,8 @@ constexpr bool can_copy() {
   } else if constexpr (is_tuple<Value>) {
     return []<std::size_t... index>(std::index_sequence<index...>) {
       return (can_copy<std::remove_cv_t<std::tuple_element_t<index, Value>>, depth - 1>() && ...);
-    }(std::make_index_sequence<std::tuple_size_v<Value>>{});
+    }
+    (std::make_index_sequence<std::tuple_size_v<Value>>{});
   } else if constexpr (requires { typename Value::value_type; }) {
     return can_copy<std::remove_cv_t<typename Value::value_type>, depth - 1>();
   } else {

@@ -18,8 +18,7 @@ KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, con
 
 // --- subscribers ---
 
-void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options,
-                     TimePoint now) {
+void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options, TimePoint now) {
   client::Draft draft = client::Drafts{options_, now}.get(key, {});
   if (options.interval < std::chrono::milliseconds{1} || options.interval > max_duration)
     draft.check(client::invalid("WatchOptions::interval must be between 1 ms and ten years"));
@@ -46,8 +45,7 @@ void KeyWatches::reject(const SlotOf<KeyEvent>& slot, const std::string& key, Er
 
 void KeyWatches::queue_events() {
   for (watch::Notice& notice : poller_.take_notices())
-    session_.defer(
-        [slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot.deliver(*event); });
+    session_.defer([slot = slots_.at(notice.subscriber), event = std::move(notice.event)] { slot.deliver(*event); });
 }
 
 bool KeyWatches::end_some() {

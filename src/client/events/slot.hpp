@@ -82,7 +82,8 @@ class Slot : public std::enable_shared_from_this<Slot> {
   std::vector<SlotTimers::Id> timers_;
 };
 
-/// Shares a slot whose subscriber takes this type of event. A slot does not know that type, so only this class delivers.
+/// Shares a slot whose subscriber takes this type of event. A slot does not know that type, so only this class
+/// delivers.
 template <class Event>
 class SlotOf {
  public:

@@ -87,8 +87,8 @@ class Outages {
   std::map<std::size_t, Node> nodes_;  // by index
   TimePoint last_turn_{};
   bool is_catching_up_ = false;  // from the end of a pause until `on_caught_up`
-  RunningTime in_doubt_;  // since the present doubt began
-  TimerId doubt_timer_;  // set from the moment in which that doubt was prolonged
+  RunningTime in_doubt_;         // since the present doubt began
+  TimerId doubt_timer_;          // set from the moment in which that doubt was prolonged
   std::optional<TimePoint> waited_enough_since_;
 };
 

@@ -40,13 +40,13 @@ enum class Ending : std::uint8_t {
 
 /// What is known about a write. For a read, every member has its default.
 struct WriteSummary {
-  bool may_be_applied = false;       ///< By an attempt that is in flight or has ended.
-  bool acknowledged = false;         ///< The server has acknowledged the write, and no read has confirmed it.
-  std::uint32_t losses = 0;          ///< The writes that the shard has lost in a row.
-  bool own_idempotency_key = false;  ///< The user chose the idempotency key.
-  bool could_be_repeatable = false;  ///< The option `repeatable` applies to this write, and is not set.
-  bool key_is_busy = false;          ///< Most writes in the queue of the shard wait for this write's key.
-  bool one_at_a_time = false;        ///< `WriteOptions::in_flight_per_shard` is 1.
+  bool may_be_applied = false;               ///< By an attempt that is in flight or has ended.
+  bool acknowledged = false;                 ///< The server has acknowledged the write, and no read has confirmed it.
+  std::uint32_t losses = 0;                  ///< The writes that the shard has lost in a row.
+  bool own_idempotency_key = false;          ///< The user chose the idempotency key.
+  bool could_be_repeatable = false;          ///< The option `repeatable` applies to this write, and is not set.
+  bool key_is_busy = false;                  ///< Most writes in the queue of the shard wait for this write's key.
+  bool one_at_a_time = false;                ///< `WriteOptions::in_flight_per_shard` is 1.
   std::optional<Duration> timer_lateness{};  ///< Set if a slow loop limits the writes of the shard (`LateTimers`).
 };
 

@@ -238,7 +238,7 @@ class WritePipeline {
   const Lane idle_lane_{};  // stands for the lanes that are not in `lanes_`
   std::pmr::unordered_map<Place, Taken, PlaceHash> places_;
   Contention contention_;
-  std::vector<std::uint32_t> changed_;                // lanes
+  std::vector<std::uint32_t> changed_;             // lanes
   std::unordered_map<std::uint32_t, Wake> wakes_;  // by lane
 };
 
