@@ -7,6 +7,8 @@
 
 #include <uv.h>
 
+#include "settled_members.hpp"
+
 using namespace std::chrono_literals;
 
 norikv::Observable<bool> availability(const norikv::Client& client) {
@@ -32,9 +34,8 @@ int main() {
     was_available = is_available;
   });
 
-  const auto bursts = client.members().debounce(500ms, 5s).subscribe([&](const norikv::MemberEvent&) {
-    const auto view = client.cluster();
-    std::cout << "members: " << view->members.size() << '\n';
+  const auto bursts = settled_members(client.members()).subscribe([](const Members& members) {
+    std::cout << "members: " << members.size() << '\n';
   });
 
   // The rest stands in for events outside the program. The server is started whenever it is down. A second member joins

@@ -10,6 +10,7 @@ example_programs = {
   'blocking': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'many_writes': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'borrowed_loop': [norikv_user_dep, norikv_testing_user_dep],
+  'own_thread': [norikv_user_dep, norikv_testing_user_dep, threads_dep],
   'compare_and_swap': [norikv_user_dep, norikv_testing_user_dep],
   'config_reload': [norikv_user_dep, norikv_testing_user_dep],
   'expiry': [norikv_user_dep, norikv_testing_user_dep, threads_dep],

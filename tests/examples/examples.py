@@ -162,6 +162,10 @@ class Examples(unittest.TestCase):
         self.assertEqual(sorted(readings), [f"temperature:{i} = {20 + i} C" for i in range(5)])
         self.assertEqual((idle, closed), ("idle: the client lets the loop go", "closed: nothing is left on the loop"))
 
+    def test_own_thread(self):
+        """own_thread gets every result on a loop that runs once per tick, and leaves that loop clean"""
+        self.check("own_thread", "200 stored, 0 failed")
+
     def test_compare_and_swap(self):
         """compare_and_swap counts to forty with two clients"""
         self.check("compare_and_swap", r"20 \+ 20 increments: 40", "overtaken [0-9]+ times, none was lost")

@@ -9,6 +9,11 @@ test('examples', python, suite: 'examples', timeout: 180, depends: programs + (c
   args: [files('examples.py'), meson.project_build_root() / 'examples'] + (cli_enabled ? [norikv_command.full_path()] : []))
 test('documents', python, suite: 'examples', args: files('documents.py'))
 
+recipes_test = executable('recipes_test', 'recipes_test.cpp', include_directories: tests_include,
+  dependencies: [norikv_user_dep, norikv_testing_user_dep, catch_dep, threads_dep], build_by_default: false,
+  override_options: test_options)
+test('recipes', recipes_test, suite: 'examples', timeout: 60)
+
 if has_asio
   # With the thread sanitizer, g++ warns about the fences in Asio.
   asio_test = executable('asio_adapter_test', 'asio_adapter_test.cpp', include_directories: tests_include,

@@ -9,7 +9,7 @@ optional_tests = [
    f'all tests of the transport h2 need nghttp2, zlib and @option_prefix@h2=enabled'],
   [host_machine.system() != 'darwin', ['loop'], ['library'], 'the linker of macOS has no --wrap'],
   [cli_enabled, ['cli'], ['cli'], f'all tests that run the command need @option_prefix@cli=enabled'],
-  [examples_enabled, ['examples', 'documents'], ['examples'], f'they need @option_prefix@examples=enabled'],
+  [examples_enabled, ['examples', 'documents', 'recipes'], ['examples'], f'they need @option_prefix@examples=enabled'],
   [has_http_service, ['HTTP service', 'handlers of the HTTP service'], ['examples'], no_http_service],
   [has_http_service, ['real service over grpc', 'real service over h2'], ['real', 'long'], no_http_service],
   [examples_enabled and has_asio, ['Asio adapter'], ['examples'],
