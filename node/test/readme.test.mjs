@@ -41,6 +41,44 @@ test('the loop over members of the README prints a member', async () => {
   assert.equal(await outputOf('.members()', before), 'node0 joined\n');
 });
 
+test('the alert of the README reports a start without a server, and each later change, once', support.onHost, async () => {
+  // The relay refuses connections until it listens. It listens after the first line, and closes after the second.
+  const before = `
+    import { once } from 'node:events';
+    import { connect, createServer } from 'node:net';
+    import { Client } from 'norikv';
+    const sockets = [];
+    const relay = createServer((socket) => {
+      const upstream = connect(${new URL(url).port}, '127.0.0.1');
+      for (const each of [socket, upstream]) sockets.push(each.on('error', () => {}));
+      socket.pipe(upstream).pipe(socket);
+    });
+    await once(relay.listen(0, '127.0.0.1'), 'listening');
+    const { port } = relay.address();
+    await once(relay.close(), 'close');
+    const start = () => relay.listen(port, '127.0.0.1');
+    const stop = () => { relay.close(); for (const socket of sockets) socket.destroy(); };
+    const steps = [start, stop, start, () => client.close().then(stop)];
+    const { log } = console;
+    console.log = (line) => { log(line); steps.shift()(); };
+    const client = new Client('norikv://127.0.0.1:' + port);
+    client.ref();`;
+  assert.equal(await outputOf('wasAvailable', before), 'unavailable\nback\nunavailable\nback\n');
+});
+
+test('the recipe of the README for a burst acts once, with the members that have not left', async () => {
+  const before = `
+    const events = [['a', 'alive'], ['b', 'alive'], ['c', 'alive'], ['a', 'failed'], ['b', 'left']];
+    const client = { members: () => events.map(([id, state]) => ({ id, state })) };
+    const rebalance = (members) => console.log([...members].join(' '));`;
+  assert.equal(await outputOf('rebalance(', before), 'a,failed c,alive\n');
+});
+
+test('the recipe of the README for a burst gets the members from a client', async () => {
+  const before = `${start} const rebalance = (members) => { console.log([...members].join(' ')); client.close(); };`;
+  assert.equal(await outputOf('rebalance(', before), 'node0,alive\n');
+});
+
 test('the tracing of the README reports a call', { skip: !(await import('node:diagnostics_channel')).tracingChannel }, async () => {
   assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
 });
