@@ -66,6 +66,19 @@ test('the alert of the README reports a start without a server, and each later c
   assert.equal(await outputOf('wasAvailable', before), 'unavailable\nback\nunavailable\nback\n');
 });
 
+test('the alert of the README is silent at a normal start, and until every node is down', async () => {
+  const before = `
+    import { EventEmitter } from 'node:events';
+    const client = new EventEmitter();`;
+  const after = `
+    for (const state of ['up unknown', 'up up', 'down up', 'down suspect', 'down down', 'down down', 'suspect down', 'up down']) {
+      client.cluster = () => ({ nodes: state.split(' ').map((health) => ({ health })) });
+      process.stdout.write('.');
+      client.emit('topology');
+    }`;
+  assert.equal(await outputOf('wasAvailable', before, after), '.....unavailable\n...back\n');
+});
+
 test('the recipe of the README for a burst acts once, with the members that have not left', async () => {
   const before = `
     const events = [['a', 'alive'], ['b', 'alive'], ['c', 'alive'], ['a', 'failed'], ['b', 'left']];
