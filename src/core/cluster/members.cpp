@@ -67,51 +67,91 @@ void Members::on_lost(const std::string& reporter, Loss loss, TimePoint now) {
 }
 
 void Members::on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now) {
-  Reporter& source = reporters_.at(reporter);
-  Report& report = source.reports[entry.id];
-  if (report.view == source.views) return;  // listed twice
-  const bool is_self = entry.id == source.id;
+  const Listing listing = listing_of(reporter, entry, now);
+  const bool is_listed_twice = listing.before.view == reporters_.at(reporter).views;
+  if (is_listed_twice) return;
   const auto [place, is_new] = members_.try_emplace(entry.id);
   Member& member = place->second;
-  const MemberState listed_as = is_self ? MemberState::alive : state_of_role(entry.role);
-  // A node that has just started lists all members that there ever were, as alive. And the suspicions in a first view
-  // can be of any age.
-  const bool is_starting = now < source.first_view + server::gossip_delay;
-  const bool has_moved = report.address != entry.address;
-  const bool has_arrived = has_moved && !is_starting && listed_as == MemberState::alive;
-  if (is_self || (has_arrived && report.view != 0) || (report.of_this_stream && listed_as < report.listed_as))
-    member.lost_address.clear();
-  const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
-  const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listed_as;
-  const std::uint64_t changed_in = report.of_this_stream && report.state == state ? report.changed_in : views_;
-  const Report before =
-      std::exchange(report, {state, true, source.views, entry.address, is_self, listed_as, changed_in});
-  if (has_arrived && state == MemberState::alive) take_address(source, entry);
-  if (is_self ? has_moved || !before.of_this_stream : !before.of_this_stream && member.state == MemberState::left) {
-    member.address = entry.address;
-    member.moved_to.clear();
-  } else if (has_moved && !before.address.empty()) {
-    member.moved_to = entry.address;
-  }
-  if (has_moved) review_address(*place);
-
+  const MemberState state = record_report(member, listing);
+  follow_address(*place, listing);
   if (is_new) {
     change(*place, state, now);
-    member.spread_by = {};  // it has no earlier state that a reporter could be late with
-  } else if (is_self && member.state != MemberState::alive) {
-    // A view that was already on its way proves nothing, and a node that has left may still send some.
-    const bool is_still_there = member.state != MemberState::left && now >= member.spread_by;
-    if (!before.of_this_stream || source.is_down || is_still_there) change(*place, state, now);
-  } else if (state != before.state) {
-    const bool outdated = is_starting && (state == MemberState::alive || is_reporter(entry.id));
-    if (before.of_this_stream)
-      on_changed_report(*place, reporter, before.state, state, now);
-    else if (!outdated)
-      on_changed_report(*place, reporter, MemberState::left, state, now);
+    member.spread_by = {};  // It has no earlier state that a reporter could be late with.
+  } else {
+    follow_state(*place, listing, state, now);
   }
+  const bool is_new_report = state != listing.before.state || !listing.before.of_this_stream;
   // A report that is unchanged can revive a member too, once the failure has had the time to spread.
   const bool may_revive = state == MemberState::alive && member.state != MemberState::alive;
-  if (state != before.state || !before.of_this_stream || may_revive) review(*place, now);
+  if (is_new_report || may_revive) review(*place, now);
+}
+
+Members::Listing Members::listing_of(const std::string& reporter, const wire::Node& entry, TimePoint now) const {
+  const Reporter& source = reporters_.at(reporter);
+  const auto former = source.reports.find(entry.id);
+  Listing listing{reporter, entry, former == source.reports.end() ? Report{} : former->second};
+  listing.is_self = entry.id == source.id;
+  listing.listed_as = listing.is_self ? MemberState::alive : state_of_role(entry.role);
+  listing.is_starting = now < source.first_view + server::gossip_delay;
+  listing.has_moved = listing.before.address != entry.address;
+  listing.has_arrived = listing.has_moved && !listing.is_starting && listing.listed_as == MemberState::alive;
+  return listing;
+}
+
+/// Returns the state of the new report. That is the listed one, unless another member has taken the address.
+MemberState Members::record_report(Member& member, const Listing& listing) {
+  const Report& before = listing.before;
+  const wire::Node& entry = listing.entry;
+  const bool is_alive_elsewhere = listing.has_arrived && before.view != 0;
+  const bool has_refuted_report = before.of_this_stream && listing.listed_as < before.listed_as;
+  if (listing.is_self || is_alive_elsewhere || has_refuted_report) member.lost_address.clear();
+
+  const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
+  const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listing.listed_as;
+  const bool is_unchanged = before.of_this_stream && before.state == state;
+  Reporter& source = reporters_.at(listing.reporter);
+  source.reports[entry.id] = {.state = state,
+                              .of_this_stream = true,
+                              .view = source.views,
+                              .address = entry.address,
+                              .is_own = listing.is_self,
+                              .listed_as = listing.listed_as,
+                              .changed_in = is_unchanged ? before.changed_in : views_};
+  if (listing.has_arrived && state == MemberState::alive) take_address(source, entry);
+  return state;
+}
+
+void Members::follow_address(Entry& member, const Listing& listing) {
+  Member& known = member.second;
+  const bool is_first_on_stream = !listing.before.of_this_stream;
+  const bool names_own_address = listing.is_self && (listing.has_moved || is_first_on_stream);
+  const bool is_introduced_by_peer = !listing.is_self && is_first_on_stream && known.state == MemberState::left;
+  if (names_own_address || is_introduced_by_peer) {
+    known.address = listing.entry.address;
+    known.moved_to.clear();
+  } else if (listing.has_moved && !listing.before.address.empty()) {
+    known.moved_to = listing.entry.address;
+  }
+  if (listing.has_moved) review_address(member);
+}
+
+/// Applies the report, whose state is `state`, to a member that was known before.
+void Members::follow_state(Entry& member, const Listing& listing, MemberState state, TimePoint now) {
+  const Member& known = member.second;
+  const Report& before = listing.before;
+  if (listing.is_self && known.state != MemberState::alive) {
+    const bool has_returned = !before.of_this_stream || reporters_.at(listing.reporter).is_down;
+    // A view that was already on its way proves nothing, and a node that has left may still send some.
+    const bool is_still_there = known.state != MemberState::left && now >= known.spread_by;
+    if (has_returned || is_still_there) change(member, state, now);
+    return;
+  }
+  if (state == before.state) return;
+  if (before.of_this_stream) return on_changed_report(member, listing.reporter, before.state, state, now);
+  // A node that has just started lists all members that there ever were, as alive. And the suspicions in a first view
+  // can be of any age.
+  const bool is_outdated = listing.is_starting && (state == MemberState::alive || is_reporter(member.first));
+  if (!is_outdated) on_changed_report(member, listing.reporter, MemberState::left, state, now);
 }
 
 /// NoriKV 0.1.0 probes addresses, not ids, so it lists a member as alive for ever if another one takes its address
@@ -165,30 +205,37 @@ void Members::review(Entry& member, TimePoint now) {
     return;
   }
   review_address(member);
-  std::optional<MemberState> worst;
-  bool is_down = false;
-  bool was_reported = false;      // by a reporter that no longer counts
-  bool has_later_report = false;  // from a view that has arrived since the member's last change
+  const Survey survey = survey_of(member);
+  if (survey.supports_state) return;
+  if (!survey.worst) {
+    if (survey.is_down && current < MemberState::failed) change(member, MemberState::failed, now);
+    return;
+  }
+  const bool may_revive = !survey.is_down && survey.has_later_report;
+  // The remaining reporters may just be behind, and still suspect a member that has failed.
+  const bool may_improve = *survey.worst == MemberState::alive ? may_revive : !survey.was_reported;
+  if (*survey.worst > current || may_improve) change(member, *survey.worst, now);
+}
+
+Members::Survey Members::survey_of(const Entry& member) const {
+  const auto& [id, known] = member;
+  Survey survey;
   for (const auto& [address, source] : reporters_) {
-    is_down = is_down || (source.is_down && source.id == id);
     const auto report = source.reports.find(id);
     const MemberState state = report == source.reports.end() ? MemberState::left : report->second.state;
-    was_reported = was_reported || state == current;
+    if (source.is_down && source.id == id) survey.is_down = true;
+    if (state == known.state) survey.was_reported = true;
     if (!source.counts) continue;
-    if (state == current) return;
+    if (state == known.state) survey.supports_state = true;
     // What an earlier process has reported keeps a state, but is too old to change one.
     if (state == MemberState::left || !report->second.of_this_stream) continue;
-    worst = std::max(worst.value_or(state), state);
+    survey.worst = std::max(survey.worst.value_or(state), state);
     // Views of different connections have no order, so an unchanged report that arrives soon may be the older one.
-    const bool is_late_enough = source.latest_view_at >= member.second.spread_by;
+    const bool is_late_enough = source.latest_view_at >= known.spread_by;
     const std::uint64_t view = is_late_enough ? source.latest_view : report->second.changed_in;
-    has_later_report = has_later_report || view > member.second.changed_after;
+    if (view > known.changed_after) survey.has_later_report = true;
   }
-  if (!worst && is_down) worst = std::max(current, MemberState::failed);
-  if (!worst) return;
-  // The remaining reporters may just be behind, and still suspect a member that has failed.
-  const bool may_improve = *worst == MemberState::alive ? !is_down && has_later_report : !was_reported;
-  if (*worst > current || (*worst < current && may_improve)) change(member, *worst, now);
+  return survey;
 }
 
 /// A member that sends views has the address that it gives itself. Any other follows the changes that its peers report,

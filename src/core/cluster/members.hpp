@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -80,12 +81,36 @@ class Members {
     std::vector<std::string> up_to_date;
   };
   using Entry = std::pair<const std::string, Member>;
+  /// An entry of a view, and how it compares with the reporter's former report.
+  struct Listing {
+    const std::string& reporter;
+    const wire::Node& entry;
+    Report before;
+    MemberState listed_as{};
+    bool is_self = false;      // the member is the reporter
+    bool is_starting = false;  // the stream is so new that the reporter may not have heard from its peers
+    bool has_moved = false;    // the address differs from that in the former report, or there is none
+    bool has_arrived = false;  // the member is alive at that address, and the reporter is not starting
+  };
+  /// What all reporters say about one member.
+  struct Survey {
+    bool supports_state = false;       // a reporter that counts has the member's present state
+    bool was_reported = false;         // any reporter has it, also one that no longer counts
+    bool is_down = false;              // the member is a reporter that is down
+    bool has_later_report = false;     // one of the reports in `worst` is newer than the member's last change
+    std::optional<MemberState> worst;  // of the reports on the present streams of the reporters that count
+  };
 
   void on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now);
+  [[nodiscard]] Listing listing_of(const std::string& reporter, const wire::Node& entry, TimePoint now) const;
+  MemberState record_report(Member& member, const Listing& listing);
+  void follow_address(Entry& member, const Listing& listing);
+  void follow_state(Entry& member, const Listing& listing, MemberState state, TimePoint now);
   void take_address(const Reporter& source, const wire::Node& newcomer);
   void drop_unlisted(const std::string& reporter, TimePoint now);
   void on_changed_report(Entry& member, const std::string& reporter, MemberState from, MemberState to, TimePoint now);
   void review(Entry& member, TimePoint now);
+  [[nodiscard]] Survey survey_of(const Entry& member) const;
   void review_address(Entry& member);
   void change(Entry& member, MemberState state, TimePoint now);
   void forget_departed();
