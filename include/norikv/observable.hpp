@@ -86,7 +86,7 @@ class Observable {
   ///
   /// The last key is kept as a copy. So is what a string view refers to, and a reference as in `std::tie`, also inside
   /// a tuple, pair or optional. Any other key must not refer to the event: a pointer, a type of your own that has a
-  /// view, or a reference to something that can't be copied.
+  /// view, or a reference to a polymorphic base class or to something that can't be copied.
   template <class KeyFunction = std::identity>
   [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
     constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;

@@ -5,7 +5,10 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <variant>
 #include <vector>
+
+#include <norikv/cluster.hpp>
 
 #include "client/number_source.hpp"
 
@@ -16,12 +19,24 @@ using namespace test;
 
 namespace {
 
+using Owned = std::vector<std::unique_ptr<int>>;
+
+/// It claims to be copyable, as `Owned` does.
+struct Owner {
+  std::string name;
+  std::optional<std::string> note;
+  Owned owned;
+  bool operator==(const Owner&) const = default;
+};
+
 struct Event {
   std::string name;
   std::string_view view;  // of `name`
   int number = 0;
-  std::vector<std::unique_ptr<int>> owned;
-  std::map<int, std::unique_ptr<int>> owned_by_number;
+  MemberView member;
+  std::optional<Entry> entry;
+  std::map<int, Owner> owners;
+  std::variant<int, Owned> choice;
 };
 
 /// How many of the events 1, 1, 2, 2, 1 pass. They all use one object, so a key that still refers to it never changes.
@@ -33,6 +48,8 @@ int passed(KeyFunction key_of) {
     event.name.assign(40, static_cast<char>('a' + number));
     event.view = event.name;
     event.number = number;
+    event.member.id = event.name;
+    event.entry = Entry{event.name, {}};
     return event;
   };
   int count = 0;
@@ -42,13 +59,15 @@ int passed(KeyFunction key_of) {
   return count;
 }
 
-struct Interface {
-  virtual ~Interface() = default;
-  [[nodiscard]] virtual bool equals(const Interface& other) const = 0;
-  bool operator==(const Interface& other) const { return equals(other); }
+struct Base {
+  Base() = default;
+  Base(const Base&) = default;
+  virtual ~Base() = default;
+  [[nodiscard]] virtual int kind() const { return 0; }
+  bool operator==(const Base& other) const { return kind() == other.kind(); }
 };
-struct Implementation final : Interface {
-  [[nodiscard]] bool equals(const Interface& /*other*/) const override { return true; }
+struct Derived final : Base {
+  [[nodiscard]] int kind() const override { return 1; }
 };
 
 }  // namespace
@@ -58,6 +77,8 @@ TEST_CASE("distinct_until_changed keeps what the views and references of a key r
   CHECK(passed([](const Event& event) { return std::tie(event.number); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.name, event.number); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.view); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.member); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.entry); }) == 3);
   CHECK(passed([](const Event& event) { return std::tuple{0, event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::optional{event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::pair<const std::string&, int>{event.name, 0}; }) == 3);
@@ -65,11 +86,11 @@ TEST_CASE("distinct_until_changed keeps what the views and references of a key r
 }
 
 TEST_CASE("The key of distinct_until_changed can refer to something that can't be copied") {
-  const Implementation implementation;
-  const Interface& abstract = implementation;
+  const Derived derived;
+  const Base& base = derived;
   std::unique_ptr<int> unique;
-  CHECK(passed([&](const Event& event) { return std::tie(abstract, unique, event.number); }) == 3);
-  CHECK(passed([](const Event& event) { return std::tie(event.owned, event.owned_by_number, event.name); }) == 3);
+  CHECK(passed([&](const Event& event) { return std::tie(base, unique, event.number); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.owners, event.choice, event.name); }) == 3);
 }
 
 }  // namespace norikv::client_distinct_keys_test

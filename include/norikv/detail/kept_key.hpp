@@ -8,36 +8,67 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <variant>
 #include <vector>
 
 // How `distinct_until_changed` keeps a key after the event that the key refers to has gone.
 namespace norikv::detail::operators {
 
-template <class Value>
-inline constexpr bool is_tuple = false;
-template <class... Parts>
-inline constexpr bool is_tuple<std::tuple<Parts...>> = true;
-template <class First, class Second>
-inline constexpr bool is_tuple<std::pair<First, Second>> = true;
-
-/// Whether a copy compiles. A standard container claims that it does even if its elements can't be copied. `depth` ends
-/// the search in types that contain themselves.
+/// Whether a copy compiles. A standard container claims that it does even if its elements can't be copied, and so does
+/// a type that has such a container. `depth` ends the search in types that contain themselves.
 template <class Value, int depth = 4>
+constexpr bool can_copy();
+
+template <class Value, int depth>
+inline constexpr bool can_copy_parts = true;
+template <class... Parts, int depth>
+inline constexpr bool can_copy_parts<std::tuple<Parts...>, depth> = (can_copy<Parts, depth>() && ...);
+template <class... Parts, int depth>
+inline constexpr bool can_copy_parts<std::variant<Parts...>, depth> = (can_copy<Parts, depth>() && ...);
+template <class First, class Second, int depth>
+inline constexpr bool can_copy_parts<std::pair<First, Second>, depth> =
+    can_copy_parts<std::tuple<First, Second>, depth>;
+
+// The fields of an aggregate can't be listed, but they can be initialised from these two types, which are never
+// created. NOLINTBEGIN(google-explicit-constructor)
+struct AnyField {
+  template <class Field>
+  operator Field() const;
+};
+template <int depth>
+struct UncopyableField {
+  UncopyableField(UncopyableField&&) = delete;  // so that no `std::any` takes it
+  template <class Field, std::enable_if_t<!can_copy<Field, depth>(), int> = 0>
+  operator Field() const;
+};
+// NOLINTEND(google-explicit-constructor)
+
+/// Whether the field after those in `Before`, or a later one, can't be copied.
+template <class Aggregate, int depth, class... Before>
+constexpr bool has_uncopyable_field() {
+  constexpr std::size_t most_fields = 32;
+  if constexpr (requires(Before... before, UncopyableField<depth> & next) { Aggregate{before..., next}; }) {
+    return true;
+  } else if constexpr (sizeof...(Before) + 1 < most_fields) {
+    return has_uncopyable_field<Aggregate, depth, Before..., AnyField>();
+  } else {
+    return false;
+  }
+}
+
+template <class Value, int depth>
 constexpr bool can_copy() {
   if constexpr (!requires { sizeof(Value); }) {
-    return false;
+    return std::is_void_v<Value>;  // the value of a `Result<void>`
   } else if constexpr (depth == 0 || !std::is_copy_constructible_v<Value> ||
                        std::is_trivially_copy_constructible_v<Value>) {
     return std::is_copy_constructible_v<Value>;
-  } else if constexpr (is_tuple<Value>) {
-    return []<std::size_t... index>(std::index_sequence<index...>) {
-      return (can_copy<std::remove_cv_t<std::tuple_element_t<index, Value>>, depth - 1>() && ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<Value>>{});
   } else if constexpr (requires { typename Value::value_type; }) {
-    return can_copy<std::remove_cv_t<typename Value::value_type>, depth - 1>();
+    return can_copy<typename Value::value_type, depth - 1>();
+  } else if constexpr (std::is_aggregate_v<Value>) {
+    return !has_uncopyable_field<Value, depth - 1>();
   } else {
-    return true;
+    return can_copy_parts<std::remove_cv_t<Value>, depth - 1>;
   }
 }
 
@@ -67,16 +98,18 @@ class Referents {
   }
 
  private:
-  /// A reference to something that can't be copied stays as it is.
+  /// A reference stays as it is if a copy does not compile, or could lose the object's derived part.
   template <class Part>
   decltype(auto) of_part(const Part& part) {
     using Referent = std::remove_cvref_t<Part>;
     if constexpr (!std::is_reference_v<Part>) {
       return of(part);
-    } else if constexpr (can_copy<Referent>()) {
-      return keep<Referent>(of(part));
-    } else {
+    } else if constexpr (!can_copy<Referent>()) {
       return part;
+    } else if constexpr (std::is_polymorphic_v<Referent> && !std::is_final_v<Referent>) {
+      return part;
+    } else {
+      return keep<Referent>(of(part));
     }
   }
   template <class Copy, class Source>
