@@ -228,6 +228,7 @@ class Client {
   /// - A state that no connected node reports any more gives way to the worst that one does. A member that nobody
   ///   reports on has failed if it is a node of this client and `NodeHealth::down`.
   /// - For 2 s after a member's change, a report that only repeats itself on its stream does not revive that member.
+  ///   The member's own view does, if its node has been down meanwhile.
   ///
   /// A member is its id. If another id takes its address, it has left, or failed while a peer still lists it. A new
   /// address shows in `cluster()` and in the next event, and raises none itself. The client keeps at most 4,096 members

@@ -113,6 +113,10 @@ class Session {
     if (!env_.options.fail_fast || !has_only_outages()) return std::nullopt;
     return outages_.is_any_in_doubt(now) ? outages_.waited_enough_since() : TimePoint::max();
   }
+  /// Whether operations wait for an outage in doubt, each for as long as its own start allows.
+  [[nodiscard]] bool awaits_connection(TimePoint now) const {
+    return env_.options.fail_fast && has_only_outages() && outages_.is_any_in_doubt(now);
+  }
   /// Whether `submit` would end the request at once for that reason.
   [[nodiscard]] bool fails_fast(const Request& request, TimePoint now) const;
   /// Requires a `fail_fast_cutoff`.

@@ -74,8 +74,10 @@ void Combiner::start_group(Key& key, TimePoint now) {
   Request::Origin origin = Request::Origin::user;
   bool can_restart = false;
   std::uint32_t rounds = 0;
+  // A group fails fast as a whole, which would be too early for its newer members.
+  const bool stays_alone = session_.awaits_connection(now);
   for (Member& member : key.members) {
-    if (&member.request != &first && !combines(first, member.request)) break;
+    if (&member.request != &first && (stays_alone || !combines(first, member.request))) break;
     member.grouped = true;
     postpone(member, now);
     if (member.request.clock_stopped) clock_stopped = member.request.clock_stopped;

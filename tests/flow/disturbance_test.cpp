@@ -211,6 +211,25 @@ TEST_CASE("With fail_fast, combined writes and a get_many wait for a prolonged d
   CHECK((*reads)->stopped.value().code == ErrorCode::unavailable);
 }
 
+TEST_CASE("With fail_fast, a write does not end early because an older write of its key has waited long enough") {
+  ClientOptions options = combining();
+  options.fail_fast = true;
+  World world{options};
+  world.session.on_outage(test::address_of(0), {"No answer"}, world.now);
+  for (int pause = 0; pause < 2; ++pause) {
+    world.now += 1s;
+    world.run_for(1ms);
+  }
+  std::vector<Duration> waits;
+  for (int write = 0; write < 3; ++write) {
+    world.submit(Effect::write, {"100", "value"}, 1h,
+                 [&, began = world.now](const Error*) { waits.push_back(world.now - began); });
+    world.run_for(300ms);
+  }
+  world.run_until([&] { return waits.size() == 3; });
+  for (const Duration wait : waits) CHECK((wait >= 1s && wait <= 1s + core::Outages::doubt_step));
+}
+
 TEST_CASE("With fail_fast, a get_many that was sent whole waits for its answers") {
   ClientOptions options = combining();
   options.fail_fast = true;

@@ -139,6 +139,7 @@ void Host::apply(const Step& input) {
   const std::size_t delivered = session_.deliveries().size();
   const bool has_paused = loop_.time_since_turn() > core::Outages::shortest_pause &&
                           session_.next_deadline().value_or(TimePoint::max()) < agenda_.now();
+  if (has_paused) guarantees_.loop_resumed(agenda_.now() - loop_.time_since_turn());
   input();
   for (std::size_t i = delivered; i < session_.deliveries().size(); ++i) {
     if (const auto* request = std::get_if<core::AskToken>(&session_.deliveries()[i]))

@@ -23,7 +23,7 @@ namespace norikv::core {
 /// although its outage has not ended. The outage is then *in doubt* until a new attempt has failed.
 ///
 /// Further pauses can prolong that doubt for ever. An operation then waits for it only for `connect_timeout`, which is
-/// the time of one attempt, without those pauses.
+/// the usual time of one attempt, without those pauses. The first `reconnect_interval` of each pause counts.
 class Outages {
  public:
   /// Short against `ConnectionOptions::reconnect`, which limits how often the transport really dials.

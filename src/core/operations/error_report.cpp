@@ -180,7 +180,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       return add(error, of_reply, verdict.detail);
     case Ending::all_nodes_down:
       add(error, verdict.cause, verdict.detail);
-      return say("every node is down, so the operation has not waited");
+      return say("every node is down, so the operation has ended early");
     case Ending::queue_full:
       return add_refusal(error, facts.write, "too many writes wait for this shard (WriteOptions::queued_per_shard)");
     case Ending::would_time_out:

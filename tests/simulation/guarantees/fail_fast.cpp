@@ -1,3 +1,6 @@
+#include <algorithm>
+
+#include "core/cluster/outages.hpp"
 #include "simulation/guarantees/guarantees.hpp"
 
 // With `fail_fast`, an operation that was not sent ends at once while every node is down, and at no other time.
@@ -21,6 +24,18 @@ void Guarantees::set_awaits_attempt(bool awaits) {
     awaits_attempt_since_ = awaits ? std::optional{agenda_.stamp()} : std::nullopt;
 }
 
+void Guarantees::loop_resumed(TimePoint last_turn) {
+  pauses_.emplace(last_turn + core::Outages::reconnect_interval, agenda_.now());
+}
+
+/// One pause causes a doubt, and a second one prolongs it.
+bool Guarantees::has_waited_for_prolonged_doubt(const ObservedOperation& operation) const {
+  Duration waited = agenda_.now() - operation.submitted;
+  for (const auto& [from, until] : pauses_)
+    waited -= std::max(until - std::max(from, operation.submitted), Duration{0});
+  return pauses_.size() >= 2 && waited >= scenario_.options.connection.connect_timeout;
+}
+
 void Guarantees::check_none_waits_for_outage() const {
   if (!scenario_.options.fail_fast || !all_down_since_ || is_outage_in_doubt_) return;
   for (const ObservedOperation* operation : pending_) {
@@ -36,8 +51,7 @@ void Guarantees::check_failed_fast(const ObservedOperation& operation) const {
     fail("fail-fast", operation, "it should have waited for the nodes");
   if (!all_down_since_ && all_down_until_ < operation.begin)
     fail("fail-fast", operation, "its error says that every node is down, which was never so");
-  const bool has_waited_enough = agenda_.now() - operation.submitted >= scenario_.options.connection.connect_timeout;
-  if (awaits_attempt_since_ && operation.begin > *awaits_attempt_since_ && !has_waited_enough)
+  if (awaits_attempt_since_ && operation.begin > *awaits_attempt_since_ && !has_waited_for_prolonged_doubt(operation))
     fail("fail-fast", operation, "it should have waited for the new attempt to connect");
   for (const ObservedRequest& request : operation.requests) {
     if (!request.ended && !operation.is_write() && !operation.in_bulk)

@@ -58,6 +58,8 @@ class Guarantees {
   void set_all_nodes_down(bool are_down, bool is_in_doubt);
   /// Whether the transport has started over for a node with an outage, and has reported nothing since.
   void set_awaits_attempt(bool awaits);
+  /// The loop runs again after a pause. Its last turn began at `last_turn`.
+  void loop_resumed(TimePoint last_turn);
   void answered(const core::Reply& reply);
   /// The record in which the server notes how it handled the call; null for a probe.
   [[nodiscard]] std::shared_ptr<ServerRecord> server_record_of(core::CallId call) const;
@@ -123,6 +125,7 @@ class Guarantees {
 
   // fail_fast.cpp
   void check_none_waits_for_outage() const;
+  [[nodiscard]] bool has_waited_for_prolonged_doubt(const ObservedOperation& operation) const;
   void check_failed_fast(const ObservedOperation& operation) const;
 
   // limits.cpp
@@ -158,6 +161,7 @@ class Guarantees {
   std::uint64_t all_down_until_ = 0;             // ... and of the end of the last one
   std::optional<std::uint64_t> awaits_attempt_since_;
   bool is_outage_in_doubt_ = false;
+  std::map<TimePoint, TimePoint> pauses_;  // from and until when the loop has surely not run
   // The state of the latest topology event.
   std::optional<std::uint64_t> generation_;
   std::vector<std::string> leaders_;  // by shard
