@@ -33,7 +33,7 @@ class Vectors;
 struct KeyEvent;
 struct WatchOptions;
 namespace detail {
-struct FailFastQuery;
+struct QueueQueries;
 }  // namespace detail
 
 using PutCallback = UniqueFunction<void(Result<Written>)>;
@@ -318,11 +318,12 @@ class Client {
 
  private:
   friend class detail::ShardFinder;
-  friend struct detail::FailFastQuery;  // defined by the add-on for Node, which has a queue of its own
+  friend struct detail::QueueQueries;  // defined by the add-on for Node, which has a queue of its own
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl) noexcept;
   [[nodiscard]] std::shared_ptr<detail::ClientCore> core() const;
   NORIKV_EXPORT void ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback);
+  NORIKV_EXPORT void name_slow_loop(Error& error, std::string_view key) const;
   std::unique_ptr<Impl> impl_;
 };
 

@@ -7,10 +7,13 @@
 #include "options.hpp"
 #include "values.hpp"
 
-/// Reaches a private method of the client, which is no part of the library's API.
-struct norikv::detail::FailFastQuery {
-  static void ask(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) {
+/// Reaches the private methods of the client for the queue of calls. They are no part of the library's API.
+struct norikv::detail::QueueQueries {
+  static void ask_fail_fast(Client& client, UniqueFunction<void(Result<void>, Duration)> callback) {
     client.ask_fail_fast(std::move(callback));
+  }
+  static void name_slow_loop(const Client& client, Error& error, std::string_view key) {
+    client.name_slow_loop(error, key);
   }
 };
 
@@ -78,6 +81,7 @@ napi_value NativeClient::define(napi_env env) {
       method("vectors", call<&NativeClient::vectors>),
       method("ready", call<&NativeClient::ready>),
       method("outage", call<&NativeClient::outage>),
+      method("explainRefusal", call<&NativeClient::explain_refusal>),
       method("cancel", call<&NativeClient::cancel>),
       method("cluster", call<&NativeClient::cluster>),
       method("totalShards", call<&NativeClient::total_shards>),
@@ -226,7 +230,7 @@ napi_value NativeClient::outage(const Arguments&) {
   napi_value promise = nullptr;
   const Promise pending{env_, promise};
   if (promise == nullptr) return nullptr;
-  detail::FailFastQuery::ask(*client_, [this, pending](Result<void> result, Duration from_age) {
+  detail::QueueQueries::ask_fail_fast(*client_, [this, pending](Result<void> result, Duration from_age) {
     if (environment_.ends()) return;
     if (result) return pending.resolve(null(env_));
     napi_value outage = to_js(env_, result.error(), wording_);
@@ -245,6 +249,14 @@ napi_value NativeClient::cancel(const Arguments& arguments) {
 napi_value NativeClient::cluster(const Arguments&) { return to_js(env_, *client_->cluster()); }
 
 napi_value NativeClient::total_shards(const Arguments&) { return to_js(env_, client_->cluster()->total_shards); }
+
+napi_value NativeClient::explain_refusal(const Arguments& arguments) {
+  Error error;
+  error.code = ErrorCode::overloaded;
+  error.message = text(env_, arguments[1]);
+  detail::QueueQueries::name_slow_loop(*client_, error, Bytes{env_, arguments[0]}.view());
+  return to_js(env_, error.message);
+}
 
 napi_value NativeClient::shard_of_key(const Arguments& arguments) {
   const std::string stored = std::string{key_prefix_}.append(Bytes{env_, arguments[0]}.view());

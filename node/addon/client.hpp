@@ -50,6 +50,7 @@ class NativeClient {
   napi_value vectors(const Arguments& arguments);
   napi_value ready(const Arguments& arguments);
   napi_value outage(const Arguments& arguments);
+  napi_value explain_refusal(const Arguments& arguments);
   napi_value cancel(const Arguments& arguments);
   napi_value cluster(const Arguments& arguments);
   napi_value total_shards(const Arguments& arguments);

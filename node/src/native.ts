@@ -65,6 +65,8 @@ export interface NativeClient {
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
   /** Null if all calls would wait. Asking sends nothing. */
   outage(): Promise<Outage | null>;
+  /** Adds to the message of a refused write that the event loop is slow, if that limits the shard of the key. */
+  explainRefusal(key: Bytes, message: string): string;
   cancel(call: number): void;
   cluster(): ClusterState;
   totalShards(): number;

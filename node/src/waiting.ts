@@ -43,7 +43,10 @@ export class Waiting implements Account {
 
   tryEnter(call: Call): NativeError | undefined {
     const refusal = this.room.tryTake(call.size);
-    if (refusal !== undefined) return refusal;
+    if (refusal !== undefined) {
+      if (this.kind === 'writes') refusal.message = this.native.explainRefusal(call.key, refusal.message);
+      return refusal;
+    }
     this.#delayed += 1;
     this.#measure();
     return undefined;

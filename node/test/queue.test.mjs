@@ -35,6 +35,16 @@ test('a call beyond maxQueuedCalls ends unsent, and a call that leaves the queue
   assert.deepEqual([client.stats().queued, client.stats().queueTime.count], [1, 2]);
 });
 
+test('a write that finds the queue full names an event loop whose long iterations limit its shard', async (t) => {
+  // A server that loses no writes gets them without spacing, so this one must never answer.
+  const client = await stalled(t, { maxQueuedCalls: 0, timeout: 60_000, totalShards: 1 });
+  for (let iteration = 0; iteration < 10; ++iteration) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    await settled();
+  }
+  await assert.rejects(client.put('a', ''), { code: 'OVERLOADED', message: /maxQueuedCalls is 0.*event loop is slow/ });
+});
+
 test('maxQueuedBytes counts the bytes of keys and values', async (t) => {
   const client = await stalled(t, { maxQueuedBytes: 10 });
   await assert.rejects(client.put('\u00e4', '\u20ac'.repeat(3)), { code: 'OVERLOADED', key: '\u00e4', message: /maxQueuedBytes is 10/ });

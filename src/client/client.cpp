@@ -156,6 +156,8 @@ void Client::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> callback
   impl_->core->ask_fail_fast(std::move(callback));
 }
 
+void Client::name_slow_loop(Error& error, std::string_view key) const { impl_->core->name_slow_loop(error, key); }
+
 std::shared_ptr<const ClusterView> Client::cluster() const {
   return impl_ == nullptr ? std::make_shared<const ClusterView>() : impl_->core->cluster();
 }

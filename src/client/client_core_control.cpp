@@ -35,6 +35,12 @@ void ClientCore::ask_fail_fast(UniqueFunction<void(Result<void>, Duration)> call
   });
 }
 
+void ClientCore::name_slow_loop(Error& error, std::string_view key) const {
+  client::Draft draft = drafts().put(key, {}, {});
+  session_.leader_table().locate_new(draft.request);
+  core::name_slow_loop(error, session_.timer_lateness(draft.request.place().lane, now()));
+}
+
 void ClientCore::run_after_close(Task& callback) {
   if ((forked() || !shutdown_.run_last(callback)) && callback) callback();
 }

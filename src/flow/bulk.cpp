@@ -210,6 +210,7 @@ bool Bulk::may_requeue(Item& item, const Error& error) const {
 void Bulk::expire(Job& job, Stall stall, TimePoint now) {
   const std::uint32_t shard = job.demand.shard;
   Error error = stall == Stall::client ? error_of(Admission::Full::client) : explain_stall(shard, now);
+  if (stall == Stall::client && writes()) core::name_slow_loop(error, context_.session.timer_lateness(shard, now));
   tally_.set_last_error(error);
   skip(static_cast<Item&>(job), now);
   on_stall(stall, shard, std::move(error), now);

@@ -278,7 +278,7 @@ void name_slow_loop(Error& error, std::optional<Duration> timer_lateness) {
   if (!timer_lateness || !may_come_from_waiting) return;
   add(error, ErrorCause::none,
       "the event loop is slow: its timers are " + util::to_text(*timer_lateness) +
-          " late, and a shard gets one write in each iteration, so give the client a thread of its own");
+          " late, and a shard gets one write in each iteration, so run the client on a thread without long work");
 }
 
 std::string nothing_listens_at(const std::vector<std::string_view>& addresses) {

@@ -7,6 +7,8 @@
 
 #include <norikv/types.hpp>
 
+#include "util/timer_step.hpp"
+
 namespace norikv::core {
 
 /// Tells whether a slow loop limits the writes of a lane. Each write waits for a timer, which keeps it apart from the
@@ -15,8 +17,8 @@ namespace norikv::core {
 /// The loop is slow if the lane has spent at least half of its time waiting for late timers, several times in a row.
 class LateTimers {
  public:
-  /// A timer of libuv has whole milliseconds, and can be two of them late on an idle loop.
-  static constexpr Duration usual = std::chrono::milliseconds{3};
+  /// On an idle loop a timer can be one step late. libuv's rounding and the wake-up add to that.
+  static constexpr Duration usual = util::timer_step + std::chrono::milliseconds{2};
   /// One pause is no slow loop, and neither are the short delays of a busy machine.
   static constexpr std::uint32_t least_count = 3;
   static constexpr Duration least_total = std::chrono::milliseconds{100};

@@ -35,9 +35,9 @@ TEST_CASE_METHOD(Lane, "A loop is slow from the third late timer in a row, and u
 }
 
 TEST_CASE_METHOD(Lane, "A loop with short iterations is slow once its timers have lost a tenth of a second") {
-  waits(19, 1ms, 5ms);
+  waits(4, 1ms, 20ms);
   CHECK_FALSE(is_slow());
-  waits(1, 1ms, 5ms);
+  waits(1, 1ms, 20ms);
   CHECK(is_slow());
 }
 
@@ -50,7 +50,7 @@ TEST_CASE_METHOD(Lane, "A loop is slow although a few timers are on time between
 }
 
 TEST_CASE_METHOD(Lane, "A loop that keeps up is not slow") {
-  SECTION("with the usual lateness") { waits(1000, 1ms, 2ms); }
+  SECTION("with the usual lateness") { waits(1000, 1ms, util::timer_step + 1ms); }
   SECTION("with less lateness than the interval") { waits(1000, 100ms, 50ms); }
   SECTION("with a long iteration now and then") {
     for (int iteration = 0; iteration < 10; ++iteration) {
