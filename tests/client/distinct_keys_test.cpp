@@ -34,7 +34,7 @@ struct Event {
   std::string_view view;  // of `name`
   int number = 0;
   MemberView member;
-  std::optional<Entry> entry;
+  std::optional<MemberView> former;
   std::map<int, Owner> owners;
   std::variant<int, Owned> choice;
 };
@@ -49,7 +49,7 @@ int passed(KeyFunction key_of) {
     event.view = event.name;
     event.number = number;
     event.member.id = event.name;
-    event.entry = Entry{event.name, {}};
+    event.former = event.member;
     return event;
   };
   int count = 0;
@@ -78,7 +78,7 @@ TEST_CASE("distinct_until_changed keeps what the views and references of a key r
   CHECK(passed([](const Event& event) { return std::tie(event.name, event.number); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.view); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.member); }) == 3);
-  CHECK(passed([](const Event& event) { return std::tie(event.entry); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.former); }) == 3);
   CHECK(passed([](const Event& event) { return std::tuple{0, event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::optional{event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::pair<const std::string&, int>{event.name, 0}; }) == 3);
