@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""What ./dev demands on a system without apt, where it stops, and what it runs. Meson and Ninja are replaced by scripts."""
+"""What ./dev demands of a system, where it stops, and what it runs. Meson, Ninja and apt are hidden or replaced by scripts."""
 
 import json
 import os
 import signal
 import subprocess
+from collections import Counter
 
 from parent_project import ROOT, ParentProject, run
 from without_grpc import report
@@ -31,6 +32,7 @@ class Dev(ParentProject):
     def setUp(self) -> None:
         super().setUp()
         self.dev = self.write("dev", (ROOT / "dev").read_text())
+        self.write("dev-packages.sh", (ROOT / "dev-packages.sh").read_text())
         self.write("tests/summary.py", (ROOT / "tests" / "summary.py").read_text())
         self.hide_programs("apt-get", "h2load", "grpc_cpp_plugin", "dpkg-source")
         self.write("programs/meson", MESON)
@@ -45,6 +47,10 @@ class Dev(ParentProject):
         os.environ["MISSING"] = ""
         for name in ("grpc_cpp_plugin", "dpkg-source"):
             self.write(f"programs/{name}", "#!/bin/sh\n")
+
+    def add_apt(self, script: str) -> None:
+        self.write("programs/apt-get", f"#!/bin/sh\n{script}\n")
+        self.write("programs/sudo", '#!/bin/sh\nexec "$@"\n')
 
     def test_demo(self) -> None:
         """the demonstration needs only the libraries, and Meson is not asked for parts whose packages it would download"""
@@ -67,6 +73,27 @@ class Dev(ParentProject):
         self.assertNotIn("configuring", run(self.dev, "demo"))
         os.environ["MISSING"] = os.environ["MISSING"].replace("glib-2.0", "")
         self.assertIn("configuring", run(self.dev, "demo"))
+
+    def test_probes(self) -> None:
+        """a package is probed once, and a missing one again after an installation"""
+        self.install_all()
+        self.write("programs/pkg-config", '#!/bin/sh\necho "$2" >>probed\n[ "$2" != catch2 ] || [ -f installed ]\n')
+        self.add_apt("touch installed")
+        self.assertIn("installing catch2", run(self.dev, "setup"))
+        probed = Counter((self.folder / "probed").read_text().split())
+        self.assertEqual({module: times for module, times in probed.items() if times > 1}, {"catch2": 2})
+
+    def test_newer_tidier(self) -> None:
+        """a lint does not run apt if clang-tidy 22 is installed"""
+        self.install_all()
+        (self.folder / "programs" / "clang-tidy-14").unlink(missing_ok=True)
+        for name in ("clang-format-14", "clang-tidy-22"):
+            self.write(f"programs/{name}", "#!/bin/sh\n")
+        self.add_apt("touch apt-has-run")
+        self.write("ensurepip.py", "")
+        self.write(".ci/lint.py", "import sys; print(sys.argv[-1])")
+        self.assertIn(".ci/clang-tidy-22", run(self.dev, "lint", "--new"))
+        self.assertFalse((self.folder / "apt-has-run").exists())
 
     def test_failed_step(self) -> None:
         """the package for Node is not made if its licences are refused"""
