@@ -26,7 +26,7 @@ import report  # noqa: E402
 norikv, folder, *addon = (Path(argument).resolve() for argument in sys.argv[1:])
 del sys.argv[1:]
 
-# For each release a program that uses its types; see record_types.cjs.
+# For each release that has changed the types, a program that uses them; see record_types.cjs.
 RELEASES = ROOT / "tests" / "node" / "releases"
 
 # A line of the TAP protocol that tells a test's end, and the indented details that follow it.
@@ -155,9 +155,10 @@ class Packaging(unittest.TestCase):
                           if not any(path.is_relative_to(entry) or path.match(entry) for entry in root["files"])], [])
 
     def test_release(self):
-        """the types of the latest release are recorded"""
-        version = json.loads((ROOT / "node" / "package.json").read_text())["version"]
-        self.assertTrue((RELEASES / f"{version}.mts").exists(), "see tests/node/record_types.cjs")
+        """today's types are those of the newest record"""
+        newest = max(RELEASES.glob("*.mts"), key=lambda record: [int(part) for part in record.stem.split(".")])
+        today = subprocess.check_output(["node", RELEASES.parent / "record_types.cjs", folder / "package"], text=True)
+        self.assertEqual(today.splitlines(), newest.read_text().splitlines(), "see tests/node/record_types.cjs")
 
     def test_links(self):
         """every link in the installed package leads to a file in it, and to a heading there"""

@@ -1,4 +1,5 @@
-// Prints the program that holds the types of a release against later ones. Run it after the test `node`:
+// Prints the program that holds the types of a release against later ones. The test `node` fails while that program
+// differs from the newest record. Then run this, with the version of the coming release:
 //
 //   node tests/node/record_types.cjs build/node/package > tests/node/releases/VERSION.mts
 //
@@ -9,7 +10,6 @@ const { join, resolve } = require('node:path');
 
 const folder = resolve(process.argv[2]);
 const ts = require(join(folder, 'node_modules', 'typescript'));
-const { version } = require(join(folder, 'package.json'));
 
 const entries = { norikv: join(folder, 'dist', 'index.d.ts'), testing: join(folder, 'dist', 'testing.d.ts') };
 const program = ts.createProgram(Object.values(entries), { module: ts.ModuleKind.Node16, typeRoots: [join(folder, 'node_modules', '@types')] });
@@ -97,6 +97,6 @@ function usesOf(symbol) {
   return [...(symbol.flags & ts.SymbolFlags.Value ? usesOfClass : usesOfType)(symbol, today)];
 }
 
-console.log(`// What the types of ${version} allow; written by record_types.cjs. Compiled, but never run.`);
+console.log('// What the types of this release allow; written by record_types.cjs. Compiled, but never run.');
 console.log("import type { EventEmitter } from 'node:events';\nimport * as norikv from 'norikv';\nimport * as testing from 'norikv/testing';");
 for (const uses of Array.from(symbols, usesOf)) if (uses.length > 0) console.log(`\n${uses.join('\n')}`);
