@@ -22,7 +22,7 @@ core::Reply refused_connection() {
 
 }  // namespace
 
-// Without the fix only the first put has a cause.
+// The puts that wait behind the first one share its cause.
 TEST_CASE("Every combined write reports the cause that a get reports") {
   World world{combining()};
   const core::Reply failure = GENERATE(refused_connection(), test::not_leader());

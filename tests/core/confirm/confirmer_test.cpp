@@ -73,7 +73,7 @@ TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was rea
   CHECK(finding.version == found.version);
 }
 
-// Without the fix the first count is 1, although the write may have been stored and then removed.
+// A missing entry proves no loss here: the write may have been stored and then removed.
 TEST_CASE_METHOD(Part, "A write whose read-back shows that the shard stores writes does not count as a loss") {
   WriteHistory history;
   history.before = Before{Version{0, 4}};
@@ -86,7 +86,7 @@ TEST_CASE_METHOD(Part, "A write whose read-back shows that the shard stores writ
   CHECK(confirmer.count_loss(put.request(), "a:1", start + 30ms, start + 50ms) == 1);
 }
 
-// Without the fix the last count is 2, because only a comparison with the first read ended a series.
+// A read-back that finds the write ends the series by itself, without a comparison with the first read.
 TEST_CASE_METHOD(Part, "A stored write ends a series of losses, also if its first read has failed") {
   CHECK(confirmer.count_loss(put.request(), "a:1", start, start + 20ms) == 1);
   WriteHistory history;

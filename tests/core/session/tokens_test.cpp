@@ -205,7 +205,7 @@ TEST_CASE("An operation whose second token is refused too ends with unauthentica
   CHECK(script.quiet());
 }
 
-// Fails without the fix: the second refusal of the same token was taken for that of a new one.
+// A second refusal of the same token does not count as the refusal of a new one.
 TEST_CASE("A read whose two requests are refused with one token is sent once more with another") {
   ClientOptions options = with_tokens(watched_nodes(2));
   options.retry.hedge_after = 30ms;
@@ -227,7 +227,7 @@ TEST_CASE("A read whose two requests are refused with one token is sent once mor
   CHECK(read.failed_with(ErrorCode::unauthenticated));
 }
 
-// Fails without the fix: the older token's refusal took the place of the newer one's.
+// A late refusal of the older token does not replace that of the newer one.
 TEST_CASE("A search that was refused the newer of two tokens first is not sent with it again") {
   Running script{"one", {}, 3};
   static_cast<void>(script.get(2));
@@ -361,7 +361,7 @@ TEST_CASE("A token that a server echoes is redacted") {
   CHECK(script.connections.back().detail == "who is <token>?");
 }
 
-// Fails without the fix: what is left of a token where a long text is cut was not recognised any more.
+// No part of a token may appear in an error, wherever a long text is cut.
 TEST_CASE("A token is redacted even if the server's text is truncated inside it") {
   Running script{"abcdefghijkl"};
   for (std::size_t before = 180; before <= 200; ++before) {
@@ -411,7 +411,7 @@ TEST_CASE("A token that comes within the grace of a close is still used") {
   CHECK(read.succeeded());
 }
 
-// Without the fix the timer of a stream that will never be opened came due again and again, in one call.
+// A stream that will never be opened keeps no timer, which would come due again and again in one call.
 TEST_CASE("A stream that waits for a token when the client closes is waited for no more") {
   Script script{with_tokens(watched_nodes(1))};
   const auto read = script.get(1);
