@@ -1,6 +1,4 @@
 // Each fault of the ephemeral cluster, as the client meets it.
-#include <algorithm>
-
 #include <norikv/testing/cluster.hpp>
 #include <norikv/testing/proxy.hpp>
 
@@ -171,13 +169,7 @@ TEST_CASE("Requests that a node has taken are answered after GOAWAY, and not sen
 
 TEST_CASE("A stream that ended with OK is opened again") {
   World on;
-  // A stream is counted before it is open, so only a view shows that `end_streams` will find it.
-  const auto has_sent_view = [](const NodeView& node) { return node.incarnation > 0; };
-  REQUIRE(eventually([&] {
-    const auto view = on.client.cluster();
-    return std::count_if(view->nodes.begin(), view->nodes.end(), has_sent_view) == 3;
-  }));
-  REQUIRE(on.cluster.counters().watches == 3);
+  REQUIRE(eventually([&] { return on.cluster.counters().watches == 3; }));
   for (std::uint32_t node = 0; node < 3; ++node) on.cluster.end_streams(node);
   CHECK(eventually([&] { return on.cluster.counters().watches == 6; }));
 }

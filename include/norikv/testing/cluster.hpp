@@ -207,7 +207,7 @@ class Cluster {
   /// The node sends GOAWAY on its connections, as in a graceful shutdown: accepted requests continue, and new ones need
   /// a new connection. A request that races with the GOAWAY may fail with CANCELLED without being executed.
   NORIKV_EXPORT void go_away(std::uint32_t node);
-  /// Ends the topology streams that are open now, with OK.
+  /// Ends the node's topology streams with OK: all that `Counters::watches` has counted, even if not yet open.
   NORIKV_EXPORT void end_streams(std::uint32_t node);
 
   /// Replaces the certificates; each node uses them from its next restart. Error: `invalid_argument`, naming the field.

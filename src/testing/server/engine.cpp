@@ -166,13 +166,16 @@ class Engine::VectorRequest final : public Request {
 
 class Engine::Stream final : public Request {
  public:
-  Stream(NodeIndex asked, ViewSink view, UniqueFunction<void()> ended)
-      : Request(asked), view_(std::make_shared<ViewSink>(std::move(view))), ended_(std::move(ended)) {}
+  Stream(NodeIndex asked, Arrival arrival, ViewSink view, UniqueFunction<void()> ended)
+      : Request(asked),
+        arrival_(arrival),
+        view_(std::make_shared<ViewSink>(std::move(view))),
+        ended_(std::move(ended)) {}
 
   std::optional<TimePoint> step(Engine& engine, RequestId id, TimePoint time, Outbox& outbox) override {
     const Node& source = engine.nodes_[node];
     if (source.frozen) return TimePoint::max();
-    if (ending_) {
+    if (arrival_ <= source.streams_ended_up_to) {
       outbox.push_back(std::move(ended_));
       return std::nullopt;
     }
@@ -186,7 +189,6 @@ class Engine::Stream final : public Request {
   }
 
   void sent() noexcept { sending_ = false; }
-  void end() noexcept { ending_ = true; }
 
  private:
   struct State {
@@ -194,11 +196,11 @@ class Engine::Stream final : public Request {
     std::uint64_t changes = 0;
     friend bool operator==(const State&, const State&) = default;
   };
+  Arrival arrival_;
   std::shared_ptr<ViewSink> view_;  ///< Shared with pending outbox entries.
   UniqueFunction<void()> ended_;
   std::optional<State> sent_;
   bool sending_ = false;
-  bool ending_ = false;
 };
 
 Engine::Engine(const ModelConfig& config, TimePoint start, TimerThread& timer)
@@ -303,8 +305,8 @@ RequestId Engine::when_thawed(NodeIndex node, Done<void> done) {
       node, [](ClusterModel&, TimePoint) { return Answer<void>(); }, std::move(done));
 }
 
-RequestId Engine::watch(NodeIndex node, ViewSink view, UniqueFunction<void()> ended) {
-  return start(node, std::make_unique<Stream>(node, std::move(view), std::move(ended)));
+RequestId Engine::watch(NodeIndex node, Arrival arrival, ViewSink view, UniqueFunction<void()> ended) {
+  return start(node, std::make_unique<Stream>(node, arrival, std::move(view), std::move(ended)));
 }
 
 void Engine::sent(RequestId id) {
@@ -405,11 +407,7 @@ void Engine::keep_writes(std::uint32_t shard) {
 }
 
 void Engine::end_streams(NodeIndex index) {
-  apply_event([&] {
-    for (auto& [id, request] : nodes_[index].requests) {
-      if (auto* stream = dynamic_cast<Stream*>(request.get())) stream->end();
-    }
-  });
+  apply_event([&] { nodes_[index].streams_ended_up_to = Arrival{arrivals_}; });
 }
 
 void Engine::falsify_views(NodeIndex index, const std::function<void(ViewFaults&)>& change) {
@@ -434,7 +432,7 @@ std::optional<NodeIndex> Engine::leader(std::uint32_t shard) {
   return model_->leader(shard, now());
 }
 
-void Engine::count_arrival(NodeIndex node, Method method, std::string_view peer) {
+Arrival Engine::count_arrival(NodeIndex node, Method method, std::string_view peer) {
   const std::lock_guard lock(mutex_);
   if (method == Method::put) ++counters_.puts;
   if (method == Method::get) ++counters_.gets;
@@ -442,6 +440,7 @@ void Engine::count_arrival(NodeIndex node, Method method, std::string_view peer)
   if (method == Method::watch) ++counters_.watches;
   if (method == Method::vector) ++counters_.vectors;
   if (!nodes_[node].peers.contains(peer)) nodes_[node].peers.emplace(peer);
+  return Arrival{++arrivals_};
 }
 
 void Engine::count_unauthenticated() {

@@ -27,6 +27,8 @@
 namespace norikv::testing {
 
 enum class RequestId : std::uint64_t {};
+/// The place of a request in the order in which the cluster has counted them, from 1.
+enum class Arrival : std::uint64_t {};
 
 /// Runs the model in real time and makes it thread-safe. Requests wait here for a commit, a thaw or the next view.
 ///
@@ -55,7 +57,7 @@ class Engine {
   RequestId when_thawed(NodeIndex node, Done<void> done);
   /// A topology stream. After each view it waits for a call of `sent`.
   using ViewSink = UniqueFunction<void(RequestId, const wire::View&)>;
-  RequestId watch(NodeIndex node, ViewSink view, UniqueFunction<void()> ended);
+  RequestId watch(NodeIndex node, Arrival arrival, ViewSink view, UniqueFunction<void()> ended);
   void sent(RequestId stream);
   /// The client has abandoned the request. A write that has begun is not cancelled.
   void forget(RequestId request);
@@ -70,7 +72,7 @@ class Engine {
   /// The shard drops writes until `keep_writes` has been called as often.
   void drop_writes(std::uint32_t shard);
   void keep_writes(std::uint32_t shard);
-  /// Ends the node's topology streams with OK.
+  /// Ends the node's topology streams with OK. One that is counted and not yet open ends when it opens.
   void end_streams(NodeIndex node);
   /// Changes the node's view faults and pushes a new view.
   void falsify_views(NodeIndex node, const std::function<void(ViewFaults&)>& change);
@@ -79,7 +81,7 @@ class Engine {
   [[nodiscard]] std::optional<std::string> stored(std::string_view key);
   [[nodiscard]] std::optional<NodeIndex> leader(std::uint32_t shard);
 
-  void count_arrival(NodeIndex node, Method method, std::string_view peer);
+  [[nodiscard]] Arrival count_arrival(NodeIndex node, Method method, std::string_view peer);
   void count_unauthenticated();
   [[nodiscard]] Cluster::Counters counters();
   [[nodiscard]] std::uint32_t max_overlapping_writes(std::uint32_t shard);
@@ -105,6 +107,7 @@ class Engine {
     std::map<std::string, MemberState> members;                          ///< By id, from `set_member`.
     ViewFaults view_faults;
     std::uint64_t view_changes = 0;  ///< How often `members` or `view_faults` has changed.
+    Arrival streams_ended_up_to{};   ///< The last arrival before the latest `end_streams`.
   };
   /// Callbacks to run after the mutex is released.
   using Outbox = std::vector<UniqueFunction<void()>>;
@@ -132,6 +135,7 @@ class Engine {
   std::optional<VectorModel> vectors_;               ///< nullopt = the Vector service is disabled.
   Cluster::Counters counters_;
   std::uint64_t last_request_ = 0;
+  std::uint64_t arrivals_ = 0;
 };
 
 }  // namespace norikv::testing

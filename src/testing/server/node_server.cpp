@@ -178,7 +178,7 @@ void NodeServer::on_request(std::shared_ptr<Exchange> call) {
 void NodeServer::take_request(std::shared_ptr<Exchange> call) {
   const std::optional<Method> method = Services::method_of(call->path());
   if (!method) return services_.refuse_unknown(std::make_shared<FaultyExchange>(*this, std::move(call), Treatment()));
-  parts_.engine.count_arrival(node_, *method, call->peer());
+  const Arrival arrival = parts_.engine.count_arrival(node_, *method, call->peer());
   if (!parts_.access.admits(*call)) {
     parts_.engine.count_unauthenticated();
     return when_reachable([this, call = std::move(call)] { services_.refuse_token(call); });
@@ -189,19 +189,20 @@ void NodeServer::take_request(std::shared_ptr<Exchange> call) {
     treatment = parts_.faults.treat({node_, *method, key});
   }
   const Duration delay = treatment.delay;
-  auto carry_out = [this, method = *method, call = std::move(call), treatment = std::move(treatment)]() mutable {
-    this->carry_out(method, call, std::move(treatment));
+  auto carry_out = [this, method = *method, arrival, call = std::move(call),
+                    treatment = std::move(treatment)]() mutable {
+    this->carry_out(method, arrival, call, std::move(treatment));
   };
   if (delay > Duration{0}) return parts_.timer.at(in(delay), std::move(carry_out));
   carry_out();
 }
 
-void NodeServer::carry_out(Method method, const std::shared_ptr<Exchange>& call, Treatment treatment) {
+void NodeServer::carry_out(Method method, Arrival arrival, const std::shared_ptr<Exchange>& call, Treatment treatment) {
   if (treatment.drop == Moment::before_applied) return cut(*call);
   const bool scripted = treatment.reply && treatment.reply->moment == Moment::before_applied;
   const auto faulty = std::make_shared<FaultyExchange>(*this, call, std::move(treatment));
   if (scripted) return services_.answer(faulty, {});
-  services_.serve(method, faulty);
+  services_.serve(method, arrival, faulty);
 }
 
 void NodeServer::cut(const Exchange& call) {

@@ -52,7 +52,7 @@ class NodeServer final : private RpcServer::Handler {
   void on_call(std::shared_ptr<Exchange> call, UniqueFunction<void()> read) override;
   void on_request(std::shared_ptr<Exchange> call) override;
   void take_request(std::shared_ptr<Exchange> call);
-  void carry_out(Method method, const std::shared_ptr<Exchange>& call, Treatment treatment);
+  void carry_out(Method method, Arrival arrival, const std::shared_ptr<Exchange>& call, Treatment treatment);
   void cut(const Exchange& call);
   /// Runs `task` now, or when the node's isolation ends.
   void when_reachable(UniqueFunction<void()> task);

@@ -45,7 +45,7 @@ std::string Services::key_of(Method method, const std::string& request) {
   return message.ParseFromString(request) ? std::move(*message.mutable_key()) : std::string();
 }
 
-void Services::serve(Method method, const std::shared_ptr<Exchange>& call) {
+void Services::serve(Method method, Arrival arrival, const std::shared_ptr<Exchange>& call) {
   switch (method) {
     case Method::put:
       return put(call);
@@ -54,7 +54,7 @@ void Services::serve(Method method, const std::shared_ptr<Exchange>& call) {
     case Method::remove:
       return remove(call);
     case Method::watch:
-      return watch(call);
+      return watch(arrival, call);
     case Method::snapshot_shard:
       return snapshot_shard(call);
     case Method::transfer_shard:
@@ -152,11 +152,11 @@ void Services::remove(const std::shared_ptr<Exchange>& call) {
   }));
 }
 
-void Services::watch(const std::shared_ptr<Exchange>& call) {
+void Services::watch(Arrival arrival, const std::shared_ptr<Exchange>& call) {
   auto view = [this, call](RequestId id, const wire::View& seen) {
     call->send(to_proto(seen).SerializeAsString(), Encoding::identity, [this, id] { engine_.sent(id); });
   };
-  forget_on_end(*call, engine_.watch(node_, std::move(view), [call] { call->answer({}); }));
+  forget_on_end(*call, engine_.watch(node_, arrival, std::move(view), [call] { call->answer({}); }));
 }
 
 void Services::vectors(const std::shared_ptr<Exchange>& call) {

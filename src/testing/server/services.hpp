@@ -22,7 +22,7 @@ class Services {
   [[nodiscard]] static std::string key_of(Method method, const std::string& request);
 
   /// Answers a call, now or later.
-  void serve(Method method, const std::shared_ptr<Exchange>& call);
+  void serve(Method method, Arrival arrival, const std::shared_ptr<Exchange>& call);
   /// Sends `reply` as soon as the node is not frozen.
   void answer(const std::shared_ptr<Exchange>& call, RpcReply reply);
   void refuse_token(const std::shared_ptr<Exchange>& call) { refuse(call, token_refused()); }
@@ -33,7 +33,7 @@ class Services {
   void put(const std::shared_ptr<Exchange>& call);
   void get(const std::shared_ptr<Exchange>& call);
   void remove(const std::shared_ptr<Exchange>& call);
-  void watch(const std::shared_ptr<Exchange>& call);
+  void watch(Arrival arrival, const std::shared_ptr<Exchange>& call);
   void snapshot_shard(const std::shared_ptr<Exchange>& call);
   void vectors(const std::shared_ptr<Exchange>& call);
   template <class Message>

@@ -74,16 +74,27 @@ TEST_CASE("Streams end with OK when they are told to, and new ones go on") {
   Watch other(on.node(0));
   REQUIRE(other.next());
   REQUIRE(eventually([&] { return on.cluster.counters().watches == 2; }));
-  // A stream is counted before it is open, so the first call may not find it.
-  REQUIRE(eventually([&] {
-    on.cluster.end_streams(1);
-    return ended.wait_for(0s) == std::future_status::ready;
-  }));
+  on.cluster.end_streams(1);
   CHECK(ended.get().ok());
   Watch next(on.node(1));
   CHECK(next.next());
   REQUIRE(on.cluster.move_leader(0, 2));
   CHECK(other.next());
+}
+
+// The delay holds the stream between its count and its opening, which takes real time.
+TEST_CASE("A stream that is counted and not yet open also ends when it is told to") {
+  Fixture on(quiet());
+  const Fault slow = on.cluster.delay(200ms, {.method = Method::watch});
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + 10s);
+  const auto reader = on.node(1).meta->WatchCluster(&context, v1::ClusterView());
+  REQUIRE(eventually([&] { return on.cluster.counters().watches == 1; }));
+  on.cluster.end_streams(1);
+  v1::ClusterView view;
+  while (reader->Read(&view)) {
+  }
+  CHECK(reader->Finish().error_code() == grpc::OK);
 }
 
 TEST_CASE("A stream ends with a scripted status at once, or behind its first view") {
