@@ -58,7 +58,7 @@ class Signatures(unittest.TestCase):
             self.assertTrue(changed(f"struct A {{ {members} }};", [line]), members)
 
     def test_recorded(self) -> None:
-        """the functions of every release are recorded"""
+        """the functions of every release whose commit is in the changelog are recorded"""
         self.assertTrue(released_commits())
         missing = [commit for commit in released_commits() if commit not in RECORD.read_text()]
         self.assertEqual(missing, [], "run tests/compare/record_signatures.py COMMIT")
@@ -81,6 +81,29 @@ class Judgement(unittest.TestCase):
 
         self.assertEqual(subjects([50] * work.ROUNDS), ["gets on loopback: gets"])
         self.assertEqual(subjects([50] * (work.ROUNDS - 1) + [100]), [])
+
+    def failure_is_reported(self, old: list[int], new: list[int]) -> bool:
+        """The judgement on runs with these numbers of failures. It must use all of them, and no more."""
+        left = {"old": old.copy(), "new": new.copy()}
+        found = work.confirmed(work.Scenario(("puts",), True), lambda side: Counter(failures=left[side].pop(0)), "")
+        self.assertEqual(left, {"old": [], "new": []})
+        return [finding.subject for finding in found] == ["puts at a distance: failures"]
+
+    def test_chance_failures(self) -> None:
+        """a few more failures are not reported if further pairs differ only as much as chance explains"""
+        # The sums were measured on the real server: 13 against 0, and then 59 against 33.
+        self.assertFalse(self.failure_is_reported(old=[0] * 4 + [2] * 13 + [1] * 7, new=[3, 3, 3, 4] + [3] * 19 + [2]))
+
+    def test_steady_failures(self) -> None:
+        """a few more failures in every run are reported after further pairs"""
+        pairs = work.ROUNDS + work.FURTHER_ROUNDS
+        for new in range(1, work.FEW_FAILURES // work.ROUNDS):
+            old = max(count for count in range(new) if work.worse(Counter(failures=count), Counter(failures=new)))
+            self.assertTrue(self.failure_is_reported([old] * pairs, [new] * pairs), (old, new))
+
+    def test_many_failures(self) -> None:
+        """many more failures are reported without further pairs"""
+        self.assertTrue(self.failure_is_reported([0] * work.ROUNDS, [work.FEW_FAILURES // work.ROUNDS] * work.ROUNDS))
 
     def test_inputs(self) -> None:
         """an input may get a warning, but no other exit code and no other stored bytes"""

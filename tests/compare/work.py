@@ -1,6 +1,7 @@
 """Runs workloads.cpp with both libraries in turns, and compares rates, failures and requests."""
 
 import json
+import math
 import os
 import subprocess
 from collections import Counter
@@ -19,10 +20,19 @@ TOLERANCE = 1.25
 SLACK = 2
 # A difference is reported only if so many pairs of runs in a row show it.
 ROUNDS = 4
+# A busy machine causes a few unconfirmed writes in any library, so ROUNDS pairs can show more failures by chance. If
+# today's runs have fewer than FEW_FAILURES together, the sums of FURTHER_ROUNDS new pairs decide.
+FEW_FAILURES = 100
+FURTHER_ROUNDS = 20
+# Those sums must differ by so many standard deviations of independent failures. Failures come in bursts, so that
+# three would be too few.
+DEVIATIONS = 4
 # Scenarios that run at the same time. Each has its own server, and a real one reserves 1 GiB of disk space.
 SERVERS = 5
 
 Counts = Counter[str]
+# The counts of one run of "old" and one of "new".
+Pair = dict[str, Counts]
 
 
 @dataclass(frozen=True)
@@ -64,17 +74,40 @@ def worse(old: Counts, new: Counts) -> set[str]:
     return names
 
 
+def has_more_failures(old: int, new: int) -> bool:
+    """Whether a sum of failures exceeds that of the release by more than the tolerance, and by more than chance explains."""
+    return new > old * TOLERANCE and new - old > DEVIATIONS * math.sqrt(old + new)
+
+
+def counts_of(pairs: list[Pair], side: str, name: str) -> list[int]:
+    return [pair[side][name] for pair in pairs]
+
+
 def confirmed(scenario: Scenario, measure: Callable[[str], Counts], version: str) -> list[Finding]:
     """Measures "old" and "new", each of them first in turns, as long as some count has been worse every time."""
-    rounds: list[dict[str, Counts]] = []
-    while True:
-        rounds.append({side: measure(side) for side in (("new", "old") if len(rounds) % 2 else ("old", "new"))})
-        found = []
-        for name in sorted(set.intersection(*(worse(counts["old"], counts["new"]) for counts in rounds))):
-            old, new = ([counts[side][name] for counts in rounds] for side in ("old", "new"))
-            found.append(Finding("work", f"{scenario}: {name}", f"{new} in {scenario.seconds} s, was {old}"))
-        if len(rounds) == ROUNDS or all(reason_for(finding, version) for finding in found):
-            return found
+    def measure_pair(number: int) -> Pair:
+        return {side: measure(side) for side in (("new", "old") if number % 2 else ("old", "new"))}
+
+    def finding(name: str, pairs: list[Pair]) -> Finding:
+        detail = f"{counts_of(pairs, 'new', name)} in {scenario.seconds} s, was {counts_of(pairs, 'old', name)}"
+        return Finding("work", f"{scenario}: {name}", detail)
+
+    first: list[Pair] = []
+    for number in range(ROUNDS):
+        first.append(measure_pair(number))
+        always_worse = set.intersection(*(worse(pair["old"], pair["new"]) for pair in first))
+        found = {name: finding(name, first) for name in sorted(always_worse)}
+        if all(reason_for(each, version) for each in found.values()):
+            return list(found.values())
+
+    if "failures" in found and sum(counts_of(first, "new", "failures")) < FEW_FAILURES:
+        # The first pairs do not count again: they have led here only because they were bad.
+        further = [measure_pair(number) for number in range(FURTHER_ROUNDS)]
+        if has_more_failures(sum(counts_of(further, "old", "failures")), sum(counts_of(further, "new", "failures"))):
+            found["failures"] = finding("failures", further)
+        else:
+            del found["failures"]
+    return list(found.values())
 
 
 def build(release: Release) -> dict[str, Path]:
