@@ -16,13 +16,16 @@ from findings import Finding, reason_for
 # The folders of tests/ that test the public API, by the program that they are linked into.
 FOLDERS = {"client": ["client", "connect", "url"], "conformance": ["conformance"], "public": ["public", "prometheus"]}
 HELPERS = ["tests/support/allocations.cpp", "tests/support/certificates.cpp", "tests/support/paths.cpp", "tests/client/process.cpp",
-           "tests/transport/raw_peer.cpp", "tests/transport/scripted_server.cpp", "src/testing/server/rpc_server.cpp"]
+           "tests/transport/raw_peer.cpp", "tests/transport/scripted_server.cpp", "src/testing/port.cpp",
+           "src/testing/server/rpc_server.cpp"]
 PACKAGES = ["libuv", "fmt", "catch2", "grpc++", "prometheus-cpp-core", "openssl", "libnghttp2", "zlib", "protobuf", "libxxhash"]
 EXAMPLE_PACKAGES = {"metrics": ["prometheus-cpp-pull"], "glib_loop": ["glib-2.0"],
                     "tracing": ["opentelemetry_trace", "opentelemetry_exporter_ostream_span"]}
 LIBRARIES = "-lnorikv-prometheus -lnorikv-testing -lnorikv"
 # These files also call a few internal functions, which only the static libraries of the layers have.
 WITH_INTERNALS = ["client/silence_test.cpp", "client/tls_test.cpp", "client/validation_test.cpp", "url/parse_test.cpp"]
+# The cases with each of these tags need a process of their own, because gRPC starts only once in a process.
+SEPARATE_TAGS = {"signals_test.cpp": ["[client]", "[cluster]"]}
 
 # How each kind of program names what has failed.
 CATCH = r"^-{79}\n((?:.+\n)+?)-{79}\n(?:(?!-{79}).*\n)*?.*FAILED:"
@@ -90,9 +93,10 @@ def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
     common = [tests / "support/main.cpp", programs.unit("helpers", [source / name for name in HELPERS])]
     suites, found = [add_examples(release, programs)], []
     layers = shlex.join(str(file) for folder in ("src", "proto") for file in sorted((TODAY.build / folder).rglob("*.a")))
+    platform = shlex.quote(str(TODAY.build / "src/platform/libnorikv_platform.a"))  # for rpc_server.cpp among the helpers
     for program, files in test_files(tests).items():
         sources = [tests / "conformance/endpoint.cpp"] if program == "conformance" else []
-        libraries = f"{LIBRARIES} -Wl,--start-group {layers} -Wl,--end-group" if program == "internals" else LIBRARIES
+        libraries = f"-Wl,--start-group {layers} -Wl,--end-group" if program == "internals" else platform
         for file in files:
             name = str(file.relative_to(source))
             left_out = Finding("programs", name, "not run")
@@ -100,9 +104,11 @@ def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
                 found.append(left_out)
             else:
                 sources.append(file)
-                suites.append(Suite(name, [programs.folder / program, "--filenames-as-tags", f"[#{file.stem}]~[.]"], CATCH, source))
-        programs.add(program, [programs.unit(program, sources), *common], libraries)
-    (programs.folder / "internals").unlink(missing_ok=True)  # Ninja does not see whether the layers have changed.
+                for tag in SEPARATE_TAGS.get(file.name, [""]):
+                    command = [programs.folder / program, "--filenames-as-tags", f"[#{file.stem}]{tag}~[.]"]
+                    suites.append(Suite(name + tag, command, CATCH, source))
+        programs.add(program, [programs.unit(program, sources), *common], f"{LIBRARIES} {libraries}")
+        (programs.folder / program).unlink(missing_ok=True)  # Ninja does not see whether the layers have changed.
     try:
         programs.make()
     except subprocess.CalledProcessError as error:
