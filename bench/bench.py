@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures this client beside generated gRPC stubs and h2load, all against one lean server (docs/performance.md).
 
-usage: bench.py BUILD-DIRECTORY [--quick | --open-loop | --depth | --scale | --micro] [--json FILE] [--op OP] [--in-flight N] [--value-bytes N]
-                [--nodes N] [--rounds N] [--seconds S] [--chart FILE] [--pinned] [--tls]
+usage: bench.py BUILD-DIRECTORY [--quick | --headline | --open-loop | --depth | --scale | --micro] [--json FILE] [--op OP] [--in-flight N]
+                [--value-bytes N] [--client NAME] [--nodes N] [--rounds N] [--seconds S] [--chart FILE] [--pinned] [--tls]
 
 To profile one contestant, start `reply_server 100 64 0 1`, which prints its port and serves until its input ends. Then run
 `perf record contestant norikv-grpc get 64 100 64 PORT SERVER-PID 0.3 1 0 0 1`, or the same with `valgrind --tool=callgrind`.
@@ -22,7 +22,7 @@ from pathlib import Path
 import chart
 import scale
 import ycsb
-from harness import LARGEST_VALUE, PEM_VARIABLE, Workload, median, number, pinned, run, servers, tls
+from harness import LARGEST_VALUE, PEM_VARIABLE, Figure, Workload, median, number, pinned, run, servers, tls
 
 BASELINE = "raw-callback-stub"
 ON_LOOP = "stub-on-loop"
@@ -34,6 +34,9 @@ MOST_THREADS = 256
 MOST_BYTES = 64 * 1024 * 1024
 FEW, MANY = 64, 10000
 SENT = 1024  # LimitOptions::in_flight_per_node
+# Rates differ both from second to second and from process to process, so the headline has long rounds and many of them.
+# In ten rounds each of its five contestants is the first twice.
+HEADLINE = {"quick": True, "rounds": 10, "seconds": 3.0, "warm_up": 0.5}
 
 
 def processor_time(pid):
@@ -103,13 +106,17 @@ class H2load:
 
 
 class Bench:
-    def __init__(self, build, folder, seconds, warm_up, rounds, connections=(), pins: bool = False):
+    def __init__(self, build, folder, seconds, warm_up, rounds, connections=(), pins: bool = False, clients=()):
         self.placed = pinned if pins else contextlib.nullcontext
         self.build, self.seconds, self.warm_up, self.rounds = build, seconds, warm_up, rounds
+        self.chosen = [BASELINE, *clients] if clients else [*PROGRAMS, "h2load"]
         self.more = [f"{name} x{count}" for count in connections for name in PROGRAMS if name.startswith("norikv-")]
         self.h2load = H2load(folder) if shutil.which("h2load") else None
 
     def contestants(self, workload):
+        return [name for name in self.able_contestants(workload) if name.partition(" x")[0] in self.chosen]
+
+    def able_contestants(self, workload):
         if workload.rate:
             return OPEN_LOOP_PROGRAMS + self.more
         names = [name for name in PROGRAMS if name != "raw-sync-stub" or workload.in_flight <= MOST_THREADS]
@@ -157,30 +164,44 @@ class Bench:
         return rows
 
 
-def ratio(name, figure, rounds, to=BASELINE):
-    """The median of the per-round ratios to contestant `to`; None if that one did not run."""
+def ratios(name, figure, rounds, to=BASELINE):
+    """The ratio to contestant `to` in each round; None if that one did not run."""
     pairs = [(one[name][figure], one[to][figure]) if to in one else (None, None) for one in rounds]
-    return median([figure / base if figure and base else None for figure, base in pairs])
+    return [figure / base if figure and base else None for figure, base in pairs]
+
+
+def ratio(name, figure, rounds, to=BASELINE):
+    return median(ratios(name, figure, rounds, to))
+
+
+def range_of(column: str, values: list[float]) -> dict[str, float]:
+    return {f"{column}_min": min(values), f"{column}_max": max(values)}
+
+
+def figure_of(one: dict, column: str) -> Figure:
+    """A column of a row, with the range that `range_of` has added."""
+    return Figure(one[column], one[f"{column}_min"], one[f"{column}_max"])
 
 
 def row(name, workload, rounds):
     figures = {figure: median([one[name][figure] for one in rounds]) for figure in FIGURES}
-    rates = [one[name]["ops_per_s"] for one in rounds]
     return {"name": name, "op": workload.op, "in_flight": workload.in_flight, "value_bytes": workload.value_bytes, **figures,
             "rate": workload.rate, "nodes": workload.nodes,
-            "ops_per_s_min": min(rates), "ops_per_s_max": max(rates), "rounds": len(rounds),
+            **range_of("ops_per_s", [one[name]["ops_per_s"] for one in rounds]), "rounds": len(rounds),
+            **range_of("cpu_us_per_op", [one[name]["cpu_us_per_op"] for one in rounds]),
+            **range_of("ops_ratio", ratios(name, "ops_per_s", rounds)),
             "ops_ratio": ratio(name, "ops_per_s", rounds), "cpu_ratio": ratio(name, "cpu_us_per_op", rounds),
             "cpu_ratio_to_h2load": ratio(name, "cpu_us_per_op", rounds, "h2load"),
             "p50_ratio": ratio(name, "p50_us", rounds), "p99_ratio": ratio(name, "p99_us", rounds)}
 
 
-COLUMNS = [("client", 18, lambda r: r["name"]), ("ops/s", 9, lambda r: f"{r['ops_per_s']:,.0f}"),
+COLUMNS = [("client", 18, lambda r: r["name"]), ("ops/s", 9, lambda r: number(r["ops_per_s"])),
            ("spread", 7, lambda r: f"{(r['ops_per_s_max'] - r['ops_per_s_min']) / r['ops_per_s']:.0%}"),
-           ("CPU us/op", 10, lambda r: number(r["cpu_us_per_op"], 2)), ("p50 us", 9, lambda r: number(r["p50_us"], 0)),
-           ("p99 us", 9, lambda r: number(r["p99_us"], 0)), ("p99.9 us", 9, lambda r: number(r["p999_us"], 0)),
-           ("allocs", 7, lambda r: number(r["allocs_per_op"], 1)), ("server", 7, lambda r: "-" if r["server_core"] is None else f"{r['server_core']:.0%}"),
-           ("x ops", 6, lambda r: number(r["ops_ratio"], 2)), ("x CPU", 6, lambda r: number(r["cpu_ratio"], 2)), ("of h2load", 9, lambda r: number(r["cpu_ratio_to_h2load"], 2)),
-           ("x p50", 6, lambda r: number(r["p50_ratio"], 2)), ("x p99", 6, lambda r: number(r["p99_ratio"], 2))]
+           ("CPU us/op", 10, lambda r: number(r["cpu_us_per_op"])), ("p50 us", 9, lambda r: number(r["p50_us"])),
+           ("p99 us", 9, lambda r: number(r["p99_us"])), ("p99.9 us", 9, lambda r: number(r["p999_us"])),
+           ("allocs", 7, lambda r: number(r["allocs_per_op"])), ("server", 7, lambda r: "-" if r["server_core"] is None else f"{r['server_core']:.0%}"),
+           ("x ops", 6, lambda r: number(r["ops_ratio"])), ("x CPU", 6, lambda r: number(r["cpu_ratio"])), ("of h2load", 9, lambda r: number(r["cpu_ratio_to_h2load"])),
+           ("x p50", 6, lambda r: number(r["p50_ratio"])), ("x p99", 6, lambda r: number(r["p99_ratio"]))]
 
 
 def line(texts):
@@ -195,21 +216,31 @@ def show(workload, rows):
         print(line([show_in(one) for _, _, show_in in COLUMNS]), flush=True)
 
 
+def show_ranges(rows: list[dict]) -> None:
+    """One line for each contestant, in Markdown."""
+    print("\n| client | per second | x ops | CPU µs for each | x CPU | p99 latency µs |\n" + "|---" * 6 + "|")
+    for one in rows:
+        ranges = [str(figure_of(one, column)) for column in ("ops_per_s", "ops_ratio", "cpu_us_per_op")]
+        cells = [f"`{one['name']}`", *ranges, number(one["cpu_ratio"]), number(one["p99_us"])]
+        print(f"| {' | '.join(cells)} |", flush=True)
+
+
 def show_summary(compared: dict[Workload, list[dict]]) -> None:
     """One line for each workload, in Markdown."""
     print("\n| workload | stub ops/s | stub CPU µs | on loop x ops | `grpc` x ops | `grpc` x CPU | `h2` x ops | `h2` x CPU |\n" + "|---" * 8 + "|")
     for workload, rows in compared.items():
         named = {one["name"]: one for one in rows}
-        cells = [str(workload), number(named[BASELINE]["ops_per_s"], 0), number(named[BASELINE]["cpu_us_per_op"], 0),
-                 number(named.get(ON_LOOP, {}).get("ops_ratio"), 2),
-                 *(number(named[name][figure], 2) for name in ("norikv-grpc", "norikv-h2") for figure in ("ops_ratio", "cpu_ratio"))]
+        cells = [str(workload), number(named[BASELINE]["ops_per_s"]), number(named[BASELINE]["cpu_us_per_op"]),
+                 number(named.get(ON_LOOP, {}).get("ops_ratio")),
+                 *(number(named.get(name, {}).get(figure)) for name in ("norikv-grpc", "norikv-h2") for figure in ("ops_ratio", "cpu_ratio"))]
         print(f"| {' | '.join(cells)} |")
 
 
 def show_depth(rows):
     print(f"\nget 100 B, {MANY:,} in flight against {FEW} (limits raised): CPU us/op")
     for one in rows:
-        print(f"{one['name']:24}  {one['cpu_us_per_op_few']:8.2f} -> {one['cpu_us_per_op']:8.2f}   x {one['cpu_ratio_to_few']:.2f}", flush=True)
+        print(f"{one['name']:24}  {number(one['cpu_us_per_op_few']):>8} -> {number(one['cpu_us_per_op']):>8}   x {number(one['cpu_ratio_to_few'])}",
+              flush=True)
 
 
 def workloads(options, bench=None):
@@ -227,6 +258,8 @@ def arguments(words):
     parser = argparse.ArgumentParser(prog="./dev bench", description="Measures this client beside generated gRPC stubs and h2load.")
     parser.add_argument("build", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--quick", action="store_true", help="only get, 100 B, 64 in flight, or what else is said: less than a minute")
+    parser.add_argument("--headline", action="store_true", help="--quick with 10 rounds of 3 s, without h2load, and with ranges: three minutes")
+    parser.add_argument("--client", choices=PROGRAMS, action="append", default=[], help=f"only this contestant and {BASELINE}; may be repeated")
     parser.add_argument("--pinned", action="store_true", help="client and server get one processor each, which makes ratios repeatable")
     parser.add_argument("--tls", action="store_true", help="all connections use TLS")
     parser.add_argument("--open-loop", action="store_true", help="arrivals at a fixed rate, latency from when they were due")
@@ -246,10 +279,14 @@ def arguments(words):
     parser.add_argument("--seconds", type=float, default=1.0, metavar="S", help="that are measured of each contestant in each round")
     parser.add_argument("--small", action="store_true", help=argparse.SUPPRESS)  # --scale, in a test
     parser.add_argument("--warm-up", type=float, default=0.3, metavar="S")
+    if parser.parse_args(words).headline:
+        parser.set_defaults(**HEADLINE)
     options = parser.parse_args(words)
+    if options.headline and not options.client:
+        options.client = PROGRAMS
     options.scale |= bool(options.sweep)
-    if options.chart and (options.micro or options.scale or options.depth):
-        parser.error("--chart does not work with --micro, --scale or --depth")
+    if (options.chart or options.client) and (options.micro or options.scale or options.depth):
+        parser.error("--chart, --client and --headline do not work with --micro, --scale or --depth")
     if (options.pinned or options.tls) and (options.micro or options.scale):
         parser.error("--pinned and --tls do not work with --micro or --scale")
     return options
@@ -276,8 +313,8 @@ def main(words):
     print(f"medians of {options.rounds} interleaved rounds of {options.seconds:g} s, {os.cpu_count()} processors{setting}; x = ratio to {BASELINE}")
     rows, compared = [], {}
     with tempfile.TemporaryDirectory() as folder, tls(Path(folder)) if options.tls else contextlib.nullcontext():
-        bench = Bench(options.build, folder, options.seconds, options.warm_up, options.rounds, options.connections, options.pinned)
-        if bench.h2load is None:
+        bench = Bench(options.build, folder, options.seconds, options.warm_up, options.rounds, options.connections, options.pinned, options.client)
+        if bench.h2load is None and not options.client:
             print("skipped: h2load is not installed (package nghttp2-client)")
         if options.scale:
             rows = scale.Scale(bench, options.small).run(options.sweep or scale.SWEEPS)
@@ -287,13 +324,16 @@ def main(words):
             found = bench.compare(workload)
             rows += found
             show(workload, found)
+            if options.headline:
+                show_ranges(found)
             if options.chart and not compared:
-                bars = [chart.Contestant(one["name"], one["ops_per_s"], one["cpu_us_per_op"]) for one in found]
+                bars = [chart.Contestant(one["name"], figure_of(one, "ops_per_s"), figure_of(one, "cpu_us_per_op")) for one in found]
                 options.chart.write_text(chart.draw(workload, bars, pinned=options.pinned, tls=options.tls), encoding="utf-8")
             compared[workload] = found
         if len(compared) > 1:
             show_summary(compared)
-        everything = not (options.quick or options.open_loop or options.rate or options.scale or options.op or options.in_flight or options.value_bytes)
+        everything = not (options.quick or options.open_loop or options.rate or options.scale or options.op or options.in_flight or options.value_bytes
+                          or options.client)
         if options.depth or everything:
             found = bench.depth()
             rows += found

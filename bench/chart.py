@@ -6,12 +6,12 @@ The README shows the chart to people who have read nothing else, so it uses none
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from harness import Workload
+from harness import Figure, Workload, number
 
-# In pixels: the longest bar, the distance of rows, the first row, and where the bars of the two panels begin.
+# In pixels: the longest range, the distance of rows, the first row, and where the bars of the two panels begin.
 BAR, ROW, TOP = 192, 28, 88
 RATE_LEFT, CPU_LEFT, WIDTH = 250, 520, 800
-OURS, OTHERS = "#0969da", "#8c959f"
+OURS, OTHERS, RANGE = "#54aeff", "#afb8c1", "#1f2328"
 
 # h2load is not drawn, because it is no client: it repeats one prepared request.
 LABELS = {
@@ -27,8 +27,8 @@ NOUNS = {"get": "read", "put": "write"}
 @dataclass(frozen=True)
 class Contestant:
     name: str
-    ops_per_s: float
-    cpu_us_per_op: float
+    ops_per_s: Figure
+    cpu_us_per_op: Figure
 
     @property
     def label(self) -> str | None:
@@ -52,27 +52,31 @@ def conditions(workload: Workload, pinned: bool, tls: bool) -> str:
     return ", ".join(parts)
 
 
-def bar(left: int, share: float, label: str, colour: str) -> str:
-    width = round(BAR * share)
-    return f'<rect x="{left}" width="{width}" height="18" fill="{colour}"/><text x="{left + width + 6}" y="14">{label}</text>'
+def bar(left: int, figure: Figure, largest: float, unit: str, colour: str) -> str:
+    """A bar for the median, a line with two end marks for the range, and the median as text."""
+    width, least, most = (round(BAR * value / largest) for value in (figure.median, figure.least, figure.most))
+    return (f'<rect x="{left}" width="{width}" height="18" fill="{colour}"/>'
+            f'<path d="M{left + least} 5v8m0-4H{left + most}m0-4v8" fill="none" stroke="{RANGE}"/>'
+            f'<text x="{left + most + 6}" y="14">{number(figure.median)}{unit}</text>')
 
 
 def draw(workload: Workload, measured: Sequence[Contestant], *, pinned: bool = False, tls: bool = False) -> str:
     """The chart has its own background, so that it can be read on dark pages too."""
     noun = NOUNS[workload.op]
     contestants = [one for one in measured if one.label]
-    max_ops = max(one.ops_per_s for one in contestants)
-    max_cpu = max(one.cpu_us_per_op for one in contestants)
-    height = TOP + ROW * len(contestants) + 6
+    max_ops = max(one.ops_per_s.most for one in contestants)
+    max_cpu = max(one.cpu_us_per_op.most for one in contestants)
+    height = TOP + ROW * len(contestants) + 26
     lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" font-size="13">',
              '<rect width="100%" height="100%" rx="6" fill="white"/>',
              f'<text x="16" y="26" font-size="15" font-weight="bold">{noun.capitalize()}s with norikv-cpp and with generated gRPC stubs</text>',
              f'<text x="16" y="46" fill="#57606a">{conditions(workload, pinned, tls)}</text>',
              f'<text x="{RATE_LEFT}" y="76">{noun}s per second (more is better)</text>',
              f'<text x="{CPU_LEFT}" y="76">client CPU time per {noun} (less is better)</text>']
-    for index, one in enumerate(sorted(contestants, key=lambda one: -one.ops_per_s)):
+    for index, one in enumerate(sorted(contestants, key=lambda one: -one.ops_per_s.median)):
         colour = OURS if one.name.startswith("norikv") else OTHERS
         lines.append(f'<g transform="translate(0 {TOP + ROW * index})"><text x="16" y="14">{one.label}</text>'
-                     + bar(RATE_LEFT, one.ops_per_s / max_ops, f"{one.ops_per_s:,.0f}", colour)
-                     + bar(CPU_LEFT, one.cpu_us_per_op / max_cpu, f"{one.cpu_us_per_op:,.1f} µs", colour) + "</g>")
+                     + bar(RATE_LEFT, one.ops_per_s, max_ops, "", colour)
+                     + bar(CPU_LEFT, one.cpu_us_per_op, max_cpu, " µs", colour) + "</g>")
+    lines.append(f'<text x="{RATE_LEFT}" y="{height - 12}" fill="#57606a">A bar is the median of all rounds, and its line is their range.</text>')
     return "\n".join([*lines, "</svg>", ""])

@@ -14,6 +14,8 @@ import tempfile
 import time
 from pathlib import Path
 
+from harness import number
+
 RUNS = 31
 
 
@@ -45,9 +47,9 @@ def main() -> None:
         own = [library for library in libraries if library.name.startswith("libnorikv")]
         others = [library for library in libraries if library not in own]
         print(f"{program}\n"
-              f"  program and libnorikv  {sum(map(stripped_size, [program, *own])) / 1e6:.1f} MB\n"
-              f"  other libraries        {sum(map(stripped_size, others)) / 1e6:.1f} MB in {len(others)} files\n"
-              f"  median of {RUNS} runs      {statistics.median(times[program]) * 1000:.0f} ms")
+              f"  program and libnorikv  {number(sum(map(stripped_size, [program, *own])) / 1e6)} MB\n"
+              f"  other libraries        {number(sum(map(stripped_size, others)) / 1e6)} MB in {len(others)} files\n"
+              f"  median of {RUNS} runs      {number(statistics.median(times[program]) * 1000)} ms")
 
 
 if __name__ == "__main__":

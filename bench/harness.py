@@ -1,6 +1,7 @@
 """What the benchmarks share: workloads, reply servers, child processes and medians."""
 
 import contextlib
+import math
 import os
 import statistics
 import subprocess
@@ -123,5 +124,23 @@ def median(values: Sequence[float | None]) -> float | None:
     return statistics.median(known) if len(known) == len(values) else None
 
 
-def number(value: float | None, digits: int) -> str:
-    return "-" if value is None else f"{value:,.{digits}f}"
+def number(value: float | None) -> str:
+    """A measured figure with two significant digits, because runs do not agree in more."""
+    if value is None:
+        return "-"
+    if value == 0:
+        return "0"
+    rounded = float(f"{value:.2g}")
+    decimals = max(0, 1 - math.floor(math.log10(abs(rounded))))
+    return f"{rounded:,.{decimals}f}"
+
+
+@dataclass(frozen=True)
+class Figure:
+    """The median of some rounds, and their range."""
+    median: float
+    least: float
+    most: float
+
+    def __str__(self) -> str:
+        return f"{number(self.median)} ({number(self.least)} to {number(self.most)})"

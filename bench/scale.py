@@ -60,10 +60,10 @@ class Scale:
         rows = [{label: value, "session_ns": alone[i]["cpu_ns"], "session_allocs": alone[i]["allocs"],
                  **{f"{name}_us": whole[name][i]["cpu_us_per_op"] for name in whole},
                  **{f"{name}_allocs": whole[name][i]["allocs_per_op"] for name in whole}} for i, value in enumerate(values)]
-        columns = [(label, lambda r: f"{r[label]:,}"), ("session ns", lambda r: number(r["session_ns"], 0)),
-                   ("allocs", lambda r: number(r["session_allocs"], 1)), ("h2 us", lambda r: number(r["norikv-h2_us"], 2)),
-                   ("allocs", lambda r: number(r["norikv-h2_allocs"], 1)), ("grpc us", lambda r: number(r["norikv-grpc_us"], 2)),
-                   ("allocs", lambda r: number(r["norikv-grpc_allocs"], 1))]
+        columns = [(label, lambda r: f"{r[label]:,}"), ("session ns", lambda r: number(r["session_ns"])),
+                   ("allocs", lambda r: number(r["session_allocs"])), ("h2 us", lambda r: number(r["norikv-h2_us"])),
+                   ("allocs", lambda r: number(r["norikv-h2_allocs"])), ("grpc us", lambda r: number(r["norikv-grpc_us"])),
+                   ("allocs", lambda r: number(r["norikv-grpc_allocs"]))]
         self.table(title, columns, values, rows)
 
     def in_flight(self):
@@ -82,15 +82,15 @@ class Scale:
         rows = [{"shards": value[0], "nodes": value[1], "calls": value[2], **row}
                 for value, row in zip(values, self.parts([("change", *value) for value in values]))]
         columns = [("shards", lambda r: f"{r['shards']:,}"), ("nodes", lambda r: str(r["nodes"])), ("calls", lambda r: f"{r['calls']:,}"),
-                   ("us", lambda r: number(r["cpu_ns"] / 1000, 2))]
+                   ("us", lambda r: number(r["cpu_ns"] / 1000))]
         self.table("a view in which one leader has changed: snapshot, event, requests on their way", columns, values, rows)
 
     def subscribers(self):
         values = self.points(SUBSCRIBERS)
         rows = [{"subscribers": value, **row} for value, row in zip(values, self.parts([("subscribers", value) for value in values]))]
-        columns = [("subscribers", lambda r: f"{r['subscribers']:,}"), ("event us", lambda r: number(r["event_us"], 1)),
-                   ("per subscriber ns", lambda r: number(r["subscriber_ns"], 0)), ("subscribe ns", lambda r: number(r["subscribe_ns"], 0)),
-                   ("unsubscribe ns", lambda r: number(r["unsubscribe_ns"], 0))]
+        columns = [("subscribers", lambda r: f"{r['subscribers']:,}"), ("event us", lambda r: number(r["event_us"])),
+                   ("per subscriber ns", lambda r: number(r["subscriber_ns"])), ("subscribe ns", lambda r: number(r["subscribe_ns"])),
+                   ("unsubscribe ns", lambda r: number(r["unsubscribe_ns"]))]
         self.table("an event, by subscribers", columns, values, rows)
 
     def views(self):
@@ -100,9 +100,9 @@ class Scale:
         rows = [{"transport": transport, "leaders": "move" if mode else "stay", **least([one[i] for one in rounds])}
                 for i, (transport, mode) in enumerate(points)]
         columns = [("transport", lambda r: r["transport"]), ("leaders", lambda r: r["leaders"]),
-                   ("turn ms", lambda r: number(r["longest_turn_ms"], 2)), ("iteration ms", lambda r: number(r["longest_iteration_ms"], 2)),
-                   ("CPU ms", lambda r: number(r["cpu_ms"], 2)), ("on the loop ms", lambda r: number(r["loop_cpu_ms"], 2)),
-                   ("first: turn ms", lambda r: number(r["first_turn_ms"], 2)), ("iteration ms", lambda r: number(r["first_iteration_ms"], 2))]
+                   ("turn ms", lambda r: number(r["longest_turn_ms"])), ("iteration ms", lambda r: number(r["longest_iteration_ms"])),
+                   ("CPU ms", lambda r: number(r["cpu_ms"])), ("on the loop ms", lambda r: number(r["loop_cpu_ms"])),
+                   ("first: turn ms", lambda r: number(r["first_turn_ms"])), ("iteration ms", lambda r: number(r["first_iteration_ms"]))]
         self.table(f"a view of {shards:,} shards every second: longest turn and iteration of the loop, processor time per view", columns, points, rows)
 
     def watched(self, transport, mode, shards):
@@ -115,9 +115,9 @@ class Scale:
         for transport in ("h2", "grpc"):
             with servers(self.bench.build, 100, 1024, nodes, "silent") as where:
                 rows.append({"transport": transport, **self.program("memory", transport, operations, where.port_list)})
-        columns = [("transport", lambda r: r["transport"]), ("client KiB", lambda r: number(r["client"] / 1024, 0)),
-                   ("node KiB", lambda r: number(r["node"] / 1024, 0)), ("operation B", lambda r: number(r["operation"], 0)),
-                   ("kept of it B", lambda r: number(r["left_per_operation"], 0)), ("RSS MiB", lambda r: number(r["resident"] / 2**20, 1))]
+        columns = [("transport", lambda r: r["transport"]), ("client KiB", lambda r: number(r["client"] / 1024)),
+                   ("node KiB", lambda r: number(r["node"] / 1024)), ("operation B", lambda r: number(r["operation"])),
+                   ("kept of it B", lambda r: number(r["left_per_operation"])), ("RSS MiB", lambda r: number(r["resident"] / 2**20))]
         self.table(f"memory of a client with 1 node and 1,024 shards, of each further node, of each of {operations:,} gets in flight", columns,
                    ["h2", "grpc"], rows)
 
@@ -126,8 +126,8 @@ class Scale:
         for transport in ("h2", "grpc"):
             with servers(self.bench.build, 100, 1024, 1) as where:
                 rows.append({"transport": transport, **self.program("idle", transport, 1 if self.small else max(1, 20 * self.bench.seconds), where.port_list)})
-        columns = [("transport", lambda r: r["transport"]), ("wakes", lambda r: number(r["wakes"], 1)),
-                   ("CPU ms", lambda r: number(r["cpu_ms"], 2))]
+        columns = [("transport", lambda r: r["transport"]), ("wakes", lambda r: number(r["wakes"])),
+                   ("CPU ms", lambda r: number(r["cpu_ms"]))]
         self.table("a client with nothing to do, per second: its threads wake up, processor time", columns, ["h2", "grpc"], rows)
 
     def run(self, sweeps):

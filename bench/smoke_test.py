@@ -8,6 +8,7 @@ import contextlib
 import io
 import json
 import os
+import re
 import shutil
 import ssl
 import sys
@@ -33,6 +34,11 @@ def run(*words):
         rows = Path(folder) / "rows.json"
         bench.main([build, "--json", str(rows), "--rounds", "1", "--seconds", "0.2", "--warm-up", "0.05", *words])
         return output.getvalue(), json.loads(rows.read_text(encoding="utf-8"))
+
+
+def steady(name: str, rate: float, cpu: float) -> chart.Contestant:
+    """A contestant whose rounds were all alike."""
+    return chart.Contestant(name, harness.Figure(rate, rate, rate), harness.Figure(cpu, cpu, cpu))
 
 
 class Smoke(unittest.TestCase):
@@ -66,19 +72,41 @@ class Smoke(unittest.TestCase):
             text, rows = run("--quick", "--in-flight", "4", "--in-flight", "1", "--chart", file.name)
             labels = list(ElementTree.parse(file.name).getroot().itertext())
         self.assertIn("Values of 100 bytes, 4 at a time", "".join(labels))
-        self.assertIn(f"{rows[0]['ops_per_s']:,.0f}", labels)
+        self.assertIn(harness.number(rows[0]["ops_per_s"]), labels)
         self.assertEqual(text.count("\n| get 100 B, "), 2)
 
     def test_chart(self):
         """the bars of the chart are proportional to their figures, and the fastest contestant is first"""
-        bars = [chart.Contestant("norikv-grpc", 100, 8), chart.Contestant("norikv-h2", 400, 4)]
+        bars = [steady("norikv-grpc", 100, 8), steady("norikv-h2", 400, 4)]
         picture = ElementTree.fromstring(chart.draw(harness.Workload("get", 64, 100), bars))
         self.assertEqual([float(bar.get("width")) / chart.BAR for bar in picture.findall("{*}g/{*}rect")], [1, 0.5, 0.25, 1])
+
+    def test_chart_ranges(self):
+        """the chart draws the range of the rounds on the scale of its bar"""
+        bars = [chart.Contestant("norikv-h2", harness.Figure(200, 100, 400), harness.Figure(6, 4, 8))]
+        picture = ElementTree.fromstring(chart.draw(harness.Workload("get", 64, 100), bars))
+        self.assertEqual([float(bar.get("width")) / chart.BAR for bar in picture.findall("{*}g/{*}rect")], [0.5, 0.75])
+        ends = [re.findall(r"[MH](\d+)", line.get("d")) for line in picture.findall("{*}g/{*}path")]
+        shares = [[(int(end) - left) / chart.BAR for end in line] for line, left in zip(ends, (chart.RATE_LEFT, chart.CPU_LEFT))]
+        self.assertEqual(shares, [[0.25, 1], [0.5, 1]])
+
+    def test_rounding(self):
+        """a figure has two significant digits"""
+        texts = {80_584: "81,000", 12.3: "12", 3: "3.0", 9.96: "10", 0.996: "1.0", 0.0412: "0.041", 0: "0", None: "-"}
+        self.assertEqual({value: harness.number(value) for value in texts}, texts)
+
+    def test_headline(self):
+        """the headline has long rounds unless others are given, and prints the ranges of the chosen contestants"""
+        options = bench.arguments(["x", "--headline", "--rounds", "3"])
+        self.assertEqual((options.rounds, options.seconds, options.client), (3, 3, bench.PROGRAMS))
+        text, rows = run("--headline", "--client", "norikv-h2")
+        self.assertEqual([row["name"] for row in rows], ["norikv-h2", bench.BASELINE])
+        self.assertIn("| 1.0 (1.0 to 1.0) |", text)
 
     def test_chart_labels(self):
         """the chart describes each client in words, and leaves the load generator out"""
         names = [*bench.PROGRAMS, "norikv-h2 x2", "h2load"]
-        text = chart.draw(harness.Workload("get", 64, 100), [chart.Contestant(name, 100, 8) for name in names])
+        text = chart.draw(harness.Workload("get", 64, 100), [steady(name, 100, 8) for name in names])
         labels = [row.find("{*}text").text for row in ElementTree.fromstring(text).findall("{*}g")]
         self.assertEqual(len(set(labels)), len(names) - 1)
         self.assertIn("norikv-cpp, default transport", labels)
@@ -87,7 +115,7 @@ class Smoke(unittest.TestCase):
 
     def test_chart_conditions(self):
         """the chart names the conditions that change its figures, and only if they apply"""
-        bars = [chart.Contestant("norikv-grpc", 100, 8)]
+        bars = [steady("norikv-grpc", 100, 8)]
         plain = chart.draw(harness.Workload("get", 64, 100), bars)
         special = chart.draw(harness.Workload("put", 0, 100, rate=500, nodes=3), bars, pinned=True, tls=True)
         for words in ("Writes with", "500 writes started per second", "3 minimal local servers", "over TLS", "client on one processor"):

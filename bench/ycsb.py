@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from harness import run
+from harness import number, run
 
 PARTS = ["loop", "A", "B", "D", "F", "counter"]
 PATIENCE = 120  # seconds beyond the planned time of a program
@@ -82,17 +82,17 @@ class Run:
     def loop(self, client: str) -> None:
         got = self.call(client, "loop")
         self.failed |= client == "url" and bool(got.errors)
-        print(f"1,000 puts in a loop, {client}: {got.succeeded:,} stored in {got.seconds:.1f} s; errors: {in_words(errors_of([got]))}")
+        print(f"1,000 puts in a loop, {client}: {got.succeeded:,} stored in {number(got.seconds)} s; errors: {in_words(errors_of([got]))}")
 
     def workload(self, name: str, programs: int) -> None:
         rates = {}
         for client in sorted(self.options.client):  # plain comes first
             got = self.together(programs, client, name, self.options.seconds)
             rate = rates[client] = sum(one.measured for one in got) / self.options.seconds
-            ratio = f"{rate / rates['plain']:.1f}" if rates.get("plain") else "-"
+            ratio = number(rate / rates["plain"]) if rates.get("plain") else "-"
             slowest = (max(getattr(one, field) for one in got) / 1000 for field in ("read_p99_us", "write_p50_us", "write_p99_us"))
             self.failed |= client == "url" and bool(errors_of(got))
-            print(f"{name:8} {programs:8} {client:>6} {rate:8,.0f} {ratio:>5}", *(f"{time:9,.0f}" for time in slowest),
+            print(f"{name:8} {programs:8} {client:>6} {number(rate):>8} {ratio:>5}", *(f"{number(time):>9}" for time in slowest),
                   " " + in_words(errors_of(got)), flush=True)
 
     def counter(self, values: str, programs: int) -> None:

@@ -13,6 +13,11 @@ function median(values) {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 }
 
+/** Two significant digits, because runs do not agree in more. */
+function rounded(value, width) {
+  return value.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 }).padStart(width);
+}
+
 const server = spawn(program, ['100', shards], { stdio: ['pipe', 'pipe', 'inherit'] });
 const [line] = await once(server.stdout.setEncoding('utf8'), 'data');
 
@@ -32,8 +37,8 @@ depths.forEach((inFlight, depth) => {
     const figure = (key) => median(runs.map((run) => run[depth][key]));
     const ratio = (key) => median(runs.map((run, round) => run[depth][key] / results['grpc-js'][round][depth][key]));
     console.log([
-      inFlight.padStart(9), name.padEnd(7), Math.round(figure('rate')).toLocaleString('en').padStart(10),
-      figure('cpu').toFixed(1).padStart(10), ratio('rate').toFixed(2).padStart(6), ratio('cpu').toFixed(2).padStart(5),
+      inFlight.padStart(9), name.padEnd(7), rounded(figure('rate'), 10),
+      rounded(figure('cpu'), 10), rounded(ratio('rate'), 6), rounded(ratio('cpu'), 5),
     ].join('  '));
   }
 });
