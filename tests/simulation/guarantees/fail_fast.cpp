@@ -1,6 +1,6 @@
 #include <algorithm>
+#include <chrono>
 
-#include "core/cluster/outages.hpp"
 #include "simulation/guarantees/guarantees.hpp"
 
 // With `fail_fast`, an operation that was not sent ends at once while every node is down, and at no other time.
@@ -25,7 +25,8 @@ void Guarantees::set_awaits_attempt(bool awaits) {
 }
 
 void Guarantees::loop_resumed(TimePoint last_turn) {
-  pauses_.emplace(last_turn + core::Outages::reconnect_interval, agenda_.now());
+  constexpr std::chrono::milliseconds counted{200};  // the start of a pause, as docs/failover.md says
+  pauses_.emplace(last_turn + counted, agenda_.now());
 }
 
 /// One pause causes a doubt, and a second one prolongs it.
