@@ -9,6 +9,6 @@ needed = [dependency('threads'),
 # Without NDEBUG, which Meson's release builds do not define, every lock would run the detection of deadlocks. The second
 # definition keeps the functions that the headers call in a program that is compiled without NDEBUG.
 absl_lib = library('absl', sources, cpp_args: ['-DNDEBUG', '-DABSL_BUILD_DLL', '-w'], dependencies: needed,
-  override_options: ['unity=off'], install: true)
+  override_options: ['cpp_std=c++17', 'werror=false', 'unity=off'], install: true)
 absl_dep = declare_dependency(link_with: absl_lib, include_directories: include_directories('.', is_system: true),
   dependencies: needed, variables: {'has_ndebug': 'true'})

@@ -29,5 +29,5 @@ sources = run_command('sh', '-c', 'echo src/lib/*.c src/lib/*/*.c', check: true)
 cares_include = include_directories('include', is_system: true)
 cares_lib = static_library('cares', sources, include_directories: [cares_include, include_directories('src/lib', 'src/lib/include')],
   c_args: ['-DHAVE_CONFIG_H', '-DCARES_BUILDING_LIBRARY', '-D_GNU_SOURCE', '-w'], dependencies: dependency('threads'), pic: true,
-  override_options: ['c_std=gnu11', 'unity=off'])
+  override_options: ['c_std=gnu11', 'werror=false', 'unity=off'])
 cares_dep = declare_dependency(link_with: cares_lib, include_directories: cares_include, dependencies: dependency('threads'))

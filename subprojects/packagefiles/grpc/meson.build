@@ -44,7 +44,7 @@ options = {
   # Its copies of these must not take the place of those that the program links. A parent's static Abseil is not hidden,
   # because gRPC's libraries must share its global state.
   'link_args': cpp.get_supported_link_arguments('-Wl,--exclude-libs,libssl.a:libcrypto.a:libz.a:libcares.a:libre2.a'),
-  'override_options': ['c_std=gnu11', 'cpp_std=c++17', 'cpp_eh=default', 'cpp_rtti=true', 'unity=off'],
+  'override_options': ['c_std=gnu11', 'cpp_std=c++17', 'cpp_eh=default', 'cpp_rtti=true', 'werror=false', 'unity=off'],
   'install': true,
 }
 
@@ -67,6 +67,6 @@ endif
 if protoc_dep.found() and protobuf_dep.version().version_compare('<4') and not meson.is_cross_build()
   plugin = executable('grpc_cpp_plugin', 'src/compiler/cpp_plugin.cc', 'src/compiler/cpp_generator.cc', cpp_args: '-w',
     include_directories: grpc_include, dependencies: [protoc_dep, protobuf_dep], build_by_default: false,
-    override_options: ['unity=off'])
+    override_options: ['werror=false', 'unity=off'])
   meson.override_find_program('grpc_cpp_plugin', plugin)
 endif

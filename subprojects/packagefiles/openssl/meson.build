@@ -8,24 +8,38 @@ targets = {'linux-x86_64': 'linux-x86_64', 'linux-aarch64': 'linux-aarch64',
            'darwin-x86_64': 'darwin64-x86_64-cc', 'darwin-aarch64': 'darwin64-arm64-cc'}
 target = targets.get(host_machine.system() + '-' + host_machine.cpu_family(), '')
 assert(target != '', 'this build of OpenSSL is for Linux and macOS on x86-64 and arm64')
-flags = ['-fPIC', '-w', get_option('optimization') == 'plain' ? [] : '-O' + get_option('optimization'), get_option('c_args')]
+flags = ['-fPIC', '-w'] + (get_option('optimization') == 'plain' ? [] : ['-O' + get_option('optimization')]) + get_option('c_args')
+# Make gives the compiler and its flags to a shell, and they may name a path with a space.
+variables = []
+foreach name, words : {'CC': cc.cmd_array(), 'CFLAGS': flags}
+  quoted = []
+  foreach word : words
+    quoted += word.contains(' ') ? '\'' + word + '\'' : word
+  endforeach
+  variables += name + '=' + ' '.join(quoted)
+endforeach
 
 # Configure makes everything out of date, so it runs only when its arguments have changed. The libraries depend on them too.
+# It writes the path of the sources into the Makefile without quotes, so it gets a copy whose relative path has no space.
 configure = '''
 set -e
 cd "$0"
+sources=$1
+shift
 [ "$(cat arguments 2>/dev/null)" != "$*" ] || exit 0
-[ ! -f Makefile ] || make clean
+[ ! -f arguments ] || make clean
+rm -rf arguments source
+cp -RH "$sources" source
 "$@"
 make build_generated
 printf %s "$*" >arguments
 '''
 # Each shared library gets its own copy of OpenSSL, and the client can turn off the exit handler only in its own. In gRPC's copy
 # that handler would free memory that a connecting thread still uses.
-arguments = [perl.full_path(), meson.current_source_dir() / 'Configure', target,
+arguments = [perl.full_path(), 'source/Configure', target,
   'no-shared', 'no-module', 'no-tests', 'no-atexit', '--openssldir=' + get_option('openssldir'), get_option('configure'),
-  'CC=' + ' '.join(cc.cmd_array()), 'CFLAGS=' + ' '.join(flags)]
-run_command('sh', '-c', configure, meson.current_build_dir(), arguments, check: true)
+  variables]
+run_command('sh', '-c', configure, meson.current_build_dir(), meson.current_source_dir(), arguments, check: true)
 arguments_file = configure_file(output: 'arguments.h', configuration: {'ARGUMENTS': ' '.join(arguments)})
 
 jobs = run_command('getconf', '_NPROCESSORS_ONLN', check: true).stdout().strip()

@@ -1,7 +1,7 @@
 project('protobuf', 'cpp', version: '3.21.12', license: 'BSD-3-Clause', meson_version: '>=1.0.0',
-  default_options: ['cpp_std=c++17', 'warning_level=0', 'werror=false'])
+  default_options: ['cpp_std=c++17', 'warning_level=0'])
 
-# The runtime, the compiler's library and the compiler, as shared libraries: two copies of the runtime must not meet in a process.
+# The runtime is a shared library by default, because two copies of it must not meet in a process.
 lite = [
   'any_lite', 'arena', 'arenastring', 'arenaz_sampler', 'extension_set', 'generated_enum_util',
   'generated_message_tctable_lite', 'generated_message_util', 'implicit_weak_message', 'inlined_string_field',
@@ -67,17 +67,20 @@ endforeach
 
 protobuf_include = include_directories('src', is_system: true)
 options = {'include_directories': protobuf_include, 'dependencies': dependency('threads'), 'cpp_args': ['-DHAVE_PTHREAD', '-w'],
-           'gnu_symbol_visibility': 'default', 'version': '32.0.12', 'soversion': '32', 'override_options': ['unity=off']}
+           'gnu_symbol_visibility': 'default', 'override_options': ['werror=false', 'unity=off']}
+runtime_options = options + {'version': '32.0.12', 'soversion': '32', 'install': true}
 
-protobuf_lib = library('protobuf', lite_files, full_files, kwargs: options, install: true)
+protobuf_lib = library('protobuf', lite_files, full_files, kwargs: runtime_options)
 protobuf_dep = declare_dependency(link_with: protobuf_lib, include_directories: protobuf_include, dependencies: dependency('threads'))
-lite_lib = library('protobuf-lite', objects: protobuf_lib.extract_objects(lite_files), kwargs: options, install: true)
+lite_lib = library('protobuf-lite', objects: protobuf_lib.extract_objects(lite_files), kwargs: runtime_options)
 lite_dep = declare_dependency(link_with: lite_lib, include_directories: protobuf_include, dependencies: dependency('threads'))
-protoc_lib = library('protoc', compiler_files, link_with: protobuf_lib, kwargs: options,
-  install: not meson.is_cross_build(), build_by_default: false)
+# Only the build needs the compiler, and an installed one could hide the system's. Its library is static, so that a parent can
+# still install a plugin of its own.
+protoc_lib = static_library('protoc', compiler_files, link_with: protobuf_lib, kwargs: options, pic: true, build_by_default: false)
 protoc_dep = declare_dependency(link_with: protoc_lib, dependencies: protobuf_dep)
 # A cross build can't run what it compiles, and takes the installed protoc, which must have this version.
 if not meson.is_cross_build()
-  protoc_program = executable('protoc', 'src/google/protobuf/compiler/main.cc', dependencies: protoc_dep, install: true)
+  protoc_program = executable('protoc', 'src/google/protobuf/compiler/main.cc', cpp_args: '-w', dependencies: protoc_dep,
+    override_options: options['override_options'], build_by_default: false)
   meson.override_find_program('protoc', protoc_program)
 endif

@@ -15,6 +15,7 @@ if needed[-1].type_name() != 'internal' and not meson.get_compiler('cpp').links(
 endif
 
 sources = run_command('sh', '-c', 'echo re2/*.cc util/rune.cc util/strutil.cc', check: true).stdout().split()
-re2_lib = static_library('re2', sources, cpp_args: flags, dependencies: needed, pic: true, override_options: ['unity=off'])
+re2_lib = static_library('re2', sources, cpp_args: flags, dependencies: needed, pic: true,
+  override_options: ['cpp_std=c++17', 'werror=false', 'unity=off'])
 re2_dep = declare_dependency(link_with: re2_lib, include_directories: include_directories('.', is_system: true),
   dependencies: needed)
