@@ -38,7 +38,7 @@ if otel_trace_dep.found() and otel_stdout_dep.found()
   example_programs += {'tracing': [norikv_user_dep, norikv_testing_user_dep, threads_dep, otel_trace_dep, otel_stdout_dep]}
 endif
 # They spend their time in the library, and compile faster without optimisation.
-example_options = ['optimization=0']
+example_options = target_options + ['optimization=0']
 examples = {}
 foreach name, needed : example_programs
   # All others start a cluster of norikv-testing.

@@ -32,5 +32,5 @@ if node_enabled
     name_prefix: '', name_suffix: 'node', build_by_default: false,
     cpp_args: ['-DNAPI_VERSION=8', '-isystem', node_include], gnu_symbol_visibility: 'hidden',
     link_with: norikv_library, build_rpath: node_rpath, include_directories: public_include, dependencies: node_exe_dep,
-    link_args: nodelete + node_link_args, link_depends: node_map)
+    link_args: nodelete + node_link_args, link_depends: node_map, override_options: target_options)
 endif

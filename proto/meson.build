@@ -10,7 +10,7 @@ proto_include = [include_directories('.'), cmake_include]
 # Exceptions pass through it. RTTI stays as a parent has set it, because the parent's protobuf may lack it.
 proto_lib = static_library('norikv_proto_lite', proto_generated,
   include_directories: proto_include, gnu_symbol_visibility: 'inlineshidden', pic: true,
-  override_options: ['warning_level=0', 'werror=false', 'cpp_eh=default'],
+  override_options: target_options + ['warning_level=0', 'werror=false', 'cpp_eh=default'],
   dependencies: [protobuf_dep])
 proto_dep = declare_dependency(link_with: proto_lib, sources: proto_generated[0],
   include_directories: include_directories('.', is_system: true),
@@ -26,7 +26,7 @@ if stubs_enabled
     command: [protoc_with_grpc, '--proto_path=@CURRENT_SOURCE_DIR@', '--grpc_out=@OUTDIR@', '@INPUT@'])
   proto_grpc_lib = static_library('norikv_proto_grpc', grpc_generated, proto_generated[0],
     include_directories: proto_include, gnu_symbol_visibility: 'inlineshidden', pic: true,
-    override_options: ['warning_level=0', 'werror=false'], build_by_default: false,
+    override_options: target_options + ['warning_level=0', 'werror=false'], build_by_default: false,
     dependencies: [protobuf_dep, grpc_dep])
   proto_grpc_dep = declare_dependency(link_with: proto_grpc_lib, sources: grpc_generated[0],
     dependencies: [proto_dep, grpc_dep])

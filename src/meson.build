@@ -6,11 +6,13 @@ if for_windows and get_option('default_library') != 'static'
 endif
 # A subproject does not get its default options for unity builds. Meson 1.0 can't put a layer into a static library if its
 # number of sources is a multiple of unity_size.
-layer_options = ['unity_size=24'] + (meson.is_subproject() ? ['unity=on'] : [])
+layer_options = target_options + ['unity_size=24'] + (meson.is_subproject() ? ['unity=on'] : [])
 # The sources need exceptions and RTTI. A parent project may have turned them off with an option or with a flag.
 if meson.is_subproject()
   layer_options += ['cpp_eh=default', 'cpp_rtti=true']
   layer_args += cpp.get_supported_arguments('-fexceptions', '-frtti')
+  # Its -Werror may be a flag too.
+  layer_args += werror ? [] : cpp.get_supported_arguments('-Wno-error')
 endif
 # gRPC's headers put whatever status code a server sends into an enum.
 foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')

@@ -1,20 +1,19 @@
 tests_include = include_directories('.')
 
-# Link a test program to catch_dep alone: it brings the main function, with Catch2 version 2 as with 3.
-catch_dep = dependency('catch2', version: '>=2.13', default_options: ['tests=false'])
 # Test code has to compile quickly, not to run quickly: without optimisation, and many files together, because most of the
 # time goes into headers and templates that they share. So each file has a namespace of its own.
-test_options = ['optimization=0', 'unity_size=36'] + (meson.is_subproject() ? ['unity=on'] : [])
+test_options = target_options + ['optimization=0', 'unity_size=36'] + (meson.is_subproject() ? ['unity=on'] : [])
 # For tests that only compute: they run beside those that wait, and must not delay them. The suite `library` does without
 # it, because on a busy machine such a test would hardly run.
 nice = find_program('nice')
 # A test that takes long is registered once for each part of its cases, and the parts run in parallel (support/main.cpp).
 test_parts = ['NORIKV_TEST_PART=1/3', 'NORIKV_TEST_PART=2/3', 'NORIKV_TEST_PART=3/3']
 catch_main = static_library('catch_main', 'support/main.cpp', include_directories: tests_include,
-  dependencies: catch_dep, override_options: test_options + ['warning_level=0', 'werror=false'], build_by_default: false)
+  dependencies: catch2_dep, override_options: test_options + ['warning_level=0', 'werror=false'], build_by_default: false)
 # In the cross build for Node, `libuv` is only the headers (node/static_libraries.sh).
 tests_uv_dep = meson.is_cross_build() ? dependency('libuv-static', required: false) : []
-catch_dep = declare_dependency(link_with: catch_main, dependencies: [catch_dep, tests_uv_dep])
+# Link a test program to catch_dep alone: it brings the main function, with Catch2 version 2 as with 3.
+catch_dep = declare_dependency(link_with: catch_main, dependencies: [catch2_dep, tests_uv_dep])
 
 # Descriptors of messages, which the library does without. A build without gRPC may have only the lite runtime.
 protobuf_full_dep = grpc_enabled ? protobuf_dep : []
@@ -25,7 +24,7 @@ proto_descriptors = custom_target('norikv_descriptors', output: 'norikv.desc', d
   command: [protoc, '--proto_path=' + proto_dir, '--descriptor_set_out=@OUTPUT@', proto_dir / 'norikv.proto'])
 test_paths = static_library('test_paths', 'support/paths.cpp', include_directories: tests_include, build_by_default: false,
   cpp_args: ['-DNORIKV_TEST_DATA="@0@"'.format(meson.current_source_dir() / 'data'),
-             '-DNORIKV_DESCRIPTORS="@0@"'.format(proto_descriptors.full_path())])
+             '-DNORIKV_DESCRIPTORS="@0@"'.format(proto_descriptors.full_path())], override_options: target_options)
 test_paths_dep = declare_dependency(link_with: test_paths)
 
 # The compiler is asked directly, because Meson would remember a failed check after the package has been installed.

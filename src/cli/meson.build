@@ -1,6 +1,4 @@
 # The command links only to the public libraries, like any application. From src/util and src/platform it can use only inline code.
-cli11_dep = dependency('CLI11', 'cli11', version: '>=2.1')
-json_dep = dependency('nlohmann_json', version: '>=3.11', include_type: 'system')
 
 # `norikv serve` needs norikv-testing.
 cli_dep = testing_enabled ? norikv_testing_package_dep : norikv_dep

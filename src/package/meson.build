@@ -15,7 +15,7 @@ norikv_library = library('norikv',
   link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_map] : []), link_depends: norikv_map,
   dependencies: [uv_dep, grpc_enabled ? grpc_dep : [], openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep,
                  platform_deps],
-  version: meson.project_version(), soversion: soversion, install: true)
+  version: meson.project_version(), soversion: soversion, install: true, override_options: target_options)
 # A program that gives a client its loop calls libuv itself.
 norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: [uv_dep, expected_dep],
   link_args: get_option('default_library') == 'static' ? nodelete : [])
@@ -29,7 +29,7 @@ if testing_enabled
     link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_testing_map] : []), link_depends: norikv_testing_map,
     dependencies: [uv_dep, grpc_dep, openssl_dep, protobuf_dep, xxhash_dep, fmt_dep, platform_deps],
     version: meson.project_version(), soversion: soversion,
-    install: install_testing, build_by_default: install_testing)
+    install: install_testing, build_by_default: install_testing, override_options: target_options)
   norikv_testing_package_dep = declare_dependency(link_with: norikv_testing_library, dependencies: norikv_dep)
   meson.override_dependency('norikv-testing', norikv_testing_package_dep)
 endif
@@ -41,7 +41,7 @@ if prometheus_enabled
     link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_prometheus_map] : []),
     link_depends: norikv_prometheus_map, dependencies: [norikv_dep, prometheus_dep],
     version: meson.project_version(), soversion: soversion,
-    install: install_prometheus, build_by_default: install_prometheus)
+    install: install_prometheus, build_by_default: install_prometheus, override_options: target_options)
   norikv_prometheus_package_dep = declare_dependency(link_with: norikv_prometheus_library,
     dependencies: [norikv_dep, prometheus_dep])
   meson.override_dependency('norikv-prometheus', norikv_prometheus_package_dep)

@@ -30,14 +30,14 @@ fuzz_sources += {'entry_file': files('../../src/cli/arguments/parse.cpp', '../..
 
 # Runs a target without libFuzzer.
 fuzz_replay = static_library('fuzz_replay', 'replay.cpp', build_by_default: false,
-  include_directories: [public_include, source_include, include_directories('..')])
+  include_directories: [public_include, source_include, include_directories('..')], override_options: target_options)
 
 foreach name, dependencies : fuzz_targets
   target = executable(name + '_fuzz', name + '.cpp', fuzz_sources.get(name, []),
     include_directories: [public_include, source_include, include_directories('..')], build_by_default: false,
     cpp_args: fuzz_enabled ? ['-fsanitize=fuzzer'] : [], link_args: fuzz_enabled ? ['-fsanitize=fuzzer'] : [],
     link_with: fuzz_enabled ? [] : fuzz_replay, dependencies: dependencies,
-    override_options: fuzz_enabled ? [] : test_options)
+    override_options: fuzz_enabled ? target_options : test_options)
   if not fuzz_enabled
     test('fuzz - ' + name, target, args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
   endif

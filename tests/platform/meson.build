@@ -4,7 +4,7 @@ platform_tests = executable('platform_tests', files('platform_test.cpp'),
 test('platform', platform_tests, suite: 'library')
 
 if cli_enabled and testing_enabled and host_machine.system() == 'linux' and get_option('b_sanitize') == 'none'
-  macos_poll = shared_module('macos_poll', 'macos_poll.cpp', build_by_default: false)
+  macos_poll = shared_module('macos_poll', 'macos_poll.cpp', build_by_default: false, override_options: target_options)
   test('poll of macos', find_program('python3'), args: [files('macos_poll.py'), norikv_command, macos_poll], timeout: 60)
 endif
 

@@ -6,7 +6,7 @@ guarantees = static_library('guarantees', 'guarantees/combined_writes.cpp', 'gua
   'guarantees/topology_events.cpp', 'guarantees/warnings.cpp', include_directories: tests_include,
   build_by_default: false,
   cpp_args: ['-include', meson.current_source_dir() / 'guarantees/no_client_state.hpp'],
-  override_options: ['optimization=g', 'unity_size=36'],
+  override_options: target_options + ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
 
 # The whole session on a virtual network and clock.
@@ -15,20 +15,20 @@ simulation = static_library('simulation', 'authority.cpp', 'chaos.cpp', 'codec.c
   'world.cpp', 'policy/cluster_view.cpp', 'policy/errors.cpp', 'policy/openings.cpp', 'policy/policy.cpp', 'policy/queues.cpp',
   'policy/retries.cpp', 'policy/routing.cpp', 'policy/tokens.cpp', url_parser_sources,
   include_directories: tests_include, build_by_default: false,
-  override_options: ['optimization=g', 'unity_size=36'],
+  override_options: target_options + ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
 
 # The flow scenario and the service scenario.
 flow_simulation = static_library('flow_simulation', 'flow/host.cpp', 'flow/mutations.cpp', 'flow/scenario.cpp',
   'flow/users.cpp', 'flow/world.cpp', 'service/properties.cpp', 'service/service.cpp', 'service/world.cpp',
   include_directories: tests_include, build_by_default: false,
-  override_options: ['optimization=g', 'unity_size=36'],
+  override_options: target_options + ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
 simulation_dep = declare_dependency(link_with: [flow_simulation, simulation, guarantees],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
 
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,
-  dependencies: simulation_dep)
+  dependencies: simulation_dep, override_options: target_options)
 
 simulation_tests = executable('simulation_tests', 'guarantees/linearizability_test.cpp', 'seeds_test.cpp',
   'simulation_test.cpp', include_directories: tests_include, build_by_default: false, override_options: test_options,
@@ -38,5 +38,5 @@ test('short simulation', simulation_tests, args: '[short]', suite: 'library', ti
 
 # The same client with deliberate defects.
 mutants = executable('mutants', 'mutants.cpp', include_directories: tests_include, build_by_default: false,
-  dependencies: simulation_dep)
+  dependencies: simulation_dep, override_options: target_options)
 test('mutations', mutants, suite: 'long', timeout: 900)

@@ -1,7 +1,8 @@
 # A user of the installed library, several times at once.
-writer = executable('writer', 'writer.cpp', build_by_default: false, dependencies: [norikv_dep, uv_dep, threads_dep])
+writer = executable('writer', 'writer.cpp', build_by_default: false, dependencies: [norikv_dep, uv_dep, threads_dep],
+  override_options: target_options)
 atomic_server = executable('atomic_server', 'atomic_server.cpp', build_by_default: false,
-  dependencies: norikv_testing_package_dep)
+  dependencies: norikv_testing_package_dep, override_options: target_options)
 writers_args = [files('writers.py'), norikv_command, writer, atomic_server]
 test('writers', find_program('python3'), args: writers_args + ['Writers'],
   suite: 'writers', timeout: 900, priority: 1)
