@@ -3,9 +3,12 @@
 usage: builds.py FOLDER ADDRESS
 
 ADDRESS is that of a node outside this Debian, for the builds that have no test cluster.
+NORIKV_TEST_CASE=Configured selects the cases that compile nothing, and Wraps.test_without_grpc the shortest build.
 """
 
 import contextlib
+import json
+import re
 import shutil
 import subprocess
 import sys
@@ -27,21 +30,52 @@ MESONS = {"system": Path("/usr"), "oldest": FOLDER / "meson-1.0", "newest": FOLD
 LIMIT = 600  # seconds; catches a hang of a program
 
 
-class Wraps(unittest.TestCase):
+class Parent(unittest.TestCase):
     def meson(self, *arguments: str | Path) -> str:
         said: str = run(sys.executable, self.tools / "bin" / "meson", *arguments, cwd=self.project, PYTHONPATH=self.tools,
                         **self.compiler)
         return said
 
     def configure(self, meson: str, compiler: str, *options: str) -> str:
-        """Configures a new copy of the parent, and returns what Meson said."""
+        """Configures a new copy of the parent in a folder with a space, and returns what Meson said."""
         self.tools, self.compiler = MESONS[meson], COMPILERS[compiler]
-        self.project = Path(shutil.copytree(FOLDER / "parent", FOLDER / self._testMethodName))
+        self.project = Path(shutil.copytree(FOLDER / "parent", FOLDER / f"parent of {self._testMethodName}"))
         self.out = self.project / "build"
-        said = self.meson("setup", self.out, *options)
+        # Since Meson 1.8 the command line reaches further into subprojects than the parent's own werror=true.
+        said = self.meson("setup", self.out, "-Dwerror=true", *options)
         self.assertEqual([line for line in said.splitlines() if "WARNING" in line], [])
         return said
 
+
+class Configured(Parent):
+    def check_all_wraps(self, meson: str, compiler: str, *options: str) -> None:
+        """Only the parent's warnings are errors, gRPC and its libraries get C++17, and what the manual lists is installed."""
+        self.configure(meson, compiler, "--wrap-mode=forcefallback", "-Dnorikv:tests=enabled", *options)
+        units = json.loads((self.out / "compile_commands.json").read_text())
+        strict = [unit["output"] for unit in units if re.findall(r" -W(no-)?error ", unit["command"])[-1:] == [""]]
+        self.assertEqual({output.partition(".")[0] for output in strict}, {"client", "cluster", "exiting"})
+        for part in ("libabsl", "libre2", "libgrpc++"):
+            self.assertIn("-std=c++17", next(unit["command"] for unit in units if f"/{part}." in unit["output"]))
+        installed = json.loads(self.meson("introspect", "--installed", self.out)).values()
+        self.assertEqual([path for path in installed if "/bin/" in path], [])
+        self.assertEqual({Path(path).name.partition(".")[0] for path in installed if ".so" in path},
+                         {"libnorikv", "libuv", "libprotobuf", "libprotobuf-lite", "libgrpc", "libgrpc++", "libabsl"})
+
+    def test_as_in_manual(self) -> None:
+        """Debian's Meson takes the wraps without any option"""
+        self.assertEqual(self.configure("system", "system").count("-Dnorikv:grpc=disabled"), 1)
+        self.assertIn("libnorikv_h2", (self.out / "build.ninja").read_text())
+
+    def test_oldest(self) -> None:
+        """the oldest supported Meson and compiler configure all wraps"""
+        self.check_all_wraps("oldest", "oldest")
+
+    def test_newest(self) -> None:
+        """the newest Meson and compiler configure all wraps, also with an old standard on the command line"""
+        self.check_all_wraps("newest", "newest", "-Dcpp_std=c++14")
+
+
+class Wraps(Parent):
     def build(self, meson: str, compiler: str, *options: str) -> str:
         start = time.monotonic()
         said = self.configure(meson, compiler, "--wrap-mode=forcefallback", *options)
@@ -96,11 +130,6 @@ class Wraps(unittest.TestCase):
     def check_without_grpc(self, meson: str, compiler: str) -> None:
         self.assertNotIn("abseil", self.build(meson, compiler, "-Dnorikv:grpc=disabled"))
         self.check_client(f"norikv://{OUTSIDE_NODE}")
-
-    def test_as_in_manual(self) -> None:
-        """Debian's Meson takes the wraps without any option"""
-        self.assertEqual(self.configure("system", "system").count("-Dnorikv:grpc=disabled"), 1)
-        self.assertIn("libnorikv_h2", (self.out / "build.ninja").read_text())
 
     def test_default(self) -> None:
         """the newest Meson builds the parent with norikv's default options"""

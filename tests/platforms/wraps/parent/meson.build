@@ -1,4 +1,4 @@
-project('parent', 'cpp', default_options: ['cpp_std=c++20'])
+project('parent', 'cpp', default_options: ['cpp_std=c++20', 'werror=true'])
 
 norikv_dep = dependency('norikv')
 executable('client', 'client.cpp', dependencies: norikv_dep)
