@@ -3,6 +3,7 @@
 #include <cctype>
 #include <exception>
 #include <iostream>
+#include <sstream>
 #include <utility>
 
 namespace http {
@@ -21,7 +22,7 @@ constexpr std::chrono::seconds heartbeat_interval{15};
 constexpr int no_content = 204;
 constexpr std::string_view expect_continue = "expect:100-continue";
 
-/// Keeps only as much of a header as it takes to compare it with `expect_continue`.
+/// Keeps only as much of a header as it takes to compare it with `expect_continue`, the longest that we look for.
 void append_normalised(std::string& line, std::string_view piece) {
   for (const char character : piece) {
     if (line.size() > expect_continue.size()) return;
@@ -41,7 +42,7 @@ std::string path_of(std::string_view target) {
   return std::string{target.substr(path_start)};
 }
 
-std::string head_of(const Response& response, bool is_last) {
+std::string head_of(const Response& response, bool is_last, bool is_chunked) {
   // The reason phrase after the status is optional.
   std::string head = "HTTP/1.1 " + std::to_string(response.status) + " \r\n";
   head += is_last ? "Connection: close\r\n" : "Connection: keep-alive\r\n";
@@ -49,6 +50,7 @@ std::string head_of(const Response& response, bool is_last) {
     head += "Content-Type: " + response.content_type + "\r\n";
     if (!response.stream) head += "Content-Length: " + std::to_string(response.body.size()) + "\r\n";
   }
+  if (is_chunked) head += "Transfer-Encoding: chunked\r\n";
   // Without this header, nginx holds the parts of a stream back until its buffer is full.
   if (response.stream) head += "X-Accel-Buffering: no\r\n";
   for (const auto& [name, value] : response.headers) head.append(name).append(": ").append(value).append("\r\n");
@@ -117,7 +119,7 @@ RequestParser::Callbacks Connection::parser_callbacks() {
   callbacks.on_headers_complete = [](RequestParser::State* parser) {
     Connection& self = of(parser->data);
     self.finish_header();
-    self.is_continue_due_ = self.headers_.expects_continue && self.parser_.takes_interim_responses();
+    self.is_continue_due_ = self.headers_.expects_continue && self.parser_.is_http_1_1();
     return 0;
   };
   callbacks.on_body = [](RequestParser::State* parser, const char* bytes, std::size_t size) {
@@ -145,6 +147,7 @@ void Connection::on_header_value(std::string_view piece) {
 
 void Connection::finish_header() {
   if (headers_.line == expect_continue) headers_.expects_continue = true;
+  if (headers_.line.starts_with("content-range:")) headers_.has_content_range = true;
   headers_.line.clear();
   headers_.is_in_value = false;
 }
@@ -170,6 +173,8 @@ void Connection::on_request() {
   if (request_.path.size() > longest_path) return respond({414, "the path is too long\n"});
   request_.path = path_of(request_.path);
   if (request_.body.size() > largest_body) return respond({413, "the body is too large\n"});
+  // The rest of a resumed upload must not replace the whole value (RFC 9110, 14.5).
+  if (request_.method == "PUT" && headers_.has_content_range) return respond({400, "a partial PUT is not supported\n"});
 
   scope_ = norikv::Scope{};
   request_.scope = scope_;
@@ -197,13 +202,31 @@ norikv::coro::Task<> Connection::run_handler(std::shared_ptr<Connection> self) {
 void Connection::respond(const Response& response) {
   if (state_ == State::closed) return;
   if (response.stream) is_last_request_ = true;
-  const std::string head = head_of(response, is_last_request_ || is_stopping_);
+  // Without chunks, some clients show nothing of a stream until they have filled a buffer.
+  is_chunked_ = response.stream && !is_stopping_ && parser_.is_http_1_1();
+  const std::string head = head_of(response, is_last_request_ || is_stopping_, is_chunked_);
   if (request_.method == "HEAD") return write(head, Part::last);
   if (!response.stream || is_stopping_) return write(head + response.body, Part::last);
   enter(State::streaming);
   heartbeat_ = response.heartbeat;
   write(head, Part::not_last);
-  response.stream([this](std::string part) { write(std::move(part), Part::not_last); });
+  response.stream([this](std::string part) { send_part(std::move(part)); });
+}
+
+void Connection::send_part(std::string part) {
+  if (part.empty()) return;  // an empty chunk would end the stream
+  if (!is_chunked_) return write(std::move(part), Part::not_last);
+  std::ostringstream chunk;
+  chunk << std::hex << part.size() << "\r\n" << part << "\r\n";
+  write(chunk.str(), Part::not_last);
+}
+
+// The last chunk tells the caller that nothing is missing. It is only tried, so that a slow caller delays no shutdown.
+void Connection::end_stream() {
+  std::string last_chunk = "0\r\n\r\n";
+  const uv_buf_t buffer = uv_buf_init(last_chunk.data(), static_cast<unsigned>(last_chunk.size()));
+  if (is_chunked_) uv_try_write(stream(), &buffer, 1);
+  close();
 }
 
 void Connection::write(std::string bytes, Part part) {
@@ -239,7 +262,7 @@ void Connection::on_written(int status, Part part) {
 void Connection::on_each_second() {
   const auto elapsed = Clock::now() - state_since_;
   if (state_ == State::streaming) {
-    if (elapsed > heartbeat_interval && !heartbeat_.empty()) write(heartbeat_, Part::not_last);
+    if (elapsed > heartbeat_interval) send_part(heartbeat_);
     return;
   }
   const auto limit = state_ == State::idle ? longest_idle_time : time_to_answer + longest_transfer;
@@ -248,7 +271,8 @@ void Connection::on_each_second() {
 
 void Connection::close_after_request() {
   is_stopping_ = true;
-  if (state_ == State::idle || state_ == State::streaming || state_ == State::draining) close();
+  if (state_ == State::streaming) return end_stream();
+  if (state_ == State::idle || state_ == State::draining) close();
 }
 
 // The caller may still be sending. Closing now would reset the connection before it has read the refusal.

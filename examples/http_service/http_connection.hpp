@@ -33,6 +33,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::string line{};  ///< The start of the current header, in lower case and without white space.
     bool is_in_value = false;
     bool expects_continue = false;
+    bool has_content_range = false;
   };
 
   static Connection& of(void* data) { return *static_cast<Connection*>(data); }
@@ -48,6 +49,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void finish_header();
   void on_request();
   void respond(const Response& response);
+  void send_part(std::string part);
+  void end_stream();
   void write(std::string bytes, Part part);
   void on_written(int status, Part part);
   void drain();
@@ -66,6 +69,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool is_malformed_ = false;
   bool is_stopping_ = false;
   bool is_continue_due_ = false;
+  bool is_chunked_ = false;
   Headers headers_;
   Request request_;
   std::string heartbeat_;

@@ -32,8 +32,8 @@ class RequestParser {
   Outcome parse(std::string& bytes);
   void resume();
 
-  /// Whether the caller understands a status such as 100. It is known once the headers are complete.
-  bool takes_interim_responses() const { return state_.http_major == 1 && state_.http_minor >= 1; }
+  /// Whether the caller understands chunks, and a status such as 100. It is known once the headers are complete.
+  bool is_http_1_1() const { return state_.http_major == 1 && state_.http_minor >= 1; }
 
   // These describe a request that is complete.
   std::string method() const;

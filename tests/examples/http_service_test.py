@@ -1,6 +1,7 @@
 """examples/http_service, as its callers see it. The server is `norikv serve`."""
 
 import contextlib
+import http.client
 import itertools
 import os
 import re
@@ -176,13 +177,41 @@ class Service(Case):
         caller.sendall(b"GET /members HTTP/1.0\r\n\r\n")
         self.assertEqual(next_event(self.answers(caller)), b"data: node0 joined\n")
 
+    def test_chunked_events(self) -> None:
+        """with HTTP/1.1 each event is a chunk, and a shutdown ends the stream with the last chunk"""
+        response = self.use(http.client.HTTPResponse(self.connect(request("GET", "/members"))))
+        response.begin()
+        self.assertEqual(response.getheader("Transfer-Encoding"), "chunked")
+        self.assertEqual(response.read1(), b"data: node0 joined\n\n")
+        self.service.process.terminate()
+        self.assertEqual(response.read(), b"")
+
+    def test_events_without_chunks(self) -> None:
+        """HTTP/1.0 has no chunks, so it gets the events as they are"""
+        stream = self.answers(self.connect(b"GET /members HTTP/1.0\r\n\r\n"))
+        self.assertNotIn(b"chunked", b"".join(itertools.takewhile(bytes.strip, stream)))
+        self.assertEqual(stream.readline(), b"data: node0 joined\n")
+        self.service.process.terminate()
+        self.assertEqual(stream.read(), b"\n")
+
+    def test_partial_put(self) -> None:
+        """a PUT with Content-Range is refused and stores nothing, however the header is written or split"""
+        self.assertEqual(self.service.call("PUT", "/keys/a", b"abc")[0], 204)
+        start, end = b"PUT /keys/a HTTP/1.1\r\nContent-Length: 3\r\n", b"\r\n\r\ndef"
+        for parts in ([b"Content-Range: bytes 3-5/6"], [b"CONTENT-", b"range:bytes 3-5/*\r\nOther: x"]):
+            with self.subTest(parts):
+                answers = self.exchange(start, *parts, end + request("PUT", "/keys/b", "b") + LAST_REQUEST)
+                self.assertEqual(statuses(answers), [400, 204, 404])
+                self.assertEqual(self.service.call("GET", "/keys/a"), (200, b"abc"))
+        self.assertEqual(statuses(self.exchange(start + b"Content-Ranges: content-range:" + end + LAST_REQUEST)), [204, 404])
+
     def test_quiet_stream(self) -> None:
         """a quiet stream gets a comment before nginx would end it, for which the test waits 15 s"""
         caller = self.connect(request("GET", "/members"))
         caller.settimeout(60)  # nginx's proxy_read_timeout
         stream = self.answers(caller)
         next_event(stream)
-        self.assertEqual(stream.read(4), b"\n:\n\n")
+        self.assertEqual(stream.read(11), b"\n\r\n3\r\n:\n\n\r\n")
 
     def test_wrong_requests(self) -> None:
         """wrong requests that are sent together get their statuses in order"""
