@@ -208,6 +208,24 @@ class Import(WithServer):
                 self.assertRegex(stderr, r"\Anorikv: warning: \S+:3: .*--format .*\n\Z")
                 self.assert_run(value, *self.url, "get", "c")
 
+    def test_marked_base64(self) -> None:
+        """a value that its entry marks as base64 is stored as text with one warning, unless an option says how to read it"""
+        marked = b'{"key":"YQ==","value":"aGk=","base64":true}\n'
+        content = b'{"key":"Yg==","value":"aGk=","base64":false}\n' + marked * 2
+        warning = r"\Anorikv: warning: \S+:2: .*--base64 %s if.*\n\Z"
+        for options, key, value, said in (([], "YQ==", b"aGk=", warning % "value"),
+                                          (["--base64", "key"], "a", b"aGk=", warning % "both"),
+                                          (["--base64", "none"], "YQ==", b"aGk=", r"\A\Z"),
+                                          (["--base64", "value"], "YQ==", b"hi", r"\A\Z"),
+                                          (["--value-field", "base64"], "YQ==", b"true", r"\A\Z"),
+                                          (["--whole-record"], "YQ==", marked.strip(), r"\A\Z")):
+            for name in (self.file(content), "-"):
+                with self.subTest(options=options, name=name):
+                    code, _, stderr = run(*self.url, "import", name, *options, stdin=content)
+                    self.assertEqual(code, 0, stderr)
+                    self.assertRegex(stderr, said)
+                    self.assert_run(value, *self.url, "get", key)
+
     def test_database_export(self) -> None:
         """a file with NULL is refused before anything is stored, and a pipe is not stopped halfway"""
         content = b"key\tvalue\na\t1\nb\t\\N\nc\t2\n"

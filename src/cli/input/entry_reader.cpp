@@ -194,6 +194,7 @@ std::optional<Record> EntryReader::next() {
 }
 
 std::optional<InputError> EntryReader::warning() const {
+  if (json_) return json_->warning();
   if (table_ && table_->warning) return table_->warning;
   return dialect_check_ ? dialect_check_->warning() : std::nullopt;
 }

@@ -83,6 +83,23 @@ std::string json_value(const JsonFields& object, const InputOptions& options) {
   throw missing_field(Part::value, object, options);
 }
 
+/// Bulk files of Cloudflare's Workers KV have this mark. Decoding the value would change what existing scripts store.
+std::optional<InputError> ignored_base64_mark(const JsonFields& object, const InputOptions& options) {
+  if (options.whole_record || options.base64 == Base64::none) return std::nullopt;
+  for (std::size_t index = 0; index < object.names.size(); ++index) {
+    if (!equal_but_for_case(object.names[index], "base64") || object.values[index].text != "true") continue;
+    const std::optional<Field> value = find_field(Part::value, object.names, options, object.line);
+    if (!value || value->is_base64 || value->index == index) break;
+    return InputError{
+        object.line,
+        fmt::format(R"(the entry has "base64": true, but its value is taken as text: pass --base64 {} if all values )"
+                    "are in base64, or rename the field to {} in the marked entries; --base64 none keeps the text",
+                    is_given_in_base64(Part::key, options) ? "both" : "value",
+                    in_quotes(field_name(Part::value, options) + "_base64"))};
+  }
+  return std::nullopt;
+}
+
 void check_left_mark(const JsonFields& object, LeftMark mark) {
   if (mark == LeftMark::optional) return;
   bool is_marked = false;
@@ -169,7 +186,9 @@ std::optional<Record> JsonReader::next() {
   check_left_mark(object, mark_);
   Record record{json_key(object, options_), {}, object.line};
   if (!options_.base64) refuse_unmarked_base64(object);
-  if (!options_.keys_only) record.value = json_value(object, options_);
+  if (options_.keys_only) return record;
+  record.value = json_value(object, options_);
+  if (!warning_) warning_ = ignored_base64_mark(object, options_);
   return record;
 }
 
