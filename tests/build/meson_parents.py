@@ -3,29 +3,12 @@
 
 import re
 import shutil
-import sys
-import tempfile
-from pathlib import Path
 
-from parent_project import ParentProject, compile_command, run, variable
+from parent_project import MesonParent, NewestMeson, compile_command, run, variable
 from without_grpc import report
 
 
-class Installed(ParentProject):
-    meson: str | Path = "meson"
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.add_norikv()
-
-    def configure(self, *options: str, defaults: str = "", before: str = "", after: str = "", grpc: str = "disabled") -> str:
-        self.write("meson.build", f"""project('user', 'cpp', default_options: {["cpp_std=c++20", *defaults.split()]})
-{before}
-executable('program', 'main.cpp', dependencies: dependency('norikv', fallback: 'norikv'))
-{after}
-""")
-        return run(self.meson, "setup", self.build, self.folder, "--force-fallback-for=norikv", f"-Dnorikv:grpc={grpc}", *options)
-
+class Installed(MesonParent):
     def provide(self, name: str, version: str) -> None:
         self.write(f"subprojects/{name}/parents_headers/empty.h", "")
         self.write(f"subprojects/{name}/meson.build", f"""project('{name}', version: '{version}')
@@ -147,14 +130,8 @@ meson.override_dependency('{name}', declare_dependency(include_directories: 'par
         self.check_grpc_links()
 
 
-class Newest(Installed):
-    @classmethod
-    def setUpClass(cls) -> None:
-        tools = Path(tempfile.mkdtemp(prefix="norikv-meson-"))
-        cls.addClassCleanup(shutil.rmtree, tools)
-        run(sys.executable, "-m", "venv", tools)
-        run(tools / "bin" / "pip", "install", "--quiet", "meson")
-        cls.meson = tools / "bin" / "meson"
+class Newest(NewestMeson, Installed):
+    pass
 
 
 if __name__ == "__main__":

@@ -4,8 +4,10 @@ import json
 import os
 import re
 import shutil
+import sys
 import tempfile
 import unittest
+from collections.abc import Iterable
 from pathlib import Path
 from unittest import mock
 
@@ -16,8 +18,12 @@ def variable(module: str, name: str) -> Path:
     return Path(run("pkg-config", f"--variable={name}", module).strip())
 
 
+def compile_commands(build: Path) -> dict[str, str]:
+    return {unit["output"]: unit["command"] for unit in json.loads((build / "compile_commands.json").read_text())}
+
+
 def compile_command(build: Path, part: str) -> str:
-    return next(unit["command"] for unit in json.loads((build / "compile_commands.json").read_text()) if part in unit["output"])
+    return next(command for output, command in compile_commands(build).items() if part in output)
 
 
 class ParentProject(unittest.TestCase):
@@ -49,6 +55,11 @@ class ParentProject(unittest.TestCase):
             self.write(f"subprojects/norikv/{name}", (ROOT / name).read_text())
         for wrap in (ROOT / "subprojects").glob("*.wrap"):
             self.write(f"subprojects/norikv/subprojects/{wrap.name}", wrap.read_text().replace("https://", f"file://{self.folder}/"))
+
+    def add_programs(self) -> None:
+        """Adds the sources that a subproject builds only on request."""
+        for name in ("bench", "examples", "node/addon", "tests"):
+            shutil.copytree(ROOT / name, self.folder / "subprojects" / "norikv" / name)
 
     def mirror(self, name: str, search_path: str, hidden: tuple[str, ...]) -> str:
         """Returns a folder with links to all entries of a search path, except the hidden ones."""
@@ -98,3 +109,31 @@ class ParentProject(unittest.TestCase):
         source = self.write("grpc.cpp", "#include <grpc/grpc.h>\nint main() { grpc_init(); grpc_shutdown_blocking(); }\n")
         run("c++", source, *libraries, "-o", self.folder / "grpc")
         run(self.folder / "grpc")
+
+
+class MesonParent(ParentProject):
+    meson: str | Path = "meson"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.add_norikv()
+
+    def configure(self, *options: str, defaults: str = "", before: str = "", after: str = "", grpc: str = "disabled",
+                  wraps: Iterable[str] = ()) -> str:
+        self.write("meson.build", f"""project('user', 'cpp', default_options: {["cpp_std=c++20", *defaults.split()]})
+{before}
+executable('program', 'main.cpp', dependencies: dependency('norikv', fallback: 'norikv'))
+{after}
+""")
+        return run(self.meson, "setup", self.build, self.folder, f"--force-fallback-for={','.join(['norikv', *wraps])}",
+                   f"-Dnorikv:grpc={grpc}", *options)
+
+
+class NewestMeson(MesonParent):
+    @classmethod
+    def setUpClass(cls) -> None:
+        tools = Path(tempfile.mkdtemp(prefix="norikv-meson-"))
+        cls.addClassCleanup(shutil.rmtree, tools)
+        run(sys.executable, "-m", "venv", tools)
+        run(tools / "bin" / "pip", "install", "--quiet", "meson")
+        cls.meson = tools / "bin" / "meson"

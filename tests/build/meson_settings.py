@@ -1,0 +1,189 @@
+#!/usr/bin/env python3
+"""Ordinary settings of a parent or of this project, with the installed Meson and the newest one. Only one unit is compiled."""
+
+import configparser
+import json
+import os
+import re
+import shutil
+from pathlib import Path
+from unittest import mock
+
+from parent_project import ROOT, MesonParent, NewestMeson, compile_command, compile_commands, run
+from without_grpc import report, wrap_of
+
+PROGRAMS = ["cli", "examples", "tests", "benchmarks"]
+ALL_PROGRAMS = [f"-Dnorikv:{name}=enabled" for name in PROGRAMS] + (["-Dnorikv:node=enabled"] if shutil.which("node") else [])
+PARENTS_UNIT = "program.p/main.cpp.o"
+
+# Like OpenSSL's, it names its folder in the Makefile without quotes, and passes CFLAGS to a shell.
+CONFIGURE = r"""
+use Cwd 'realpath'; use File::Basename; use File::Spec;
+my $sources = File::Spec->abs2rel(realpath(dirname($0)), realpath('.'));
+my ($flags) = grep(/^CFLAGS=/, @ARGV);
+open(my $file, '>', 'Makefile');
+print $file "$flags\nbuild_generated: $sources/Configure\n\tprintf '%s\\n' \$(CFLAGS) >words\nclean:\n";
+"""
+
+
+class Installed(MesonParent):
+    def strict_units(self) -> list[str]:
+        return [unit for unit, command in compile_commands(self.build).items() if re.findall(r" -W(no-)?error(?= )", command)[-1:] == [""]]
+
+    def standards(self) -> dict[str, str]:
+        return {unit: re.findall(r" -std=(\S+)", f" -std=none {command}")[-1] for unit, command in compile_commands(self.build).items()}
+
+    def configure_alone(self, *options: str) -> str:
+        self.add_programs()
+        return run(self.meson, "setup", self.build, self.folder / "subprojects" / "norikv", *options)
+
+    def unpack(self, name: str) -> Path:
+        """Imitates the download of a wrap. Each name in its build file becomes an empty source."""
+        wraps = self.folder / "subprojects" / "norikv" / "subprojects"
+        wrap = configparser.ConfigParser()
+        wrap.read(wraps / f"{name}.wrap")
+        folder = Path(shutil.copytree(wraps / "packagefiles" / name, self.folder / "subprojects" / wrap["wrap-file"]["directory"]))
+        (folder / "include").mkdir()
+        for word in re.findall(r"'(\w[\w/.]*)'", (folder / "meson.build").read_text()):
+            self.write(str(folder / (word if word.endswith((".c", ".cc")) else f"src/google/protobuf/{word}.cc")), "")
+        return folder
+
+    def test_werror_in_project(self) -> None:
+        """werror in the parent's project() does not reach the library"""
+        self.configure(defaults="werror=true")
+        self.assertEqual(self.strict_units(), [PARENTS_UNIT])
+
+    def test_werror_on_command_line(self) -> None:
+        """the parent's -Dwerror=true reaches no source of ours, and not the linker"""
+        self.add_programs()
+        self.configure("-Dwerror=true", *ALL_PROGRAMS, grpc="enabled")
+        self.assertEqual(self.strict_units(), [PARENTS_UNIT])
+        self.assertLessEqual((self.build / "build.ninja").read_text().count("--fatal-warnings"), 1)
+
+    def test_werror_as_flag(self) -> None:
+        """the flag -Werror of a parent does not stop the library either"""
+        self.configure(before="add_global_arguments('-Werror', language: 'cpp')")
+        self.assertIn(PARENTS_UNIT, self.strict_units())
+        # Generated code is compiled without warnings.
+        self.assertEqual([unit for unit in self.strict_units() if "/src/" in unit], [])
+
+    def test_werror_in_wraps(self) -> None:
+        """the parent's werror reaches no wrap; `./dev platforms wraps` checks those that need their real sources"""
+        names = ["fmt", "protobuf", "xxhash", "zlib"]
+        for name in names:
+            self.unpack(name)
+        self.configure("-Dwerror=true", wraps=names)
+        for target in ("libfmt.a", "libprotobuf.so", "/protoc.p", "libxxhash.a", "libz.a"):
+            self.assertNotIn("-Werror", compile_command(self.build, target))
+
+    def test_own_werror(self) -> None:
+        """-Dnorikv:werror=true works, unless Meson can't tell it from the parent's option, which a message then says"""
+        said = self.configure("-Dnorikv:werror=true")
+        can_tell = [int(part) for part in run(self.meson, "--version").split(".")[:2]] < [1, 8]
+        self.assertEqual(any("libnorikv_core" in unit for unit in self.strict_units()), can_tell)
+        self.assertEqual("werror is ignored" in said, not can_tell)
+
+    def test_werror_alone(self) -> None:
+        """without a parent, werror works"""
+        self.configure_alone("-Dwerror=true", "-Dgrpc=disabled", "-Dtests=disabled")
+        self.assertTrue(any("libnorikv_core" in unit for unit in self.strict_units()))
+
+    def test_old_standard(self) -> None:
+        """all our sources get C++20 if the parent's command line has an older standard, and Meson does not warn"""
+        self.add_programs()
+        said = self.configure("-Dcpp_std=c++17", *ALL_PROGRAMS, grpc="enabled")
+        self.assertEqual({unit: standard for unit, standard in self.standards().items() if standard != "c++20"}, {PARENTS_UNIT: "c++17"})
+        self.assertNotIn("WARNING: Consider", said)
+
+    def test_other_standards(self) -> None:
+        """a dialect of an old standard is raised too, and so is none, but a later standard stays"""
+        for given, wanted in {"gnu++14": "c++20", "none": "c++20", "gnu++20": "gnu++20"}.items():
+            self.build = self.folder / f"build-{given}"
+            self.configure(f"-Dnorikv:cpp_std={given}")
+            self.assertEqual({standard for unit, standard in self.standards().items() if unit != PARENTS_UNIT}, {wanted})
+
+    def test_auto_features(self) -> None:
+        """the parent's --auto-features=enabled builds none of our programs, except those that our own option asks for"""
+        self.add_programs()
+        self.configure("--auto-features=enabled", "-Dnorikv:prometheus=disabled", "-Dnorikv:cli=enabled", grpc="enabled")
+        targets = json.loads(run(self.meson, "introspect", "--targets", self.build))
+        self.assertEqual({target["name"] for target in targets if target["type"] in ("executable", "shared module")}, {"program", "norikv"})
+
+    def test_auto_without_plugin(self) -> None:
+        """without gRPC's plugin the tests are left out, and nothing is downloaded"""
+        self.hide_programs("grpc_cpp_plugin")
+        said = self.configure_alone()
+        self.assertRegex(said, r"tests +: NO")
+        self.assertNotIn("Downloading", said)
+
+    def test_auto_without_catch2(self) -> None:
+        """without Catch2 the tests are left out, and nothing is downloaded"""
+        self.hide_programs("cmake")
+        self.hide_modules("catch2")
+        said = self.configure_alone()
+        self.assertRegex(said, r"tests +: NO")
+        self.assertNotIn("Downloading", said)
+
+    def test_auto_without_cli11(self) -> None:
+        """the command is left out if a library of it can neither be found nor downloaded"""
+        self.hide_programs("cmake")
+        self.hide_modules("CLI11")
+        self.assertRegex(self.configure_alone("--wrap-mode=nodownload", "-Dtests=disabled"), r"command norikv +: NO")
+
+    def test_tests_without_plugin(self) -> None:
+        """-Dtests=enabled names the missing plugin, and fetches no second gRPC"""
+        self.hide_programs("grpc_cpp_plugin")
+        with self.assertRaisesRegex(AssertionError, "ERROR: .*need -Dgrpc=enabled and grpc_cpp_plugin"):
+            self.configure_alone("-Dtests=enabled")
+
+    def test_protoc_is_not_installed(self) -> None:
+        """of protobuf's wrap, only the runtime is installed"""
+        self.unpack("protobuf")
+        self.configure(wraps=["protobuf"])
+        installed = json.loads(run(self.meson, "introspect", "--installed", self.build)).values()
+        self.assertEqual({Path(path).name.partition(".")[0] for path in installed if "proto" in Path(path).name},
+                         {"libprotobuf", "libprotobuf-lite"})
+
+    def test_openssl_with_spaces(self) -> None:
+        """OpenSSL is configured although there are spaces in a flag, and on the way from the build folder to the sources"""
+        self.build = self.folder / "the build"
+        self.folder /= "the project"
+        self.write("main.cpp", "")
+        self.add_norikv()
+        sources = self.unpack("openssl")
+        (sources / "Configure").write_text(CONFIGURE)
+        with mock.patch.dict(os.environ, CFLAGS="'-I/my headers'"):
+            self.configure(wraps=["openssl"])
+        self.assertIn("-I/my headers", (self.build / "subprojects" / sources.name / "words").read_text().splitlines())
+
+    def test_update(self) -> None:
+        """`meson subprojects update` fetches a new commit with the README's wrap"""
+        git = ["git", "-C", self.folder / "origin", "-c", "user.name=tests", "-c", "user.email=tests@localhost"]
+        self.write("origin/meson.build", "project('norikv')\n")
+        self.write("user/meson.build", "project('user')\n")
+        self.write("user/subprojects/norikv.wrap", wrap_of(ROOT / "README.md", f"file://{self.folder}/origin"))
+        run(*git, "init")
+        for command in ("download", "update"):
+            self.write(f"origin/before-{command}", "")
+            run(*git, "add", "--all")
+            run(*git, "commit", f"--message=before {command}")
+            run(self.meson, "subprojects", command, "--sourcedir", self.folder / "user")
+        self.assertTrue((self.folder / "user" / "subprojects" / "norikv" / "before-update").exists())
+
+
+class Newest(NewestMeson, Installed):
+    def test_later_standard(self) -> None:
+        """a later standard on the parent's command line reaches the library; Meson 1.0 does not know this one"""
+        self.configure("-Dcpp_std=c++23")
+        self.assertEqual(set(self.standards().values()), {"c++23"})
+
+
+class Compiled(MesonParent):
+    def test_release(self) -> None:
+        """a release build of the TLS layer has no warning; g++ 12 can take a literal plus a temporary string for an overlap"""
+        self.configure(defaults="buildtype=release")
+        self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/transport/tls/libnorikv_tls.a"))
+
+
+if __name__ == "__main__":
+    report.main()
