@@ -261,11 +261,11 @@ find_formatter() {
 # Sets `tidier`. Debian 13 lacks version 14, which could not read its standard library either. Version 22 is much faster
 # than the others there, because it skips the system's headers.
 find_tidier() {
-  present command:clang-tidy-14 || present command:clang-tidy-22 || try_to_install clang-tidy-14 clang-tidy-22 || true
+  present command:clang-tidy-14 || try_to_install clang-tidy-14 clang-tidy-22 || true
   if present command:clang-tidy-14; then
     tidier=clang-tidy-14
   elif present command:clang-tidy-22; then
-    note "dev: clang-tidy 14 is not installed, so version 22 runs without some of its checks"
+    note "dev: clang-tidy 14 is not available, so version 22 runs without some of its checks"
     tidier=$PWD/.ci/clang-tidy-22
   elif present command:clang-tidy; then
     tidier=clang-tidy

@@ -83,18 +83,6 @@ class Dev(ParentProject):
         probed = Counter((self.folder / "probed").read_text().split())
         self.assertEqual({module: times for module, times in probed.items() if times > 1}, {"catch2": 2})
 
-    def test_newer_tidier(self) -> None:
-        """a lint does not run apt if clang-tidy 22 is installed"""
-        self.install_all()
-        (self.folder / "programs" / "clang-tidy-14").unlink(missing_ok=True)
-        for name in ("clang-format-14", "clang-tidy-22"):
-            self.write(f"programs/{name}", "#!/bin/sh\n")
-        self.add_apt("touch apt-has-run")
-        self.write("ensurepip.py", "")
-        self.write(".ci/lint.py", "import sys; print(sys.argv[-1])")
-        self.assertIn(".ci/clang-tidy-22", run(self.dev, "lint", "--new"))
-        self.assertFalse((self.folder / "apt-has-run").exists())
-
     def test_failed_step(self) -> None:
         """the package for Node is not made if its licences are refused"""
         self.install_all()
