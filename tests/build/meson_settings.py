@@ -12,8 +12,14 @@ from unittest import mock
 from parent_project import ROOT, MesonParent, NewestMeson, compile_command, compile_commands, run
 from without_grpc import report, wrap_of
 
-PROGRAMS = ["cli", "examples", "tests", "benchmarks"]
-ALL_PROGRAMS = [f"-Dnorikv:{name}=enabled" for name in PROGRAMS] + (["-Dnorikv:node=enabled"] if shutil.which("node") else [])
+
+def has_node_headers() -> bool:
+    node = shutil.which("node")
+    return node is not None and (Path(node).resolve().parents[1] / "include" / "node" / "node_api.h").exists()
+
+
+PROGRAMS = ["cli", "examples", "tests", "benchmarks"] + (["node"] if has_node_headers() else [])
+ALL_PROGRAMS = [f"-Dnorikv:{name}=enabled" for name in PROGRAMS]
 PARENTS_UNIT = "program.p/main.cpp.o"
 
 # Like OpenSSL's, it names its folder in the Makefile without quotes, and passes CFLAGS to a shell.
@@ -63,9 +69,8 @@ class Installed(MesonParent):
     def test_werror_as_flag(self) -> None:
         """the flag -Werror of a parent does not stop the library either"""
         self.configure(before="add_global_arguments('-Werror', language: 'cpp')")
-        self.assertIn(PARENTS_UNIT, self.strict_units())
-        # Generated code is compiled without warnings.
-        self.assertEqual([unit for unit in self.strict_units() if "/src/" in unit], [])
+        commands = compile_commands(self.build)
+        self.assertEqual([unit for unit in self.strict_units() if " -w " not in commands[unit]], [PARENTS_UNIT])
 
     def test_werror_in_wraps(self) -> None:
         """the parent's werror reaches no wrap; `./dev platforms wraps` checks those that need their real sources"""
