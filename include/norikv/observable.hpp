@@ -85,8 +85,9 @@ class Observable {
   /// its own key, which requires `==`; the client's events have none.
   ///
   /// The last key is kept as a copy. So is what a string view refers to, and a reference as in `std::tie`, also inside
-  /// a tuple, pair or optional. Any other key must not refer to the event: a pointer, a type of your own that has a
-  /// view, or a reference to a polymorphic base class or to something that can't be copied.
+  /// a tuple, pair or optional. That holds for references to types with a `noexcept` copy that are not polymorphic, and
+  /// to strings, standard containers and plain structs of such types. A key must not refer to the event in any other
+  /// way, so put an object of another class into it by value.
   template <class KeyFunction = std::identity>
   [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
     constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;

@@ -29,6 +29,15 @@ struct Owner {
   bool operator==(const Owner&) const = default;
 };
 
+/// It claims the same, and hides its parts.
+class PrivateOwner {
+ public:
+  bool operator==(const PrivateOwner&) const = default;
+
+ private:
+  Owned owned_;
+};
+
 struct Event {
   std::string name;
   std::string_view view;  // of `name`
@@ -89,7 +98,8 @@ TEST_CASE("The key of distinct_until_changed can refer to something that can't b
   const Derived derived;
   const Base& base = derived;
   std::unique_ptr<int> unique;
-  CHECK(passed([&](const Event& event) { return std::tie(base, unique, event.number); }) == 3);
+  const PrivateOwner owner;
+  CHECK(passed([&](const Event& event) { return std::tie(base, unique, owner, event.number); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.owners, event.choice, event.name); }) == 3);
 }
 

@@ -14,13 +14,14 @@
 // How `distinct_until_changed` keeps a key after the event that the key refers to has gone.
 namespace norikv::detail::operators {
 
-/// Whether a copy compiles. A standard container claims that it does even if its elements can't be copied, and so does
-/// a type that has such a container. `depth` ends the search in types that contain themselves.
-template <class Value, int depth = 4>
+/// Whether a copy is sure to compile. A standard container claims that it does even if its elements can't be copied,
+/// and so does a class that has such a container. So a class whose parts are hidden does not count. `depth` ends the
+/// search in types that contain themselves.
+template <class Value, int depth = 8>
 constexpr bool can_copy();
 
 template <class Value, int depth>
-inline constexpr bool can_copy_parts = true;
+inline constexpr bool can_copy_parts = false;
 template <class... Parts, int depth>
 inline constexpr bool can_copy_parts<std::tuple<Parts...>, depth> = (can_copy<Parts, depth>() && ...);
 template <class... Parts, int depth>
@@ -61,15 +62,22 @@ constexpr bool can_copy() {
   if constexpr (!requires { sizeof(Value); }) {
     return std::is_void_v<Value>;  // the value of a `Result<void>`
   } else if constexpr (depth == 0 || !std::is_copy_constructible_v<Value> ||
-                       std::is_trivially_copy_constructible_v<Value>) {
+                       std::is_nothrow_copy_constructible_v<Value>) {
     return std::is_copy_constructible_v<Value>;
   } else if constexpr (requires { typename Value::value_type; }) {
     return can_copy<typename Value::value_type, depth - 1>();
   } else if constexpr (std::is_aggregate_v<Value>) {
-    return !has_uncopyable_field<Value, depth - 1>();
+    return std::is_default_constructible_v<Value> && !has_uncopyable_field<Value, depth - 1>();
   } else {
     return can_copy_parts<std::remove_cv_t<Value>, depth - 1>;
   }
+}
+
+/// A reference stays as it is if a copy may not compile, or could lose the derived part of the object.
+template <class Referent>
+constexpr bool may_copy_referent() {
+  if constexpr (can_copy<Referent>()) return !std::is_polymorphic_v<Referent> || std::is_final_v<Referent>;
+  return false;
 }
 
 /// Owns copies of what keys refer to. `of` returns an equal key of the same type that refers to those copies, so that
@@ -98,18 +106,15 @@ class Referents {
   }
 
  private:
-  /// A reference stays as it is if a copy does not compile, or could lose the object's derived part.
   template <class Part>
   decltype(auto) of_part(const Part& part) {
     using Referent = std::remove_cvref_t<Part>;
     if constexpr (!std::is_reference_v<Part>) {
       return of(part);
-    } else if constexpr (!can_copy<Referent>()) {
-      return part;
-    } else if constexpr (std::is_polymorphic_v<Referent> && !std::is_final_v<Referent>) {
-      return part;
-    } else {
+    } else if constexpr (may_copy_referent<Referent>()) {
       return keep<Referent>(of(part));
+    } else {
+      return part;
     }
   }
   template <class Copy, class Source>
