@@ -14,4 +14,8 @@ inline constexpr bool is_windows = false;
 /// operations. There libuv also calls back at once for a handle that a close callback has closed.
 inline constexpr bool closes_wait_for_operations = is_windows;
 
+/// The steps in which the timers of a loop advance. libuv counts whole milliseconds, and Windows usually ticks 64 times
+/// per second.
+inline constexpr int timer_step_ms = is_windows ? 16 : 1;
+
 }  // namespace norikv::platform

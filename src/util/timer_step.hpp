@@ -8,8 +8,7 @@
 
 namespace norikv::util {
 
-/// The steps in which the timers of a loop advance. libuv counts whole milliseconds, and Windows usually ticks 64 times
-/// per second.
-inline constexpr Duration timer_step = std::chrono::milliseconds{platform::is_windows ? 16 : 1};
+/// The steps in which the timers of a loop advance, for the layers that do not know the platform.
+inline constexpr Duration timer_step = std::chrono::milliseconds{platform::timer_step_ms};
 
 }  // namespace norikv::util

@@ -11,6 +11,8 @@
 #include <variant>
 #include <vector>
 
+#include <norikv/detail/standard.hpp>
+
 // How `distinct_until_changed` keeps a key after the event that the key refers to has gone.
 namespace norikv::detail::operators {
 

@@ -52,8 +52,8 @@ Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
 }  // namespace
 
 Checked<std::string> read_pem_file(const std::string& path) {
-  // With a string literal in front, g++ 12 gives a false -Wrestrict at -O3.
-  const auto named = [&] { return '"' + util::one_line(path) + '"'; };
+  // For a string literal plus a temporary string, g++ 12 gives a false -Wrestrict at -O3.
+  const auto named = [&] { return std::string{"\""}.append(util::one_line(path)).append("\""); };
   const platform::InputFile file{path, platform::InputFile::Opening::waits};
   std::string bytes;
   std::array<char, 4096> block{};
