@@ -41,7 +41,7 @@ void Members::on_view(const std::string& reporter, std::span<const wire::Node> e
   source.id = self != nullptr ? self->id : std::string{};
   const bool has_returned = !std::exchange(source.counts, true);
   for (const wire::Node& entry : entries.first(std::min(entries.size(), max_per_view))) {
-    if (!entry.id.empty() && (&entry == self || entry.id != source.id)) on_entry(reporter, entry, now);
+    if (!entry.id.empty() && (&entry == self || entry.id != source.id)) on_entry(reporter, source, entry, now);
   }
   source.is_down = false;
   source.is_removed = false;
@@ -66,13 +66,14 @@ void Members::on_lost(const std::string& reporter, Loss loss, TimePoint now) {
   forget_departed();
 }
 
-void Members::on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now) {
-  const Listing listing = listing_of(reporter, entry, now);
-  const bool is_listed_twice = listing.before.view == reporters_.at(reporter).views;
+void Members::on_entry(const std::string& reporter, Reporter& source, const wire::Node& entry, TimePoint now) {
+  Report& report = source.reports[entry.id];
+  const bool is_listed_twice = report.view == source.views;
   if (is_listed_twice) return;
+  const Listing listing = listing_of(reporter, source, entry, std::exchange(report, {}), now);
   const auto [place, is_new] = members_.try_emplace(entry.id);
   Member& member = place->second;
-  const MemberState state = record_report(member, listing);
+  const MemberState state = record_report(member, listing, report);
   follow_address(*place, listing);
   if (is_new) {
     change(*place, state, now);
@@ -86,10 +87,9 @@ void Members::on_entry(const std::string& reporter, const wire::Node& entry, Tim
   if (is_new_report || may_revive) review(*place, now);
 }
 
-Members::Listing Members::listing_of(const std::string& reporter, const wire::Node& entry, TimePoint now) const {
-  const Reporter& source = reporters_.at(reporter);
-  const auto former = source.reports.find(entry.id);
-  Listing listing{reporter, entry, former == source.reports.end() ? Report{} : former->second};
+Members::Listing Members::listing_of(const std::string& reporter, const Reporter& source, const wire::Node& entry,
+                                     Report before, TimePoint now) {
+  Listing listing{reporter, source, entry, std::move(before)};
   listing.is_self = entry.id == source.id;
   listing.listed_as = listing.is_self ? MemberState::alive : state_of_role(entry.role);
   listing.is_starting = now < source.first_view + server::gossip_delay;
@@ -98,8 +98,8 @@ Members::Listing Members::listing_of(const std::string& reporter, const wire::No
   return listing;
 }
 
-/// Returns the state of the new report. That is the listed one, unless another member has taken the address.
-MemberState Members::record_report(Member& member, const Listing& listing) {
+/// Fills in `report`, and returns its state. That is the listed one, unless another member has taken the address.
+MemberState Members::record_report(Member& member, const Listing& listing, Report& report) {
   const Report& before = listing.before;
   const wire::Node& entry = listing.entry;
   const bool is_alive_elsewhere = listing.has_arrived && before.view != 0;
@@ -109,15 +109,14 @@ MemberState Members::record_report(Member& member, const Listing& listing) {
   const bool is_displaced = !member.lost_address.empty() && member.lost_address == entry.address;
   const MemberState state = is_displaced && !is_reporter(entry.id) ? MemberState::failed : listing.listed_as;
   const bool is_unchanged = before.of_this_stream && before.state == state;
-  Reporter& source = reporters_.at(listing.reporter);
-  source.reports[entry.id] = {.state = state,
-                              .of_this_stream = true,
-                              .view = source.views,
-                              .address = entry.address,
-                              .is_own = listing.is_self,
-                              .listed_as = listing.listed_as,
-                              .changed_in = is_unchanged ? before.changed_in : views_};
-  if (listing.has_arrived && state == MemberState::alive) take_address(source, entry);
+  report = {.state = state,
+            .of_this_stream = true,
+            .view = listing.source.views,
+            .address = entry.address,
+            .is_own = listing.is_self,
+            .listed_as = listing.listed_as,
+            .changed_in = is_unchanged ? before.changed_in : views_};
+  if (listing.has_arrived && state == MemberState::alive) take_address(listing.source, entry);
   return state;
 }
 
@@ -140,7 +139,7 @@ void Members::follow_state(Entry& member, const Listing& listing, MemberState st
   const Member& known = member.second;
   const Report& before = listing.before;
   if (listing.is_self && known.state != MemberState::alive) {
-    const bool has_returned = !before.of_this_stream || reporters_.at(listing.reporter).is_down;
+    const bool has_returned = !before.of_this_stream || listing.source.is_down;
     // A view that was already on its way proves nothing, and a node that has left may still send some.
     const bool is_still_there = known.state != MemberState::left && now >= known.spread_by;
     if (has_returned || is_still_there) change(member, state, now);

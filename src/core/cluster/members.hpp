@@ -84,6 +84,7 @@ class Members {
   /// An entry of a view, and how it compares with the reporter's former report.
   struct Listing {
     const std::string& reporter;
+    const Reporter& source;
     const wire::Node& entry;
     Report before;
     MemberState listed_as{};
@@ -101,9 +102,10 @@ class Members {
     std::optional<MemberState> worst;  // of the reports on the present streams of the reporters that count
   };
 
-  void on_entry(const std::string& reporter, const wire::Node& entry, TimePoint now);
-  [[nodiscard]] Listing listing_of(const std::string& reporter, const wire::Node& entry, TimePoint now) const;
-  MemberState record_report(Member& member, const Listing& listing);
+  void on_entry(const std::string& reporter, Reporter& source, const wire::Node& entry, TimePoint now);
+  [[nodiscard]] static Listing listing_of(const std::string& reporter, const Reporter& source, const wire::Node& entry,
+                                          Report before, TimePoint now);
+  MemberState record_report(Member& member, const Listing& listing, Report& report);
   void follow_address(Entry& member, const Listing& listing);
   void follow_state(Entry& member, const Listing& listing, MemberState state, TimePoint now);
   void take_address(const Reporter& source, const wire::Node& newcomer);
