@@ -110,12 +110,12 @@ class Session {
   /// Operations that have started at this time or earlier fail fast. There is none unless the option is set and every
   /// node has an outage. It is `TimePoint::max()` unless an outage is in doubt.
   [[nodiscard]] std::optional<TimePoint> fail_fast_cutoff(TimePoint now) const {
-    if (!env_.options.fail_fast || !has_only_outages()) return std::nullopt;
-    return outages_.is_any_in_doubt(now) ? outages_.waited_enough_since() : TimePoint::max();
+    if (!is_fail_fast_active()) return std::nullopt;
+    return awaits_connection(now) ? outages_.waited_enough_since() : TimePoint::max();
   }
   /// Whether operations wait for an outage in doubt, each for as long as its own start allows.
   [[nodiscard]] bool awaits_connection(TimePoint now) const {
-    return env_.options.fail_fast && has_only_outages() && outages_.is_any_in_doubt(now);
+    return is_fail_fast_active() && outages_.is_any_in_doubt(now);
   }
   /// Whether `submit` would end the request at once for that reason.
   [[nodiscard]] bool fails_fast(const Request& request, TimePoint now) const;
@@ -292,6 +292,7 @@ class Session {
 
   // session_outages.cpp
   [[nodiscard]] bool has_only_outages() const { return outages_.size() == cluster_state().node_count(); }
+  [[nodiscard]] bool is_fail_fast_active() const { return env_.options.fail_fast && has_only_outages(); }
   bool try_fail_fast(Operation& op, TimePoint now);
   [[nodiscard]] bool try_await_connection(Operation& op);
   void resume_connection_waiters();

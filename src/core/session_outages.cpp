@@ -65,7 +65,7 @@ bool Session::try_fail_fast(Operation& op, TimePoint now) {
 /// While the outages are in doubt, an operation that would fail fast sends nothing. It could otherwise reach a frozen
 /// server, and would then have to wait for its timeout.
 bool Session::try_await_connection(Operation& op) {
-  if (!env_.options.fail_fast || !has_only_outages() || !may_fail_fast(op.request()) || op.is_probe()) return false;
+  if (!is_fail_fast_active() || !may_fail_fast(op.request()) || op.is_probe()) return false;
   if (op.in_flight.any() || op.in_flight.has_late() || op.write.summary().may_be_applied) return false;
   stop_waiting(op);
   op.write.on_no_node();
