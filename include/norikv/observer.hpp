@@ -162,7 +162,7 @@ struct OperationEnd {
   std::shared_ptr<const TraceContext> trace;
 };
 
-/// What the client did in one turn, an iteration, of the loop.
+/// What the client did in one turn. An iteration of the loop can have several turns, above all if the loop is slow.
 struct LoopTurn {
   std::uint64_t client = 0;
   TimePoint at{};

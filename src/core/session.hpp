@@ -36,6 +36,9 @@
 
 namespace norikv::core {
 
+/// Whether the client runs on the user's loop, or on a loop and a thread of its own.
+enum class LoopKind : std::uint8_t { borrowed, owned };
+
 /// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists, actions
 /// and deliveries, which the driver (`ClientCore`, or a test) executes after the input has returned. [one thread]
 ///
@@ -43,7 +46,7 @@ namespace norikv::core {
 /// hold the waiting operations and report which can continue; they never call the session.
 class Session {
  public:
-  Session(const ClientOptions& options, std::uint64_t seed);
+  Session(const ClientOptions& options, std::uint64_t seed, LoopKind loop = LoopKind::borrowed);
 
   // Inputs. `now` is the only source of time, and must never decrease.
   void start(TimePoint now);
@@ -87,6 +90,9 @@ class Session {
   void advance_to(TimePoint now);
   /// Takes the place of `advance_to` in a turn in which the timers must wait.
   void on_turn_without_timers(TimePoint now) { outages_.on_turn(now); }
+  /// See `WritePipeline::hold_intervals`.
+  void hold_send_intervals(TimePoint since) { writes_.hold_intervals(since); }
+  void release_send_intervals(TimePoint now) { writes_.release_intervals(now); }
   /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the grace period.
   void close(Duration grace, TimePoint now);
 
@@ -136,8 +142,10 @@ class Session {
   [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   /// The facts of that error.
   [[nodiscard]] std::optional<ErrorFacts> facts_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now);
-  /// For `name_slow_loop`, if a write of this lane fails outside the session.
+  /// For `name_slow_loop`, if a write of this lane fails. That advises a thread for the client, so a client that has
+  /// one reports no lateness. Its timers can still be late, for example while it refuses a burst of operations.
   [[nodiscard]] std::optional<Duration> timer_lateness(std::uint32_t lane, TimePoint now) const {
+    if (loop_ == LoopKind::owned) return std::nullopt;
     return writes_.timer_lateness(lane, now);
   }
   /// The shard's operation that was submitted first; none if it has none.
@@ -309,6 +317,7 @@ class Session {
   };
 
   Environment env_;
+  const LoopKind loop_;
   TokenCache tokens_;
   std::set<OpId> token_waiters_;
   TimerId token_timer_;  // set while an operation or a stream waits for a token

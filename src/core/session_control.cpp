@@ -5,8 +5,9 @@
 // The session as a whole: start, timers, close, and queries.
 namespace norikv::core {
 
-Session::Session(const ClientOptions& options, std::uint64_t seed)
+Session::Session(const ClientOptions& options, std::uint64_t seed, LoopKind loop)
     : env_(options, seed),
+      loop_(loop),
       tokens_(options.tokens),
       topology_(env_),
       streams_(env_),

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <mutex>
@@ -34,6 +35,11 @@ class TurnHandler {
  public:
   /// After the tasks of a turn ran, and when the timer is due.
   virtual void on_turn() = 0;
+  /// Whether the last turn has left work other than tasks, for which the handler has called `wake`.
+  [[nodiscard]] virtual bool has_work_left() const { return false; }
+  /// These two enclose the repeated turns of a wake-up, whose first turn has begun at `woken`.
+  virtual void before_repeated_turns([[maybe_unused]] TimePoint woken) {}
+  virtual void after_repeated_turns() {}
 
  protected:
   ~TurnHandler() = default;
@@ -48,6 +54,8 @@ class TurnHandler {
 /// Order: tasks run in the order in which they were posted. `may_start_directly` returns whether the loop's thread can
 /// run work inline without overtaking a posted task.
 ///
+/// A wake-up runs one turn. If the loop is slow and work is left, it repeats that turn within a `RepeatBudget`.
+///
 /// The application may close the handles with `uv_walk`. Nothing runs then until `hold(true)` or a post on the loop's
 /// thread creates new handles, or `close` drains the queued tasks.
 class EventLoop {
@@ -55,8 +63,12 @@ class EventLoop {
   /// Maximum tasks per turn; the rest run in the next.
   static constexpr std::size_t tasks_per_turn = 256;
 
-  /// Returns null and sets `error` if libuv fails. `handler` must outlive the close callback.
-  static std::unique_ptr<EventLoop> create(uv_loop_s* loop, TurnHandler& handler, int& error);
+  using Clock = TimePoint (*)();
+
+  /// Returns null and sets `error` if libuv fails. `handler` must outlive the close callback. `budget_clock` measures
+  /// only the budget of repeated turns; tests replace it.
+  static std::unique_ptr<EventLoop> create(uv_loop_s* loop, TurnHandler& handler, int& error,
+                                           Clock budget_clock = std::chrono::steady_clock::now);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -82,12 +94,19 @@ class EventLoop {
   /// for a transport that reads sockets on the loop and has results for the handler.
   void turn_now();
 
-  /// Enables measuring of turns, at the cost of two clock reads per turn.
+  /// Each wake-up runs only one turn from now on, however slow the loop is.
+  void disable_repeated_turns() noexcept;
+  /// [loop thread] Whether a repeated turn is running. The sockets have not been read since the previous turn, so it
+  /// must fire no timers.
+  [[nodiscard]] bool is_repeated_turn() const noexcept;
+
+  /// Enables measuring of turns, at the cost of two more clock reads per turn.
   void measure();
   /// [loop thread, inside `on_turn`] The turn that is running. Empty unless turns are measured.
   [[nodiscard]] const Turn& turn() const noexcept;
 
-  /// [loop thread] Counts completed batches. A batch is all tasks that were queued when a turn began.
+  /// [loop thread] Counts completed batches. A batch is all tasks that were queued when a turn began. Repeated turns
+  /// read no sockets, so a wake-up counts at most one.
   [[nodiscard]] std::uint64_t rounds() const noexcept;
 
   /// [loop thread] When the handler wants its next turn; none = only when something is posted. Earlier than now means

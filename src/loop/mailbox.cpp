@@ -69,7 +69,6 @@ std::size_t Mailbox::run(std::size_t limit) {
     task();
   }
   const std::size_t ran = next_ - begin;
-  if (batch_used_up()) ++rounds_;
   if (batch_used_up() && batch_.capacity() > kept_capacity) {
     batch_ = std::vector<Task>();
     next_ = 0;

@@ -45,8 +45,8 @@ class Mailbox {
   std::optional<TimePoint> fetch();
   /// [loop thread] Runs at most `limit` tasks of the batch, oldest first. Returns how many ran.
   std::size_t run(std::size_t limit);
-  /// [loop thread] Counts completed batches. Once it has grown by two, every task posted earlier has started.
-  [[nodiscard]] std::uint64_t rounds() const noexcept { return rounds_; }
+  /// [loop thread] Whether every task of the batch has at least begun.
+  [[nodiscard]] bool batch_used_up() const noexcept { return next_ == batch_.size(); }
   /// [loop thread, in a task] The tasks behind this one are left to the next turn.
   void leave_rest() noexcept { rest_is_left_ = true; }
   /// [loop thread] Asks for another turn if tasks wait.
@@ -56,7 +56,6 @@ class Mailbox {
 
  private:
   void arm();
-  [[nodiscard]] bool batch_used_up() const noexcept { return next_ == batch_.size(); }
 
   std::mutex mutex_;
   std::vector<Task> posted_;
@@ -74,7 +73,6 @@ class Mailbox {
   // Loop thread only: the current batch and the position in it.
   std::vector<Task> batch_;
   std::size_t next_ = 0;
-  std::uint64_t rounds_ = 0;
   bool rest_is_left_ = false;
 };
 

@@ -16,7 +16,7 @@ class EventLoopFixture final : public loop::TurnHandler {
  public:
   explicit EventLoopFixture(LoopFixture& host) : host_(host) {
     int error = 0;
-    event_loop_ = loop::EventLoop::create(host.loop(), *this, error);
+    event_loop_ = loop::EventLoop::create(host.loop(), *this, error, [] { return budget_time; });
     REQUIRE(error == 0);
     REQUIRE(event_loop_);
   }
@@ -54,7 +54,11 @@ class EventLoopFixture final : public loop::TurnHandler {
     CHECK(taken);
   }
 
+  /// The clock for repeated turns. It stands still, so a delay on a busy machine repeats no turn.
+  static inline TimePoint budget_time{};
+
   int turns = 0;
+  bool has_work = false;
   std::function<void()> in_turn = [] {};
 
  private:
@@ -62,6 +66,7 @@ class EventLoopFixture final : public loop::TurnHandler {
     ++turns;
     in_turn();
   }
+  [[nodiscard]] bool has_work_left() const override { return has_work; }
 
   LoopFixture& host_;
   std::unique_ptr<loop::EventLoop> event_loop_;

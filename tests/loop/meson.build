@@ -5,7 +5,7 @@ endif
 loop_seams = ['uv_async_send', 'uv_timer_start'] + (for_windows ? [] : ['pthread_create', 'pthread_join'])
 loop_tests = executable('loop_tests',
   files('catch_up_test.cpp', 'close_test.cpp', 'fixture_test.cpp', 'keep_alive_test.cpp', 'order_test.cpp',
-        'seams.cpp', 'timer_test.cpp', 'turn_test.cpp', 'walking_host_test.cpp'),
+        'repeat_budget_test.cpp', 'repeat_test.cpp', 'seams.cpp', 'timer_test.cpp', 'turn_test.cpp', 'walking_host_test.cpp'),
   for_windows ? [] : files('loop_thread_test.cpp'),  # it needs signals, fork and /proc
   include_directories: tests_include, dependencies: [norikv_loop_dep, catch_dep],
   link_args: '-Wl,--wrap=' + ',--wrap='.join(loop_seams), build_by_default: false,

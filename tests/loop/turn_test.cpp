@@ -63,7 +63,7 @@ TEST_CASE("A measured turn tells how late its timer was", "[turn]") {
   CHECK_FALSE(turns[0].queue_lag);
 }
 
-TEST_CASE("A turn that is not measured looks at no clock", "[turn]") {
+TEST_CASE("A turn that is not measured records no times", "[turn]") {
   LoopFixture host;
   EventLoopFixture events(host);
   events.settle();

@@ -62,9 +62,12 @@ class SubjectCore final : public SlotOwner, private loop::TurnHandler {
   void post(loop::Task task) { static_cast<void>(try_post(std::move(task))); }
 
   void on_turn() override {
+    if (!loop_->is_repeated_turn()) fire_timers();
+    loop_->set_timer(timers().next_deadline());
+  }
+  void fire_timers() {
     const TimePoint now = std::chrono::steady_clock::now();
     while (loop::Task task = timers().take_due(now)) task();
-    loop_->set_timer(timers().next_deadline());
   }
 
   const util::ProcessMark process_{};

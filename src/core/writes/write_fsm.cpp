@@ -82,7 +82,8 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   const TimePoint earliest = context.pipeline.next_send(lane, request_.assumed_shard());
   const bool is_next =
       own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || earliest == own_interval_ends_);
-  if (context.now < earliest && !is_next) {
+  const bool is_early = context.now < earliest || context.pipeline.is_held(lane, request_.assumed_shard());
+  if (is_early && !is_next) {
     if (!delayed_since_) delayed_since_ = context.now;
     context.pipeline.on_send_delayed(lane, earliest - *delayed_since_);
     return {earliest};

@@ -122,6 +122,14 @@ class WritePipeline {
     return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
   }
   void sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard = {});
+  /// Until `release_intervals`, the interval after a write that is sent at `since` or later does not begin. This is for
+  /// repeated turns: the transport `h2` sends their requests together afterwards, so their writes would collide.
+  void hold_intervals(TimePoint since) { held_since_ = since; }
+  void release_intervals(TimePoint now);
+  /// Whether the lane's next write must wait for that release, even if `next_send` has passed.
+  [[nodiscard]] bool is_held(std::uint32_t lane, std::optional<std::uint32_t> shard = {}) const {
+    return std::max(lane_at(lane).last_send, lane_at(shard.value_or(lane)).last_send) >= held_since_;
+  }
   /// Call it before `next_send` for each write that must not take part in a fast start (`WritePace`). That write then
   /// has the steady interval before and after it.
   void end_fast_start(TimePoint now);
@@ -179,6 +187,7 @@ class WritePipeline {
     TimePoint quiet{};              // when the last of them becomes free
     TimePoint closed_until{};       // while an exclusive operation settles
     TimePoint next_start{};
+    TimePoint last_send{};  // the start of the interval that ends at `next_send`
     TimePoint next_send{};
     LateTimers timers{};
   };
@@ -209,6 +218,7 @@ class WritePipeline {
   void mark_changed(std::uint32_t lane);
   void notify_other_lanes();
   void expire_estimates(std::uint32_t lane, TimePoint now);
+  static void begin_interval(Lane& lane, TimePoint now, Duration length);
   static void dequeue(Lane& lane, const Place& place);
   void pass_on(Lane& lane, const Place& held);
   void settle(Lane& lane, TimePoint now);
@@ -231,6 +241,7 @@ class WritePipeline {
   WritePace pace_;
   TimePoint fast_start_ended_{};
   TimePoint last_loss_{};
+  TimePoint held_since_ = TimePoint::max();  // see `hold_intervals`
   std::uint32_t shards_with_lane_ = vector_lane;
   std::set<std::uint32_t> exclusive_lanes_;  // those of `lanes_` that have had an exclusive operation
   std::uint32_t slowest_ = 0;                // of the lanes that are in use, the one whose writes take longest

@@ -1,0 +1,191 @@
+#include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <future>
+#include <memory>
+#include <thread>
+#include <vector>
+
+#include <norikv/subject.hpp>
+
+#include "client/guest.hpp"
+
+namespace norikv::slow_loop_test {
+
+// The program runs its loop once in each tick. These tests sleep, because a client measures the ticks with the real
+// clock. tests/loop/repeat_test.cpp has the decisions in virtual time.
+using namespace norikv::test;
+
+namespace {
+
+constexpr std::size_t per_turn = LimitOptions{}.callbacks_per_turn;
+
+void tick(LoopFixture& loop) {
+  std::this_thread::sleep_for(50ms);
+  uv_run(loop.loop(), UV_RUN_NOWAIT);
+}
+
+/// Runs ticks until `done` has reached `total`, and returns its largest increase in one of them.
+std::size_t most_in_a_tick(LoopFixture& loop, const std::size_t& done, std::size_t total) {
+  std::size_t most = 0;
+  while (done < total) {
+    const std::size_t before = done;
+    tick(loop);
+    most = std::max(most, done - before);
+  }
+  return most;
+}
+
+/// Options of a client whose turns come only from wake-ups. Over `h2` a topology message would start another.
+ClientOptions without_streams(const Cluster& cluster) {
+  ClientOptions options = cluster.client_options();
+  options.connection.watch_topology = false;
+  return options;
+}
+
+/// Runs one tick in which a task keeps posting itself and calls `each`, so that turns repeat until the budget is used
+/// up.
+void tick_with_endless_work(Guest& guest, const std::function<void()>& each) {
+  std::function<void()> work = [] {};
+  std::function<void()> task = [&] {
+    if (!work) return;
+    work();
+    guest->post([&] { task(); });
+  };
+  task();
+  tick(guest.loop());  // This one leaves work.
+  work = each;
+  tick(guest.loop());
+  work = nullptr;
+  tick(guest.loop());
+}
+
+/// Before and after the repeated turns, `h2` can run up to three ordinary ones.
+constexpr std::size_t ordinary_turns = 3;
+
+struct AttemptTimes final : Observer {
+  void on_attempt_start(const AttemptStart& attempt) override { times.push_back(attempt.at); }
+  std::vector<TimePoint> times;
+};
+
+}  // namespace
+
+TEST_CASE("A slow loop delivers several batches of callbacks in one iteration, unless the batch was made smaller") {
+  const Cluster cluster = start();
+  ClientOptions options = without_streams(cluster);
+  const bool is_lowered = GENERATE(false, true);
+  CAPTURE(is_lowered);
+  if (is_lowered) --options.limits.callbacks_per_turn;
+  Guest guest{std::move(options)};
+  std::size_t called = 0;
+  for (std::size_t index = 0; index < 16 * per_turn; ++index) guest->post([&] { ++called; });
+  CHECK((most_in_a_tick(guest.loop(), called, 16 * per_turn) > per_turn) == !is_lowered);
+}
+
+TEST_CASE("A slow loop delivers several batches of a subject's events in one iteration") {
+  LoopFixture loop;
+  {
+    Subject<std::size_t> subject{loop.loop()};
+    std::size_t received = 0;
+    const Subscription subscription = subject.observable().subscribe([&](std::size_t) { ++received; });
+    for (std::size_t event = 0; event < 16 * per_turn; ++event) subject.publish(event);
+    CHECK(most_in_a_tick(loop, received, 16 * per_turn) > per_turn);
+  }
+  CHECK(loop.run_until_idle());
+}
+
+TEST_CASE("A timeout that becomes due during repeated turns fires after them") {
+  Cluster cluster = start();
+  const testing::Fault silence = cluster.isolate(0);
+  Guest guest{cluster};
+  const ReadyOutcome ready;
+  std::size_t turns = 0, turns_after_timeout = 0;
+  tick_with_endless_work(guest, [&] {
+    if (++turns == ordinary_turns + 1) guest->wait_ready({.timeout = 1ms}, ready.callback());
+    if (ready.came()) ++turns_after_timeout;
+  });
+  CHECK(turns_after_timeout <= ordinary_turns);
+}
+
+TEST_CASE("The timer of an operator that becomes due during repeated turns fires after them") {
+  LoopFixture loop;
+  {
+    Subject<int> subject{loop.loop()};
+    bool is_endless = true, has_fired = false;
+    int turns = 0, turns_after_timer = 0;
+    const auto is_third = [](int turn) { return turn == 3; };
+    const Subscription timed =
+        subject.observable().filter(is_third).debounce(1ms).subscribe([&](int) { has_fired = true; });
+    const Subscription endless = subject.observable().subscribe([&](int) {
+      if (has_fired) ++turns_after_timer;
+      if (is_endless) subject.publish(++turns);
+    });
+    subject.publish(++turns);
+    tick(loop);  // This one leaves work.
+    tick(loop);
+    CHECK(turns_after_timer == 0);
+    is_endless = false;
+    CHECK(loop.run_until([&] { return has_fired; }));
+  }
+  CHECK(loop.run_until_idle());
+}
+
+TEST_CASE("Repeated turns send at most one paced write to a shard") {
+  const Cluster cluster = start();
+  ClientOptions options = without_streams(cluster);
+  const auto attempts = std::make_shared<AttemptTimes>();
+  options.observer = attempts;
+  options.writes = {.in_flight_per_shard = 0, .spacing = 1ms};
+  options.writes.confirm = Confirm::never;
+  Guest guest{std::move(options)};
+  REQUIRE(ended(guest.put(key_of(0), "value")) == "ok");
+  const std::vector<std::string> keys = keys_of(0, 100);
+  std::vector<TimePoint> turns;
+  tick_with_endless_work(guest, [&] {
+    if (turns.size() < keys.size()) guest->put(keys[turns.size()], "value", [](const Result<Written>&) {});
+    turns.push_back(std::chrono::steady_clock::now());
+    std::this_thread::sleep_for(1ms);  // The interval between two writes has passed in each turn.
+  });
+  REQUIRE(guest.close());
+  const auto is_in_repeated_turn = [&](TimePoint time) {
+    const auto earlier = static_cast<std::size_t>(std::ranges::lower_bound(turns, time) - turns.begin());
+    return earlier > ordinary_turns + 1 && earlier + ordinary_turns < turns.size();
+  };
+  CHECK(std::ranges::count_if(attempts->times, is_in_repeated_turn) <= 1);
+}
+
+TEST_CASE("A client with its own thread does not advise a thread, even if its timers are late") {
+  const Cluster cluster = start();
+  ClientOptions options = cluster.client_options();
+  options.writes = pipelined;
+  options.writes.spacing = 10ms;
+  options.timeout = 1h;
+  options.limits.operations = 100;
+  const std::vector<std::string> keys = keys_of(0, 300);
+  std::promise<std::string> refusal;
+  std::future<std::string> refused = refusal.get_future();
+  bool is_refused = false;
+  const auto keep_refusal = [&](const Result<Written>& written) {
+    if (written || written.error().code != ErrorCode::overloaded) return;
+    if (!std::exchange(is_refused, true)) refusal.set_value(written.error().message);
+  };
+  std::size_t next = 0;
+  std::function<void()> put_and_block;
+  Client client = made(create(std::move(options)));
+  put_and_block = [&] {
+    for (int index = 0; index < 10; ++index) client.put(keys[next++ % keys.size()], "value", keep_refusal);
+    std::this_thread::sleep_for(50ms);
+    if (!is_refused) client.post([&] { put_and_block(); });
+  };
+  client.post([&] { put_and_block(); });
+  const std::string message = refused.get();
+  std::promise<void> closed;
+  const std::future<void> has_closed = closed.get_future();
+  client.close({.grace = 0s}, [&] { closed.set_value(); });
+  has_closed.wait();
+  INFO(message);
+  CHECK(message.find("LimitOptions") != std::string::npos);
+  CHECK(message.find("loop is slow") == std::string::npos);
+}
+
+}  // namespace norikv::slow_loop_test
