@@ -219,20 +219,19 @@ class Client {
   /// Leader changes only. The first event of a subscription is one replay of all known leaders. While
   /// `ClusterView::total_shards_in_doubt` is set, it can name shards that the server does not have.
   [[nodiscard]] NORIKV_EXPORT Observable<LeadershipEvent> leadership() const;
-  /// Changes of the cluster's members, from the topology views of the client's nodes; no member is dialled. A
-  /// subscription starts with one replay per known member. Before the first view none is known, so the members that
-  /// were already there arrive as changes, and there is no event if no node can be reached. If the nodes disagree:
-  /// - The first node that reports a change raises the event. Those that follow, or stay behind, raise none.
-  /// - A member that keeps sending views to this client is alive. Otherwise the worst of the first reports counts.
-  /// - What a node lists just after its start revives no member that another node reports as failed or left.
-  /// - A state that no connected node reports any more gives way to the worst that one does. A member that nobody
-  ///   reports on has failed if it is a node of this client and `NodeHealth::down`.
-  /// - For 2 s after a member's change, a report that only repeats itself on its stream does not revive that member.
-  ///   The member's own view does, if its node has been down meanwhile.
+  /// Changes in the cluster's membership, as reported by the client's nodes. Subscribing opens no connection to the
+  /// members. A subscriber can rely on the following:
+  /// - A subscription starts with one replay event for each known member. A new client knows no members until a node
+  ///   sends its topology, so existing members then arrive as changes. Until a node is reached, there are no events.
+  /// - Each change raises one event, when the first node reports it, regardless of how many nodes report it later.
+  /// - A member that keeps sending its topology to this client does not stay `suspected` or `failed`, even if other
+  ///   nodes report it that way.
+  /// - If one of the client's own nodes is `NodeHealth::down` and no other node reports its state, it becomes `failed`.
+  /// - A member is identified by its ID. A change of address raises no event, but appears in `cluster()` and in the
+  ///   member's next event. If a member with a different ID takes over the address, the old member becomes `left`, or
+  ///   `failed` for as long as another node still lists it.
   ///
-  /// A member is its id. If another id takes its address, it has left, or failed while a peer still lists it. A new
-  /// address shows in `cluster()` and in the next event, and raises none itself. The client keeps at most 4,096 members
-  /// per view, and 256 that have departed.
+  /// The client tracks at most 4,096 members from each node's list, and remembers at most 256 members that have left.
   [[nodiscard]] NORIKV_EXPORT Observable<MemberEvent> members() const;
   /// State changes of the topology streams. A subscription starts with one replay per node.
   [[nodiscard]] NORIKV_EXPORT Observable<ConnectionEvent> connections() const;

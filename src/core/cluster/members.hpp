@@ -20,10 +20,21 @@ namespace norikv::core {
 /// What the role of a node in a view says about it.
 [[nodiscard]] MemberState state_of_role(std::string_view role);
 
-/// Merges the member lists of all topology streams into one state per member; `Client::members` states the rule.
+/// Merges the member lists of all topology streams into one state per member. `Client::members` states what a
+/// subscriber can rely on. A reporter is a node of `ClusterState`, identified by its address.
 ///
-/// It follows changes of reports and takes no vote, because NoriKV 0.1.0 passes each piece of gossip on only once: any
-/// number of nodes can keep an outdated state for ever. A reporter is a node of `ClusterState`, named by its address.
+/// The class follows changes in the reports instead of taking a majority vote. NoriKV 0.1.0 forwards each gossip
+/// message only once, so any number of nodes can keep an outdated state for ever. If the reporters disagree:
+/// - The first reporter that reports a change raises the event. Reporters that follow later, or never, raise none.
+/// - A member that keeps sending views to this client is alive. For any other member, the worst state in the reporters'
+///   first reports applies.
+/// - A reporter that has just started lists every member as alive. This does not revive a member that another reporter
+///   considers failed or left.
+/// - If no connected reporter reports the member's current state any more, the worst state that one of them does report
+///   replaces it. If none of them reports on the member, and it is a node of this client that is down, it has failed.
+/// - For `server::gossip_delay` after a member's state changes, a reporter that merely continues to list it as alive
+///   does not revive it, because that reporter may not have heard of the change yet. The member's own view does revive
+///   it if its node has been down in the meantime.
 class Members {
  public:
   /// Further entries of one view are ignored.
