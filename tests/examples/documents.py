@@ -279,6 +279,11 @@ class Architecture(unittest.TestCase):
         guarded = [int(number) for number, item in zip(items[::2], items[1::2]) if named_tests(item)]
         self.assertEqual(guarded, list(range(1, GUARANTEES + 1)))
 
+    def test_guarantee_numbers(self):
+        """docs/guarantees.md has a section for each guarantee, under the number that tests and other pages cite"""
+        numbers = re.findall(r"^## (\d+)\. ", read(DOCS / "guarantees.md"), re.MULTILINE)
+        self.assertEqual([int(number) for number in numbers], list(range(1, GUARANTEES + 1)))
+
 
 class Conformance(unittest.TestCase):
     maxDiff = None
