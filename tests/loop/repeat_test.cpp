@@ -25,7 +25,7 @@ void keep_posting(EventLoopFixture& events, Duration time, const bool& goes_on) 
 }
 
 struct SlowLoop {
-  SlowLoop() { events.settle(); }
+  SlowLoop() { events.settle()->hold(true); }
   ~SlowLoop() { is_posting = false; }
 
   /// Runs one iteration after the host has been away, and returns the number of its turns.
