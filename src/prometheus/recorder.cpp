@@ -1,6 +1,7 @@
 #include "prometheus/recorder.hpp"
 
 #include <string>
+#include <utility>
 
 namespace norikv::metrics {
 namespace {
@@ -37,6 +38,15 @@ std::string text(std::string_view name) { return std::string{name}; }
 
 }  // namespace
 
+Recorder::Recorder(Labels labels) : labels_(std::move(labels)) {
+  // Users alert on a single unknown outcome, and Prometheus sees no increase in a series that first appears as 1.
+  using enum OperationKind;
+  for (const OperationKind write : {put, remove, update, vector_create_index, vector_drop_index, vector_insert,
+                                    vector_remove, transfer_shard, snapshot_shard}) {
+    seen_.maybe_applied[write] = 0;
+  }
+}
+
 void Recorder::on_operation_start(const OperationStart& start) {
   if (start.kind == OperationKind::probe) return;
   const std::lock_guard lock{mutex_};
@@ -48,7 +58,7 @@ void Recorder::on_operation_end(const OperationEnd& end) {
   const std::lock_guard lock{mutex_};
   Operations& kind = seen_.operations[end.kind];
   ++kind.outcomes[end.error];
-  kind.maybe_applied += end.maybe_applied ? 1 : 0;
+  seen_.maybe_applied[end.kind] += end.maybe_applied ? 1 : 0;
   (end.error ? kind.failures : kind.successes).add(end.duration);
 }
 
@@ -116,7 +126,9 @@ void Recorder::collect(const Seen& seen, Families& families) {
     }
     families.durations(operation_duration, {{"kind", name}, {"result", "ok"}}, of_kind.successes);
     families.durations(operation_duration, {{"kind", name}, {"result", "error"}}, of_kind.failures);
-    families.number(maybe_applied, {{"kind", name}}, static_cast<double>(of_kind.maybe_applied));
+  }
+  for (const auto& [kind, count] : seen.maybe_applied) {
+    families.number(maybe_applied, {{"kind", text(to_string(kind))}}, static_cast<double>(count));
   }
   for (const auto& [name, node] : seen.nodes) {
     for (const auto& [reason, count] : node.attempts) {

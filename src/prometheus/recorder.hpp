@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include <norikv/observer.hpp>
 
@@ -21,7 +20,7 @@ namespace norikv::metrics {
 /// exporter and by the clients. [any thread: the clients' loops write, scrapes read]
 class Recorder final : public Observer {
  public:
-  explicit Recorder(Labels labels) : labels_(std::move(labels)) {}
+  explicit Recorder(Labels labels);
 
   void collect(Families& families);
 
@@ -37,7 +36,6 @@ class Recorder final : public Observer {
  private:
   struct Operations {
     std::map<std::optional<ErrorCode>, std::uint64_t> outcomes;
-    std::uint64_t maybe_applied = 0;
     Buckets successes, failures;
   };
   struct Node {
@@ -51,6 +49,7 @@ class Recorder final : public Observer {
   };
   struct Seen {
     std::map<OperationKind, Operations> operations;
+    std::map<OperationKind, std::uint64_t> maybe_applied;
     std::map<std::string, Node, std::less<>> nodes;
     std::map<RetryCause, Retries> retries;
     Buckets operation_queue, queue_lag, timer_lag, turns;

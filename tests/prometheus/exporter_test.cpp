@@ -56,6 +56,26 @@ TEST_CASE("Operations are counted by kind and outcome") {
   CHECK(scrape.count("norikv_client_operation_duration_seconds", {{"kind", "put"}, {"result", "error"}}) == 1);
 }
 
+// Prometheus sees no increase in a series whose first sample is already 1.
+TEST_CASE("Unknown outcomes are exported as 0 before the first write has ended") {
+  const std::string name = "norikv_client_operations_maybe_applied_total";
+  PrometheusExporter exporter;
+  const auto observer = exporter.observer();
+  const Scrape before{exporter};
+  for (const char* kind : {"put", "remove", "update", "vector_create_index", "vector_drop_index", "vector_insert",
+                           "vector_remove", "transfer_shard", "snapshot_shard"}) {
+    INFO(kind);
+    const auto sample = before.sample(name, {{"kind", kind}});
+    REQUIRE(sample);
+    CHECK(sample->counter.value == 0);
+  }
+
+  OperationEnd unknown = ended(OperationKind::put, ErrorCode::deadline_exceeded, 5s);
+  unknown.maybe_applied = true;
+  observer->on_operation_end(unknown);
+  CHECK(Scrape{exporter}.value(name, {{"kind", "put"}}) == 1);
+}
+
 TEST_CASE("Durations are exported in seconds, cumulated by bounds") {
   PrometheusExporter exporter;
   const auto observer = exporter.observer();
