@@ -30,12 +30,12 @@ int main() {
   client.ref();  // neither a subscription nor its timer keeps the loop alive
 
   const auto alerts = availability(client).subscribe([was_available = true](bool is_available) mutable {
-    if (is_available != was_available) std::cout << (is_available ? "back" : "unavailable") << '\n';
+    if (is_available != was_available) std::cout << (is_available ? "back" : "unavailable") << std::endl;
     was_available = is_available;
   });
 
   const auto bursts = settled_members(client.members()).subscribe([](const Members& members) {
-    std::cout << "members: " << members.size() << '\n';
+    std::cout << "members: " << members.size() << std::endl;
   });
 
   // The rest stands in for events outside the program. The server is started whenever it is down. A second member joins

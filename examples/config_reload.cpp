@@ -26,7 +26,7 @@ int main() {
     if (event.error) std::cerr << "can't read the configuration: " << event.error->describe() << '\n';
     if (!event.has_new_state()) return;
     config = event.after ? event.after->value : "the defaults";
-    std::cout << "running with " << config << '\n';
+    std::cout << "running with " << config << std::endl;
   });
 
   // Stands in for an operator, who changes the configuration twice.

@@ -38,6 +38,10 @@ int main() {
     reads.push_back(norikv::future::get(*client, "worker:" + std::to_string(worker)));
   for (auto& read : reads) {
     const auto found = read.get();
-    std::cout << (found && *found ? (*found)->value : "missing") << '\n';
+    if (found) {
+      std::cout << (*found ? (*found)->value : "missing") << '\n';
+    } else {
+      std::cerr << found.error().describe() << '\n';
+    }
   }
 }  // the client's destructor closes it and waits for its thread

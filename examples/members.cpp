@@ -22,8 +22,9 @@ int main() {
   }
 
   client->ref();  // a subscription alone does not keep the loop alive
-  const auto watching = client->members().subscribe(
-      [](const norikv::MemberEvent& event) { std::cout << event.member.id << ' ' << to_string(event.change) << '\n'; });
+  const auto watching = client->members().subscribe([](const norikv::MemberEvent& event) {
+    std::cout << event.member.id << ' ' << to_string(event.change) << std::endl;
+  });
 
   // Stands in for events outside the program: a fourth node joins, fails, returns and leaves.
   client->wait_ready({.need = norikv::Need::all_nodes},

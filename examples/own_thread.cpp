@@ -1,5 +1,5 @@
 // A program that runs its loop only once in each tick of 50 ms. On that loop the client could send few writes, so it
-// has a thread of its own. A subject brings its results to the program's loop.
+// has a thread of its own. A subject brings its results to the program's loop, also those that arrive during shutdown.
 #include <iostream>
 #include <string>
 #include <thread>
@@ -13,7 +13,8 @@
 using namespace std::chrono_literals;
 
 int main() {
-  auto cluster = norikv::testing::Cluster::start({.profile = norikv::testing::Profile::replicated}).value();
+  using norikv::testing::Cluster;
+  auto cluster = Cluster::start({.profile = norikv::testing::Profile::replicated, .commit_delay = true}).value();
   const std::string url = cluster.url();
   uv_loop_t* const loop = uv_default_loop();
   constexpr int keys = 200;
@@ -23,23 +24,24 @@ int main() {
   uv_async_t keep_alive;  // uv_run does not poll a loop that has no active handle
   uv_async_init(loop, &keep_alive, nullptr);
   norikv::Subject<norikv::Result<norikv::Written>> results{loop};
-  auto client = norikv::Client::from_url(url).value();  // has a thread of its own
+  auto client = norikv::Client::from_url(url).value();  // has its own thread
 
-  const auto subscription = results.observable().subscribe([&](const auto& written) {
-    ++(written ? stored : failed);  // on the thread that runs `loop`
-  });
-  for (int key = 0; key < keys; ++key) {
-    client.put(std::to_string(key), "value", [&results](auto written) { results.publish(std::move(written)); });
-  }
+  const auto subscription = results.observable().subscribe(
+      [&](const auto& written) { ++(written ? stored : failed); },  // runs on the thread of `loop`
+      [&] { uv_close(reinterpret_cast<uv_handle_t*>(&keep_alive), nullptr); });
+  const auto store = [&](const std::string& key) {
+    client.put(key, "value", [&results](auto written) { results.publish(std::move(written)); });
+  };
 
-  while (stored + failed < keys) {
+  for (int key = 0; key < keys;) {
     uv_run(loop, UV_RUN_NOWAIT);
     std::this_thread::sleep_for(50ms);  // the program's other work
+    for (int in_tick = 0; in_tick < 50; ++in_tick) store(std::to_string(key++));
   }
-  std::cout << stored << " stored, " << failed << " failed\n";
+  std::cout << "stopping with " << keys - stored - failed << " results outstanding\n";
 
-  results.end();
-  uv_close(reinterpret_cast<uv_handle_t*>(&keep_alive), nullptr);
-  uv_run(loop, UV_RUN_DEFAULT);
+  client.close({.grace = 5s}, [&results] { results.end(); });
+  uv_run(loop, UV_RUN_DEFAULT);  // returns when the last result has arrived and `keep_alive` is closed
+  std::cout << stored << " stored, " << failed << " failed\n";
   return uv_loop_close(loop) == 0 ? 0 : 1;
 }

@@ -20,15 +20,15 @@ std::string name_or_nobody(const std::string& address) { return address.empty() 
 
 void show(const norikv::TopologyEvent& event) {
   if (event.kind == norikv::EventKind::replay) {
-    std::cout << "watching " << event.after->nodes.size() << " nodes\n";
+    std::cout << "watching " << event.after->nodes.size() << " nodes" << std::endl;
   }
   for (const std::string& node : event.nodes_changed) {
-    std::cout << node << " is " << to_string(event.after->node(node)->health) << '\n';
+    std::cout << node << " is " << to_string(event.after->node(node)->health) << std::endl;
   }
   for (const norikv::LeaderChange& change : event.leaders_changed) {
     if (change.shard != shard) continue;
     std::cout << "shard 0 moves from " << name_or_nobody(change.before) << " to " << name_or_nobody(change.after)
-              << ": " << event.cause << '\n';
+              << ": " << event.cause << std::endl;
   }
 }
 

@@ -7,6 +7,7 @@ usage: examples.py EXAMPLES-BUILD-DIRECTORY [NORIKV-COMMAND] [unittest's argumen
 import contextlib
 import os
 import re
+import socket
 import subprocess
 import sys
 import time
@@ -36,6 +37,19 @@ def run(name, **variables):
     return done.returncode, done.stdout, done.stderr
 
 
+def run_flushed(name):
+    """Like `run`, but fails unless the program flushes each line. The socket keeps the boundaries between its writes."""
+    reader, writer = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    with reader:
+        with writer:
+            done = subprocess.run([programs / name], stdin=subprocess.DEVNULL, stdout=writer, stderr=subprocess.PIPE, text=True,
+                                  timeout=PATIENCE, env=environment({}))
+        writes = [write.decode() for write in iter(lambda: reader.recv(65536), b"")]
+    if unflushed := [write for write in writes if write.count("\n") > 1]:
+        raise AssertionError(f"these lines were not flushed one by one: {unflushed}")
+    return done.returncode, "".join(writes), done.stderr
+
+
 @contextlib.contextmanager
 def served():
     """The address of a node that `norikv serve` runs."""
@@ -51,9 +65,9 @@ def served():
 class Examples(unittest.TestCase):
     maxDiff = None
 
-    def check(self, name, *lines):
+    def check(self, name, *lines, runner=run):
         """The example ends with 0, says nothing on stderr, and its stdout is these lines (regular expressions)."""
-        code, out, err = run("example_" + name)
+        code, out, err = runner("example_" + name)
         self.assertEqual((code, err), (0, ""), out)
         self.assertRegex(out, r"\A" + "".join(line + r"\n" for line in lines) + r"\Z")
 
@@ -163,8 +177,8 @@ class Examples(unittest.TestCase):
         self.assertEqual((idle, closed), ("idle: the client lets the loop go", "closed: nothing is left on the loop"))
 
     def test_own_thread(self):
-        """own_thread gets every result on a loop that runs once per tick, and leaves that loop clean"""
-        self.check("own_thread", "200 stored, 0 failed")
+        """own_thread gets every result on a loop that runs once per tick, also those pending at shutdown, and leaves that loop clean"""
+        self.check("own_thread", r"stopping with [1-9]\d+ results outstanding", "200 stored, 0 failed")
 
     def test_compare_and_swap(self):
         """compare_and_swap counts to forty with two clients"""
@@ -176,22 +190,22 @@ class Examples(unittest.TestCase):
 
     def test_config_reload(self):
         """config_reload begins with the defaults, and follows both changes"""
-        self.check("config_reload", "running with the defaults", "running with workers=4", "running with workers=8")
+        self.check("config_reload", "running with the defaults", "running with workers=4", "running with workers=8", runner=run_flushed)
 
     def test_members(self):
         """members prints each change once, although three nodes report it"""
         self.check("members", *["node[012] joined"] * 3,
-                   *(f"node3 {change}" for change in ("joined", "suspected", "failed", "recovered", "left")))
+                   *(f"node3 {change}" for change in ("joined", "suspected", "failed", "recovered", "left")), runner=run_flushed)
 
     def test_alerts(self):
         """alerts reports a start without a server and a restart once each, and eight member events as one"""
         # The restart is a second burst, unless it is slow enough for two.
         restart = r"unavailable\n(members: \d\n)?back\nmembers: 2"
-        self.check("alerts", "unavailable", "back", "members: 2", restart)
+        self.check("alerts", "unavailable", "back", "members: 2", restart, runner=run_flushed)
 
     def test_topology_watch(self):
         """topology_watch sees leaders move, each time from where they had moved to"""
-        code, out, err = run("example_topology_watch")
+        code, out, err = run_flushed("example_topology_watch")
         self.assertEqual((code, err), (0, ""), out)
         lines = out.splitlines()
         self.assertEqual((lines[0], lines[-1]), ("watching 3 nodes", "the client is closed"))
