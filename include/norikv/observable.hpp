@@ -84,22 +84,26 @@ class Observable {
   /// The first event, and each one whose key differs from that of the event before it. Without `key_of` the event is
   /// its own key, which requires `==`; the client's events have none.
   ///
-  /// The last key is kept as a copy. So is what a string view refers to, and a reference as in `std::tie`, also inside
-  /// a tuple, pair or optional. That holds for references to types with a `noexcept` copy that are not polymorphic, and
-  /// to strings, standard containers and plain structs of such types. A key must not refer to the event in any other
-  /// way, so put an object of another class into it by value.
+  /// The last key is kept as a copy. So is what a string view or a reference (as in `std::tie`) refers to, also inside
+  /// a tuple, pair or optional. Where such a reference is not copied, the next overload warns. Pointers and other views
+  /// are never followed, so they must not refer to the event.
   template <class KeyFunction = std::identity>
   [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
-    constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
-    static_assert(fits,
-                  "distinct_until_changed needs events that have ==, or a copyable function that takes a const "
-                  "reference to the event and returns a copyable key that has ==");
-    if constexpr (fits) {
-      return filter(detail::operators::HasNewKey<Event, KeyFunction>{std::move(key_of)});
-    } else {
-      return *this;
-    }
+    return distinct_by(std::move(key_of));
   }
+
+  // The warning needs an overload, because it must arise in the program: compilers drop those in system headers.
+  // clang-format off
+  /// The same for a key with a reference that is not copied, and that would dangle if it referred to the event. Put the
+  /// object into the key by value. If it outlives the subscription and its identity is what matters, use its address.
+  template <class KeyFunction = std::identity>
+  requires detail::operators::KeepsReference<typename detail::operators::ResultFor<KeyFunction, Event>::Type>::value
+  [[nodiscard, deprecated("the key has a reference that is not copied, and can dangle: "
+                          "put the object into the key by value, as with std::make_tuple instead of std::tie")]]
+  Observable distinct_until_changed(KeyFunction key_of = {}) const {
+    return distinct_by(std::move(key_of));
+  }
+  // clang-format on
 
   /// The last event of each burst, once no other has followed it for `quiet`. With `max_wait`, a burst also ends that
   /// long after its first event. Negative times count as zero.
@@ -145,6 +149,19 @@ class Observable {
       on_end();
     }
     return subscription;
+  }
+
+  template <class KeyFunction>
+  [[nodiscard]] Observable distinct_by(KeyFunction key_of) const {
+    constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
+    static_assert(fits,
+                  "distinct_until_changed needs events that have ==, or a copyable function that takes a const "
+                  "reference to the event and returns a copyable key that has ==");
+    if constexpr (fits) {
+      return filter(detail::operators::HasNewKey<Event, KeyFunction>{std::move(key_of)});
+    } else {
+      return *this;
+    }
   }
 
   /// This observable followed by an operator.

@@ -148,6 +148,35 @@ class Headers(unittest.TestCase):
             errors = re.findall(r"error: .*", compile_alone(compiler, source).stderr)
             self.assertEqual(sorted(re.sub(r".*\b(\w+) needs .*", r"\1", error) for error in errors), expected)
 
+    def test_key_with_reference(self):
+        """the compiler warns at the call if distinct_until_changed does not copy a reference in its key, and nowhere else"""
+        start = """#include <map>
+            #include <norikv/observable.hpp>
+            class Hidden { std::string text_; public: bool operator==(const Hidden&) const = default; };
+            struct Plain { int id; std::string name; bool operator==(const Plain&) const = default; };
+            struct Constant { const int id; std::string name; bool operator==(const Constant&) const = default; };
+            struct Base { virtual void f(); bool operator==(const Base&) const = default; };
+            struct Owner { char name[100]; std::vector<std::unique_ptr<int>> owned; bool operator==(const Owner&) const; };
+            struct Large { char name[32]; Hidden hidden; bool operator==(const Large&) const; };
+            struct Event { int id; std::string name; Hidden hidden; Plain plain; Constant constant; Base base; Owner owner; Large large;
+                           std::map<int, Plain> plains; std::tuple<const Hidden&> tied; };
+            void calls(const norikv::Observable<Event>& source) {
+            #line 1
+            """
+        kept = ["std::tie(e.hidden)", "std::tie(e.id, e.constant)", "std::tie(e.base)", "std::tie(e.owner)", "std::tie(e.tied)",
+                "std::optional{std::tie(e.hidden)}", "std::pair<int, const Hidden&>{0, e.hidden}",
+                "std::pair<const std::tuple<const Hidden&>, int>{e.tied, 0}"]
+        copied = ["e.hidden", "std::make_tuple(e.id, e.hidden)", "std::tuple{&e.hidden}", "std::string_view{e.name}",
+                  "std::tie(e.id, e.name, e.plain, e.plains)", "std::tie(e.large)", "std::optional{std::pair{0, std::tie(e.name)}}"]
+        without_function = "(void)source.map([](const Event& e) { return std::tie(e.hidden); }).distinct_until_changed();\n"
+        calls = "".join(f"(void)source.distinct_until_changed([](const Event& e) {{ return {key}; }});\n" for key in kept + copied)
+        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+            for flags in ([], ["-isystem", str(ROOT / "include")]):
+                done = compile_alone(compiler, start + without_function + calls + "}", "-Wno-error", *flags)
+                self.assertEqual(done.returncode, 0, done.stderr)
+                warned = set(re.findall(r"^(\S+?:\d+):\d+: warning: (?:.*(by value))?", done.stderr, re.MULTILINE))
+                self.assertEqual(warned, {(f"<stdin>:{line}", "by value") for line in range(1, len(kept) + 2)}, done.stderr)
+
     def test_operators(self):
         """the operators and the subject compile without exceptions, and beside the macros of Qt and Windows"""
         source = """#include <bits/stdc++.h>

@@ -38,6 +38,25 @@ class PrivateOwner {
   Owned owned_;
 };
 
+/// It can be copied, but its parts can't be inspected.
+class Name {
+ public:
+  Name() = default;
+  explicit Name(std::string text) : text_(std::move(text)) {}
+  bool operator==(const Name&) const = default;
+
+ private:
+  std::string text_;
+};
+
+/// Each element of the array counts as a field.
+template <class Last>
+struct ManyFields {
+  char first[32]{};  // NOLINT(modernize-avoid-c-arrays)
+  Last last;
+  bool operator==(const ManyFields& other) const { return last == other.last; }
+};
+
 struct Event {
   std::string name;
   std::string_view view;  // of `name`
@@ -46,6 +65,7 @@ struct Event {
   std::optional<MemberView> former;
   std::map<int, Owner> owners;
   std::variant<int, Owned> choice;
+  ManyFields<Name> many;
 };
 
 /// How many of the events 1, 1, 2, 2, 1 pass. They all use one object, so a key that still refers to it never changes.
@@ -59,11 +79,16 @@ int passed(KeyFunction key_of) {
     event.number = number;
     event.member.id = event.name;
     event.former = event.member;
+    event.many.last = Name{event.name};
     return event;
   };
   int count = 0;
+  // Some keys have references that are not copied. tests/build/headers.py checks which ones cause the warning.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
   const Subscription subscription =
       source.all.map(describe).distinct_until_changed(key_of).subscribe([&](const Event&) { ++count; });
+#pragma GCC diagnostic pop
   source.feed({1, 1, 2, 2, 1});
   return count;
 }
@@ -88,6 +113,7 @@ TEST_CASE("distinct_until_changed keeps what the views and references of a key r
   CHECK(passed([](const Event& event) { return std::tie(event.view); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.member); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.former); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.many); }) == 3);
   CHECK(passed([](const Event& event) { return std::tuple{0, event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::optional{event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::pair<const std::string&, int>{event.name, 0}; }) == 3);
@@ -99,7 +125,8 @@ TEST_CASE("The key of distinct_until_changed can refer to something that can't b
   const Base& base = derived;
   std::unique_ptr<int> unique;
   const PrivateOwner owner;
-  CHECK(passed([&](const Event& event) { return std::tie(base, unique, owner, event.number); }) == 3);
+  const ManyFields<Owned> many{};
+  CHECK(passed([&](const Event& event) { return std::tie(base, unique, owner, many, event.number); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.owners, event.choice, event.name); }) == 3);
 }
 

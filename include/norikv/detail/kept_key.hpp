@@ -18,19 +18,19 @@ namespace norikv::detail::operators {
 
 /// Whether a copy is sure to compile. A standard container claims that it does even if its elements can't be copied,
 /// and so does a class that has such a container. So a class whose parts are hidden does not count. `depth` ends the
-/// search in types that contain themselves.
-template <class Value, int depth = 8>
+/// search in types that contain themselves. With `trusts`, a class that can't be inspected counts as copyable.
+template <class Value, int depth = 8, bool trusts = false>
 constexpr bool can_copy();
 
-template <class Value, int depth>
-inline constexpr bool can_copy_parts = false;
-template <class... Parts, int depth>
-inline constexpr bool can_copy_parts<std::tuple<Parts...>, depth> = (can_copy<Parts, depth>() && ...);
-template <class... Parts, int depth>
-inline constexpr bool can_copy_parts<std::variant<Parts...>, depth> = (can_copy<Parts, depth>() && ...);
-template <class First, class Second, int depth>
-inline constexpr bool can_copy_parts<std::pair<First, Second>, depth> =
-    can_copy_parts<std::tuple<First, Second>, depth>;
+template <class Value, int depth, bool trusts>
+inline constexpr bool can_copy_parts = trusts;
+template <class... Parts, int depth, bool trusts>
+inline constexpr bool can_copy_parts<std::tuple<Parts...>, depth, trusts> = (can_copy<Parts, depth, trusts>() && ...);
+template <class... Parts, int depth, bool trusts>
+inline constexpr bool can_copy_parts<std::variant<Parts...>, depth, trusts> = (can_copy<Parts, depth, trusts>() && ...);
+template <class First, class Second, int depth, bool trusts>
+inline constexpr bool can_copy_parts<std::pair<First, Second>, depth, trusts> =
+    can_copy_parts<std::tuple<First, Second>, depth, trusts>;
 
 // The fields of an aggregate can't be listed, but they can be initialised from these two types, which are never
 // created. NOLINTBEGIN(google-explicit-constructor)
@@ -38,28 +38,30 @@ struct AnyField {
   template <class Field>
   operator Field() const;
 };
-template <int depth>
+template <int depth, bool trusts>
 struct UncopyableField {
   UncopyableField(UncopyableField&&) = delete;  // so that no `std::any` takes it
-  template <class Field, std::enable_if_t<!can_copy<Field, depth>(), int> = 0>
+  template <class Field, std::enable_if_t<!can_copy<Field, depth, trusts>(), int> = 0>
   operator Field() const;
 };
 // NOLINTEND(google-explicit-constructor)
 
-/// Whether the field after those in `Before`, or a later one, can't be copied.
-template <class Aggregate, int depth, class... Before>
+/// Whether the field after those in `Before`, or a later one, can't be copied. Each element of an array is a field.
+template <class Aggregate, int depth, bool trusts, class... Before>
 constexpr bool has_uncopyable_field() {
-  constexpr std::size_t most_fields = 32;
-  if constexpr (requires(Before... before, UncopyableField<depth> & next) { Aggregate{before..., next}; }) {
+  constexpr std::size_t most_fields = 128;
+  // Released programs rely on the copy of a struct that has a class with hidden parts after its first 32 fields.
+  using Next = UncopyableField<depth, trusts || sizeof...(Before) >= 32>;
+  if constexpr (requires(Before... before, Next & next) { Aggregate{before..., next}; }) {
     return true;
   } else if constexpr (sizeof...(Before) + 1 < most_fields) {
-    return has_uncopyable_field<Aggregate, depth, Before..., AnyField>();
+    return has_uncopyable_field<Aggregate, depth, trusts, Before..., AnyField>();
   } else {
     return false;
   }
 }
 
-template <class Value, int depth>
+template <class Value, int depth, bool trusts>
 constexpr bool can_copy() {
   if constexpr (!requires { sizeof(Value); }) {
     return std::is_void_v<Value>;  // the value of a `Result<void>`
@@ -67,11 +69,12 @@ constexpr bool can_copy() {
                        std::is_nothrow_copy_constructible_v<Value>) {
     return std::is_copy_constructible_v<Value>;
   } else if constexpr (requires { typename Value::value_type; }) {
-    return can_copy<typename Value::value_type, depth - 1>();
+    return can_copy<typename Value::value_type, depth - 1, trusts>();
   } else if constexpr (std::is_aggregate_v<Value>) {
-    return std::is_default_constructible_v<Value> && !has_uncopyable_field<Value, depth - 1>();
+    constexpr bool may_count = trusts || std::is_default_constructible_v<Value>;
+    return may_count && !has_uncopyable_field<Value, depth - 1, trusts>();
   } else {
-    return can_copy_parts<std::remove_cv_t<Value>, depth - 1>;
+    return can_copy_parts<std::remove_cv_t<Value>, depth - 1, trusts>;
   }
 }
 
@@ -128,6 +131,23 @@ class Referents {
 
   std::vector<std::shared_ptr<const void>> copies_;
 };
+
+/// Whether `Referents::of` leaves a reference in a key, or in a part of one, without copying what it refers to.
+template <class Part>
+struct KeepsReference : std::false_type {};
+template <class Part>
+struct KeepsReference<const Part> : KeepsReference<Part> {};
+template <class Value>
+struct KeepsReference<std::optional<Value>> : KeepsReference<Value> {};
+template <class First, class Second>
+struct KeepsReference<std::pair<First, Second>> : KeepsReference<std::tuple<First, Second>> {};
+template <class... Parts>
+struct KeepsReference<std::tuple<Parts...>> : std::disjunction<KeepsReference<Parts>...> {};
+template <class Referent>
+struct KeepsReference<Referent&&> : KeepsReference<Referent&> {};
+template <class Referent>
+struct KeepsReference<Referent&>
+    : std::conditional_t<may_copy_referent<std::remove_cv_t<Referent>>(), KeepsReference<Referent>, std::true_type> {};
 
 /// A copy of a key that stays valid if the key is, or has as a part, a string view or a reference.
 template <class Key>
