@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "transport/tls/causes.hpp"
+#include "util/given_text.hpp"
 
 namespace norikv::transport::h2 {
 namespace {
@@ -25,16 +26,16 @@ void Exchange::take_header(std::string_view name, std::string_view value) {
   if (name == ":status") {
     http_status = parse_status(value);
   } else if (name == "content-type") {
-    grpc_content = is_grpc(value);
+    grpc_content = is_grpc(util::trimmed(value));
   } else if (name == "grpc-status") {
     grpc_status = parse_status(value);
   } else if (name == "grpc-encoding") {
-    encoding = encoding_of(value);
+    encoding = encoding_of(util::trimmed(value));
   } else if (name == "grpc-message") {
     // A percent-encoded byte takes three characters.
     message = cut(percent_decoded(value.substr(0, 3 * longest_text)));
   } else if (core::wanted_metadata(name) && reply_metadata.size() < most_metadata) {
-    reply_metadata.emplace_back(name, cut(value));
+    reply_metadata.emplace_back(name, cut(util::trimmed(value)));
   }
 }
 

@@ -88,7 +88,7 @@ struct Exchange {
 
   [[nodiscard]] std::size_t body_size() const noexcept { return prefix_size + payload->size() + suffix.size(); }
 
-  /// Processes a response header or trailer.
+  /// Processes a response header or trailer, which may be malformed. A status with white space around it is invalid.
   void take_header(std::string_view name, std::string_view value);
   /// Appends the next bytes of the request; at most `body_left`.
   void append_body(Output& to, std::size_t count);

@@ -229,6 +229,10 @@ struct Session::Callbacks {
     if (nghttp2_session_callbacks_new(&callbacks) != 0) throw std::bad_alloc();
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    // Proxies send fields that HTTP/2 forbids, such as a value that ends with a space. Without this callback, nghttp2
+    // resets the stream before 1.67, and from then on drops the field without counting its size. Before 1.49 it takes
+    // such a value for valid. With the callback all versions pass it on, but still refuse an invalid `:status`.
+    nghttp2_session_callbacks_set_on_invalid_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);

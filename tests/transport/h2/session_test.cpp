@@ -21,6 +21,8 @@ using namespace std::chrono_literals;
 // The other end of the wire.
 class Peer {
  public:
+  using Fields = std::vector<std::pair<std::string, std::string>>;
+
   explicit Peer(std::vector<nghttp2_settings_entry> settings = {}) {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_session_callbacks_new(&callbacks);
@@ -29,7 +31,11 @@ class Peer {
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_close);
     nghttp2_session_callbacks_set_select_padding_callback(callbacks, pad);
-    nghttp2_session_server_new(&session_, callbacks, this);
+    nghttp2_option* option = nullptr;
+    nghttp2_option_new(&option);
+    nghttp2_option_set_max_send_header_block_length(option, 1024 * 1024);  // above the session's limit
+    nghttp2_session_server_new2(&session_, callbacks, this, option);
+    nghttp2_option_del(option);
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_submit_settings(session_, 0, settings.data(), settings.size());
   }
@@ -59,11 +65,13 @@ class Peer {
     return out;
   }
 
-  void answer(std::int32_t stream, std::string body, std::vector<std::pair<std::string, std::string>> trailers) {
+  void answer(std::int32_t stream, std::string body, Fields trailers,
+              Fields fields = {{"content-type", "application/grpc"}}) {
     Answer& answer = answers_[stream];
     answer = {std::move(body), 0, std::move(trailers)};
-    static const std::string names[] = {":status", "200", "content-type", "application/grpc"};
-    std::vector<nghttp2_nv> headers{nv(names[0], names[1]), nv(names[2], names[3])};
+    fields.emplace(fields.begin(), ":status", "200");
+    std::vector<nghttp2_nv> headers;
+    for (const auto& [name, value] : fields) headers.push_back(nv(name, value));
     nghttp2_data_provider data{};
     data.source.ptr = &answer;
     data.read_callback = read_answer;
@@ -74,7 +82,7 @@ class Peer {
     answer(stream, std::string(prefix.data(), prefix.size()) + message, {{"grpc-status", "0"}});
   }
   /// Headers alone, which end the stream.
-  void answer_headers(std::int32_t stream, const std::vector<std::pair<std::string, std::string>>& headers) {
+  void answer_headers(std::int32_t stream, const Fields& headers) {
     std::vector<nghttp2_nv> all;
     for (const auto& [name, value] : headers) all.push_back(nv(name, value));
     nghttp2_submit_response(session_, stream, all.data(), all.size(), nullptr);
@@ -86,7 +94,7 @@ class Peer {
   struct Answer {
     std::string body;
     std::size_t sent = 0;
-    std::vector<std::pair<std::string, std::string>> trailers;
+    Fields trailers;
   };
   static Peer& of(void* self) { return *static_cast<Peer*>(self); }
   static nghttp2_nv nv(const std::string& name, const std::string& value) {
@@ -265,6 +273,77 @@ TEST_CASE("Headers that go on in CONTINUATION frames are read") {
   CHECK(wire.end_of(exchange).status == Status::unavailable);
   CHECK(wire.end_of(exchange).message == "NOT_LEADER");
   CHECK(exchange.reply_metadata == core::Metadata{{"leader-hint", std::string(1024, '~')}});
+}
+
+// Which of these fields nghttp2 takes for invalid, and what it then does by default, depends on its version.
+TEST_CASE("A malformed header or trailer that the client does not use is ignored") {
+  const auto [name, value] = GENERATE(table<std::string, std::string>(
+      {{"x-policy", "self; "}, {"x-policy", "\tself"}, {"x-policy", " "}, {"x-policy", "a\nb"}, {"x policy", "self"}}));
+  Wire wire;
+  wire.settle();
+  const Exchange& with_header = wire.open();
+  const Exchange& with_trailer = wire.open();
+  wire.settle();
+  const std::string body("\0\0\0\0\1a", 6);
+  wire.peer.answer(1, body, {{"grpc-status", "0"}}, {{name, value}, {"content-type", "application/grpc"}});
+  wire.peer.answer(3, body, {{name, value}, {"grpc-status", "0"}});
+  wire.settle();
+  for (const Exchange* exchange : {&with_header, &with_trailer}) {
+    CHECK(wire.end_of(*exchange).status == Status::ok);
+    CHECK(exchange->body == "a");
+  }
+}
+
+TEST_CASE("A field that the client uses is read although its value ends with a space") {
+  Wire wire;
+  wire.settle();
+  const Exchange& exchange = wire.open();
+  wire.settle();
+  wire.peer.answer(1, "", {{"grpc-status", "14"}, {"grpc-message", "NOT_LEADER "}, {"grpc-retry-pushback-ms", "100 "}},
+                   {{"content-type", "application/grpc "}, {"grpc-encoding", "gzip "}});
+  wire.settle();
+  CHECK(exchange.has_messages());
+  CHECK(exchange.encoding == Encoding::gzip);
+  CHECK(wire.end_of(exchange).status == Status::unavailable);
+  CHECK(wire.end_of(exchange).message == "NOT_LEADER ");
+  CHECK(exchange.reply_metadata == core::Metadata{{"grpc-retry-pushback-ms", "100"}});
+}
+
+TEST_CASE("An answer whose gRPC status ends with a space fails, and may have been processed") {
+  Wire wire;
+  wire.settle();
+  const Exchange& exchange = wire.open();
+  wire.settle();
+  wire.peer.answer(1, "", {{"grpc-status", "0 "}});
+  wire.settle();
+  CHECK(wire.end_of(exchange).status == Status::unknown);
+  CHECK(wire.end_of(exchange).sent == core::Sent::unknown);
+}
+
+TEST_CASE("An answer whose HTTP status ends with a space fails") {
+  Wire wire;
+  wire.settle();
+  const Exchange& exchange = wire.open();
+  wire.settle();
+  wire.peer.answer_headers(1, {{":status", "200 "}, {"content-type", "application/grpc"}, {"grpc-status", "0"}});
+  wire.settle();
+  if (wire.ends.empty()) {
+    CHECK(wire.session.over());  // some versions of nghttp2, such as 1.67, end the whole connection
+  } else {
+    CHECK(wire.end_of(exchange).status == Status::internal);
+  }
+}
+
+TEST_CASE("Malformed headers count towards the limit on the size of headers") {
+  Wire wire;
+  wire.settle();
+  const Exchange& exchange = wire.open();
+  wire.settle();
+  Peer::Fields fields{{":status", "200"}, {"grpc-status", "0"}};
+  fields.insert(fields.end(), 3000, {"x", std::string(60, ' ')});
+  wire.peer.answer_headers(1, fields);
+  wire.settle();
+  CHECK(wire.end_of(exchange).status == Status::resource_exhausted);
 }
 
 TEST_CASE("A stream that the peer refuses may have been forwarded") {
