@@ -30,7 +30,7 @@ if node_enabled
     files('addon/client.cpp', 'addon/client_bulk.cpp', 'addon/client_stats.cpp', 'addon/client_vectors.cpp',
           'addon/environment.cpp', 'addon/module.cpp', 'addon/options.cpp', 'addon/values.cpp'),
     name_prefix: '', name_suffix: 'node', build_by_default: false,
-    cpp_args: ['-DNAPI_VERSION=8', '-isystem', node_include], gnu_symbol_visibility: 'hidden',
+    cpp_args: ['-DNAPI_VERSION=8', '-isystem', node_include, subproject_args], gnu_symbol_visibility: 'hidden',
     link_with: norikv_library, build_rpath: node_rpath, include_directories: public_include, dependencies: node_exe_dep,
     link_args: nodelete + node_link_args, link_depends: node_map, override_options: target_options)
 endif

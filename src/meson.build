@@ -8,12 +8,15 @@ endif
 # number of sources is a multiple of unity_size.
 layer_options = target_options + ['unity_size=24'] + (meson.is_subproject() ? ['unity=on'] : [])
 # The sources need exceptions and RTTI. A parent project may have turned them off with an option or with a flag.
+# Only the arguments of a target come after the parent's flags, so the command and the add-on list subproject_args too.
+subproject_args = []
 if meson.is_subproject()
   layer_options += ['cpp_eh=default', 'cpp_rtti=true']
-  layer_args += cpp.get_supported_arguments('-fexceptions', '-frtti')
+  subproject_args += cpp.get_supported_arguments('-fexceptions', '-frtti')
   # Its -Werror may be a flag too.
-  layer_args += werror ? [] : cpp.get_supported_arguments('-Wno-error')
+  subproject_args += werror ? [] : cpp.get_supported_arguments('-Wno-error')
 endif
+layer_args += subproject_args
 # gRPC's headers put whatever status code a server sends into an enum.
 foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')
 

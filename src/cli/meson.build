@@ -8,7 +8,7 @@ norikv_cli_input = static_library('norikv_cli_input',
   files('input/entry_reader.cpp', 'input/fields.cpp', 'input/json_object.cpp', 'input/json_reader.cpp', 'input/row.cpp',
         'input/dialect_check.cpp', 'input/key_list.cpp', 'input/table_layout.cpp', 'input/text.cpp'),
   include_directories: source_include, build_by_default: false, dependencies: [cli_dep, fmt_dep, json_dep],
-  override_options: layer_options)
+  cpp_args: subproject_args, override_options: layer_options)
 
 # The parts that unit tests link to.
 norikv_cli_parts = static_library('norikv_cli_parts',
@@ -18,7 +18,7 @@ norikv_cli_parts = static_library('norikv_cli_parts',
         'arguments/token_file.cpp', 'commands/cluster_status.cpp', 'output/events.cpp', 'output/failure.cpp',
         'output/json.cpp', 'output/load_report.cpp', 'output/progress.cpp', 'output/status_report.cpp'),
   include_directories: source_include, build_by_default: false,
-  dependencies: [cli_dep, cli11_dep, fmt_dep, json_dep], override_options: layer_options)
+  dependencies: [cli_dep, cli11_dep, fmt_dep, json_dep], cpp_args: subproject_args, override_options: layer_options)
 norikv_cli_parts_dep = declare_dependency(link_with: [norikv_cli_input, norikv_cli_parts], include_directories: source_include,
   dependencies: [cli_dep, fmt_dep])
 
@@ -34,7 +34,7 @@ norikv_command = executable('norikv',
         'commands/warnings.cpp', 'commands/bench_keys.cpp', 'commands/disk_warning.cpp', 'commands/list_check.cpp',
         'commands/open_shards.cpp',
         testing_enabled ? 'commands/serve_command.cpp' : 'commands/no_serve_command.cpp'),
-  dependencies: [norikv_cli_parts_dep, threads_dep], override_options: layer_options, install: true,
+  dependencies: [norikv_cli_parts_dep, threads_dep], cpp_args: subproject_args, override_options: layer_options, install: true,
   install_rpath: fs.is_absolute(libdir) ? libdir : origin / '..' / libdir)
 
 # The command prints these itself, which a cross build can't make it do.

@@ -67,8 +67,10 @@ class Installed(MesonParent):
         self.assertLessEqual((self.build / "build.ninja").read_text().count("--fatal-warnings"), 1)
 
     def test_werror_as_flag(self) -> None:
-        """the flag -Werror of a parent does not stop the library either"""
-        self.configure(before="add_global_arguments('-Werror', language: 'cpp')")
+        """the flag -Werror of a parent stops neither the libraries, nor the command, nor the add-on"""
+        self.add_programs()
+        products = [f"-Dnorikv:{name}=enabled" for name in PROGRAMS if name in ("cli", "node")]
+        self.configure(*products, before="add_global_arguments('-Werror', language: 'cpp')")
         commands = compile_commands(self.build)
         self.assertEqual([unit for unit in self.strict_units() if " -w " not in commands[unit]], [PARENTS_UNIT])
 
