@@ -191,6 +191,11 @@ class Compiled(MesonParent):
         self.configure(defaults="buildtype=release")
         self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/transport/tls/libnorikv_tls.a"))
 
+    def test_release_of_command(self) -> None:
+        """a release build of the command's readers has no warning; g++ 12 can see an overflow in fmt::join of fmt 9"""
+        self.configure("-Dnorikv:cli=enabled", defaults="buildtype=release")
+        self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/cli/libnorikv_cli_input.a"))
+
 
 if __name__ == "__main__":
     report.main()
