@@ -192,9 +192,10 @@ class Compiled(MesonParent):
         self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/transport/tls/libnorikv_tls.a"))
 
     def test_release_of_command(self) -> None:
-        """a release build of the command's readers has no warning; g++ 12 can see an overflow in fmt::join of fmt 9"""
+        """a release build of the command's libraries has no warning; g++ 12 can see an overflow in fmt::join of fmt 9"""
         self.configure("-Dnorikv:cli=enabled", defaults="buildtype=release")
-        self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/cli/libnorikv_cli_input.a"))
+        libraries = [f"subprojects/norikv/src/cli/libnorikv_cli_{name}.a" for name in ("input", "parts")]
+        self.assertNotIn("warning:", run("ninja", "-C", self.build, *libraries))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@
 #include "cli/arguments/parse.hpp"
 #include "cli/input/json_object.hpp"
 #include "cli/input/table_layout.hpp"
+#include "cli/output/joined.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -35,16 +36,11 @@ InputError missing_field(Part part, const JsonFields& object, const InputOptions
   const char* const other_way = part == Part::key
                                     ? ", or pass --format json-map if the names are the keys, as for jq's to_entries"
                                     : ", or pass --whole-record to store the whole object";
-  // With `fmt::join`, g++ 12 gives a false -Wstringop-overflow inside fmt 9 at -O3.
-  const std::size_t shown = std::min<std::size_t>(object.names.size(), 8);
-  std::string names;
-  for (std::size_t i = 0; i < shown; ++i) {
-    if (i > 0) names += ", ";
-    names += in_quotes(object.names[i]);
-  }
+  std::vector<std::string> names(std::min<std::size_t>(object.names.size(), 8));
+  std::transform(object.names.begin(), object.names.begin() + std::ssize(names), names.begin(), in_quotes);
   return {object.line, fmt::format("the object has no field {} (it has {}{}): name the field with --{}-field{}",
-                                   in_quotes(field_name(part, options)), names.empty() ? "none" : names,
-                                   shown < object.names.size() ? " and more" : "", to_string(part), other_way)};
+                                   in_quotes(field_name(part, options)), names.empty() ? "none" : joined(names, ", "),
+                                   names.size() < object.names.size() ? " and more" : "", to_string(part), other_way)};
 }
 
 std::string json_bytes(const JsonFields::Value& value, Part part, Field field, const InputOptions& options,

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <norikv/detail/option_names.hpp>
 
 #include "cli/arguments/parse.hpp"
+#include "cli/output/joined.hpp"
 #include "cli/output/json.hpp"
 
 namespace norikv::cli {
@@ -48,7 +48,7 @@ std::string opening_message(const Error& error, const Target& target) {
 std::string_view nodes_option(const Target& target) { return target.base.nodes.empty() ? "--nodes" : "--url"; }
 
 std::string unreachable_message(const Error& error, const Target& target) {
-  return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", fmt::join(target.nodes, ", "),
+  return fmt::format("can't reach {} ({}): check the addresses ({}) and the network", joined(target.nodes, ", "),
                      detail_of(error), target.nodes_source);
 }
 
@@ -84,7 +84,7 @@ std::string no_leader_message(const Error& error, const Target& target) {
     return fmt::format(
         "{}{}: see `norikv status`, and check whether a server's disk is full; NoriKV 0.1.0 elects a leader only as a "
         "single node",
-        start, silent.empty() ? "" : fmt::format(" (no answer from {})", fmt::join(silent, ", ")));
+        start, silent.empty() ? "" : fmt::format(" (no answer from {})", joined(silent, ", ")));
   }
   const std::string shards =
       target.shards_source.empty() || target.find_shards
@@ -126,7 +126,7 @@ std::string message_of(const Error& error, const Target& target) {
   switch (error.cause) {
     case ErrorCause::connection_refused:
       return fmt::format("nothing listens at {}: start a server with `norikv serve`, or name its nodes with {}",
-                         fmt::join(target.nodes, ", "), nodes_option(target));
+                         joined(target.nodes, ", "), nodes_option(target));
     case ErrorCause::no_connection:
       return unreachable_message(error, target);
     case ErrorCause::proxy_answer:
