@@ -67,8 +67,10 @@ class Installed(MesonParent):
         self.assertLessEqual((self.build / "build.ninja").read_text().count("--fatal-warnings"), 1)
 
     def test_werror_as_flag(self) -> None:
-        """the flag -Werror of a parent does not stop the library either"""
-        self.configure(before="add_global_arguments('-Werror', language: 'cpp')")
+        """the flag -Werror of a parent stops neither the libraries, nor the command, nor the add-on"""
+        self.add_programs()
+        products = [f"-Dnorikv:{name}=enabled" for name in PROGRAMS if name in ("cli", "node")]
+        self.configure(*products, before="add_global_arguments('-Werror', language: 'cpp')")
         commands = compile_commands(self.build)
         self.assertEqual([unit for unit in self.strict_units() if " -w " not in commands[unit]], [PARENTS_UNIT])
 
@@ -188,6 +190,12 @@ class Compiled(MesonParent):
         """a release build of the TLS layer has no warning; g++ 12 can take a literal plus a temporary string for an overlap"""
         self.configure(defaults="buildtype=release")
         self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/transport/tls/libnorikv_tls.a"))
+
+    def test_release_of_command(self) -> None:
+        """a release build of the command's libraries has no warning; g++ 12 can see an overflow in fmt::join of fmt 9"""
+        self.configure("-Dnorikv:cli=enabled", defaults="buildtype=release")
+        libraries = [f"subprojects/norikv/src/cli/libnorikv_cli_{name}.a" for name in ("input", "parts")]
+        self.assertNotIn("warning:", run("ninja", "-C", self.build, *libraries))
 
 
 if __name__ == "__main__":

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "cli/arguments/parse.hpp"
 #include "cli/input/json_object.hpp"
 #include "cli/input/table_layout.hpp"
+#include "cli/output/joined.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -39,8 +39,7 @@ InputError missing_field(Part part, const JsonFields& object, const InputOptions
   std::vector<std::string> names(std::min<std::size_t>(object.names.size(), 8));
   std::transform(object.names.begin(), object.names.begin() + std::ssize(names), names.begin(), in_quotes);
   return {object.line, fmt::format("the object has no field {} (it has {}{}): name the field with --{}-field{}",
-                                   in_quotes(field_name(part, options)),
-                                   names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", ")),
+                                   in_quotes(field_name(part, options)), names.empty() ? "none" : joined(names, ", "),
                                    names.size() < object.names.size() ? " and more" : "", to_string(part), other_way)};
 }
 
