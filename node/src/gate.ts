@@ -117,8 +117,13 @@ export class Gate {
     call.reject(error);
   }
 
-  withdrawAll(error: NativeError): void {
-    for (const queue of this.#queues()) queue.each((call) => this.withdraw(call, error));
+  /** Fails all queued calls, or those that `affects` selects. */
+  withdrawAll(error: NativeError, affects: (call: Call) => boolean = () => true): void {
+    for (const queue of this.#queues()) {
+      queue.each((call) => {
+        if (affects(call)) this.withdraw(call, error);
+      });
+    }
   }
 
   /** Resolves once no call is in flight or queued. */
@@ -216,12 +221,7 @@ export class Gate {
   #askForOutage(): Promise<Outage | null> | undefined {
     this.#outage ??= this.host.outage?.()?.then((error) => {
       this.#outage = undefined;
-      if (error === null) return null;
-      for (const queue of this.#queues()) {
-        queue.each((call) => {
-          if (isOldEnough(call, error)) this.withdraw(call, error);
-        });
-      }
+      if (error !== null) this.withdrawAll(error, (call) => isOldEnough(call, error));
       return error;
     });
     return this.#outage;
