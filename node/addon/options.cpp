@@ -142,7 +142,7 @@ Wording wording_of(napi_env env, napi_value given) {
       if (at != std::string::npos) url.erase(at + 1, row.parameter.size());
     }
   }
-  return {std::move(url)};
+  return {.url = std::move(url), .sets_ca = has_option(env, given, "tls.ca")};
 }
 
 Result<ClientOptions> client_options(napi_env env, napi_value given) {

@@ -41,7 +41,12 @@ Object member_object(napi_env env, const MemberView& member) {
 }  // namespace
 
 std::string Wording::operator()(std::string_view message) const {
-  return detail::with_option_names(message, detail::FrontEnd::node, url);
+  std::string text = detail::with_option_names(message, detail::FrontEnd::node, url);
+  // The library gets the default certificates as `TlsOptions::ca`, so it can't know that the user has set none.
+  constexpr std::string_view blame = "not signed by tls.ca";
+  if (const std::size_t at = text.find(blame); !sets_ca && at != std::string::npos)
+    text.replace(at, blame.size(), "not signed by a default CA (tls.ca is not set)");
+  return text;
 }
 
 bool is(napi_env env, napi_value value, napi_valuetype type) {

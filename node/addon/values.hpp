@@ -23,7 +23,8 @@ namespace norikv::node {
 
 /// Gives the options in a message of the library the names under which the user of one client knows them.
 struct Wording {
-  std::string url;  ///< The client's URL, without the parameters that options override; empty if it has none.
+  std::string url;       ///< The client's URL, without the parameters that options override; empty if it has none.
+  bool sets_ca = false;  ///< Whether the user has given the option `tls.ca`.
   [[nodiscard]] std::string operator()(std::string_view message) const;
 };
 

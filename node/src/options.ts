@@ -14,7 +14,7 @@ export interface Entry<Value = Buffer> {
 
 /** Certificates and keys are in PEM format. */
 export interface TlsOptions {
-  /** The trusted certificate authorities; default: those that Node trusts. */
+  /** The trusted CA certificates. They replace the default ones, which the README lists. */
   ca?: string | Buffer | readonly (string | Buffer)[] | undefined;
   /** The client's certificate and its private key, for nodes that ask for one. */
   cert?: string | Buffer | undefined;
@@ -67,7 +67,7 @@ export interface ClientOptions {
   pinShards?: boolean | undefined;
   /** Milliseconds for each call, retries included; default 5000. */
   timeout?: number | undefined;
-  /** Enables TLS; `true` uses the certificate authorities that Node trusts. */
+  /** Enables TLS; `true` uses the default CA certificates, which the README lists. */
   tls?: boolean | TlsOptions | undefined;
   /** Sent with every request. A function is called whenever another token is needed. */
   token?: string | ((reason: TokenReason) => Token | Promise<Token>) | undefined;

@@ -1,7 +1,4 @@
-import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import * as tls from 'node:tls';
-
+import { defaultAuthorities } from './authorities';
 import { checkOptions, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
 import { invalid, messageOf } from './errors';
@@ -95,27 +92,6 @@ function nativeTls(options: TlsOptions): NativeOptions['tls'] {
     key: key?.toString(),
     serverName,
   };
-}
-
-/** The certificate authorities that Node trusts. The add-on's own OpenSSL can't locate those of the system. */
-function defaultAuthorities(): string {
-  // Only newer versions of Node have the function.
-  const { getCACertificates } = tls as { getCACertificates?: (type: 'default') => string[] };
-  if (getCACertificates !== undefined) return getCACertificates('default').join('\n');
-  return [...tls.rootCertificates, ...extraAuthorities()].join('\n');
-}
-
-function extraAuthorities(): string[] {
-  const file = process.env.NODE_EXTRA_CA_CERTS;
-  const found: string[] = [];
-  try {
-    const text = file ? readFileSync(file, 'utf8') : '';
-    for (const [pem] of text.matchAll(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g))
-      found.push(new X509Certificate(pem).toString());
-  } catch {
-    // Node has printed a warning about the file, and goes on without it too.
-  }
-  return found;
 }
 
 function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {

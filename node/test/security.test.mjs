@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import * as tls from 'node:tls';
 import { inspect } from 'node:util';
 
 import * as support from './support.mjs';
@@ -56,4 +58,70 @@ test('a missing or damaged NODE_EXTRA_CA_CERTS is ignored, and a good one is tru
       `import { Client } from 'norikv'; await new Client(JSON.parse(process.argv[2])).${call};`, { ...options, tls: true, timeout: 60_000 });
     assert.equal(code, 0, output);
   }
+});
+
+/** Whether Node's own TLS client and this client trust a node, in a process with these flags and variables. */
+async function trustOf(options, flags, environment, prelude = '') {
+  const { output } = await support.run(`
+    import { once } from 'node:events';
+    import tls from 'node:tls';
+    import { Client } from 'norikv';
+    ${prelude}
+    const options = JSON.parse(process.argv[2]);
+    const [host, port] = options.nodes[0].split(':');
+    const socket = tls.connect({ host, port: Number(port), ALPNProtocols: ['h2'] });
+    const node = await once(socket, 'secureConnect').then(() => true, () => false);
+    socket.destroy();
+    const norikv = await new Client(options).get('key').then(() => true, (error) => !/not signed/.test(error.message) && error.message);
+    console.log(JSON.stringify({ node, norikv }));`,
+  { ...options, tls: true, timeout: 60_000, failFast: true }, flags, 60_000, environment);
+  return JSON.parse(output);
+}
+
+const trusted = { node: true, norikv: true };
+const refused = { node: false, norikv: false };
+
+test("SSL_CERT_FILE is trusted exactly when Node uses OpenSSL's store", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  const other = support.certificate();
+  t.after(other.remove);
+  writeFileSync('store.pem', options.tls.ca);
+  writeFileSync('other.pem', other.ca);
+  const environment = { SSL_CERT_FILE: 'store.pem', NODE_EXTRA_CA_CERTS: 'other.pem' };
+  assert.deepEqual(await trustOf(options, ['--use-openssl-ca'], environment), trusted);
+  assert.deepEqual(await trustOf(options, [], { ...environment, NODE_OPTIONS: '--no-warnings --use-openssl-ca' }), trusted);
+  assert.deepEqual(await trustOf(options, ['--use-bundled-ca'], environment), refused);
+  // The default depends on how Node was built.
+  const { node, norikv } = await trustOf(options, [], environment);
+  assert.equal(norikv, node);
+});
+
+test("OpenSSL's store includes the hashed files of SSL_CERT_DIR, and adds to NODE_EXTRA_CA_CERTS", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  const hash = execFileSync('openssl', ['x509', '-noout', '-hash'], { input: options.tls.ca, encoding: 'utf8' }).trim();
+  for (const directory of ['hashed', 'unhashed']) mkdirSync(directory, { recursive: true });
+  writeFileSync(`hashed/${hash}.0`, options.tls.ca);
+  writeFileSync('hashed/00000000.0', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n');
+  writeFileSync('unhashed/ca.pem', options.tls.ca);
+  const trustWith = (environment) => trustOf(options, ['--use-openssl-ca'], environment);
+  assert.deepEqual(await trustWith({ SSL_CERT_DIR: 'missing:hashed' }), trusted);
+  assert.deepEqual(await trustWith({ SSL_CERT_DIR: 'unhashed' }), refused);
+  assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', NODE_EXTRA_CA_CERTS: 'unhashed/ca.pem' }), trusted);
+});
+
+const canReplaceStore = { skip: support.onHost.skip || (!tls.setDefaultCACertificates && 'this Node is too old') };
+
+test("OpenSSL's store is not trusted after the program has replaced it", canReplaceStore, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('replaced.pem', options.tls.ca);
+  const prelude = 'tls.setDefaultCACertificates([tls.rootCertificates[0]]);';
+  assert.deepEqual(await trustOf(options, ['--use-openssl-ca'], { SSL_CERT_FILE: 'replaced.pem' }, prelude), refused);
+});
+
+test('an untrusted certificate is blamed on tls.ca only if that is set', support.onHost, async (t) => {
+  const options = { ...(await support.maybeSecure(t, true)), failFast: true };
+  const other = support.certificate();
+  t.after(other.remove);
+  await assert.rejects(support.client(t, { ...options, tls: true }).get('key'), /not signed by a default CA \(tls\.ca is not set\)/);
+  await assert.rejects(support.client(t, { ...options, tls: { ca: other.ca } }).get('key'), /not signed by tls\.ca/);
 });
