@@ -1,9 +1,12 @@
 // The shorter programs of the README. Its first program and its test run in command.test.mjs.
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { get, request } from 'node:http';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 
 import * as support from './support.mjs';
 
@@ -12,11 +15,15 @@ const programs = [...readme.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => 
 const { url } = await support.cluster();
 const start = `import { BulkError, Client } from 'norikv'; const client = new Client('${url}');`;
 
-/** Runs the program that contains `word` between `before` and `after`, and returns its output. */
-async function outputOf(word, before, after = '', environment = {}) {
+function programWith(word) {
   const program = programs.find((text) => text.includes(word));
   assert.ok(program, `the README has no program with ${word}`);
-  const { code, output } = await support.run(`${before}\n${program}\n${after}`, {}, [], 60_000, environment);
+  return program;
+}
+
+/** Runs the program that contains `word` between `before` and `after`, and returns its output. */
+async function outputOf(word, before, after = '', environment = {}) {
+  const { code, output } = await support.run(`${before}\n${programWith(word)}\n${after}`, {}, [], 60_000, environment);
   assert.equal(code, 0, output);
   return output;
 }
@@ -82,7 +89,12 @@ test('the alert of the README is silent at a normal start, and until every node 
 test('the recipe of the README for a burst acts once, with the members that have not left', async () => {
   const before = `
     const events = [['a', 'alive'], ['b', 'alive'], ['c', 'alive'], ['a', 'failed'], ['b', 'left']];
-    const client = { members: () => events.map(([id, state]) => ({ id, state })) };
+    const client = {
+      async *members() {
+        for (const [id, state] of events) yield { id, state };
+        await new Promise((resolve) => setTimeout(resolve, 1000));  // twice the recipe's delay
+      },
+    };
     const rebalance = (members) => console.log([...members].join(' '));`;
   assert.equal(await outputOf('rebalance(', before), 'a,failed c,alive\n');
 });
@@ -92,21 +104,121 @@ test('the recipe of the README for a burst gets the members from a client', asyn
   assert.equal(await outputOf('rebalance(', before), 'node0,alive\n');
 });
 
+test('the recipe of the README for a burst does not act after the client has closed', async () => {
+  const before = `
+    const client = { members: () => [{ id: 'a', state: 'alive' }] };
+    const rebalance = () => console.log('too late');`;
+  assert.equal(await outputOf('rebalance(', before), '');
+});
+
+test('the recipe of the README for a burst survives an action that fails', async () => {
+  const before = `${start} const rebalance = () => { client.close(); return client.put('members', ''); };`;
+  assert.equal(await outputOf('rebalance(', before), 'the client was closed\n');
+});
+
+test('the worker of the README reports a version, or an error with its code and maybeApplied', support.onHost, async (t) => {
+  writeFileSync('worker.readme.mjs', programWith('parentPort'));
+  const replyOf = async (target) => {
+    const worker = new Worker('./worker.readme.mjs', { workerData: target });
+    t.after(() => worker.terminate());
+    worker.postMessage({ id: 7, key: 'worker', value: 'marker' });
+    return (await once(worker, 'message'))[0];
+  };
+  assert.equal(typeof (await replyOf(url)).version, 'string');
+
+  const { host, search } = new URL(url);
+  const { id, error } = await replyOf(`norikv://${await support.cutOnce(t, host, 'marker')}${search}&writes=ordered`);
+  assert.deepEqual([id, error.code, error.maybeApplied], [7, 'UNAVAILABLE', true]);
+  assert.ok(error.message);
+});
+
 test('the tracing of the README reports a call', { skip: !(await import('node:diagnostics_channel')).tracingChannel }, async () => {
   assert.match(await outputOf('tracingChannel', start, "await client.get('key');"), /^get [\d.]+ undefined\n$/);
 });
 
-const needsFetch = { skip: support.onHost.skip && "Node's own fetch can't connect under Wine" };
-
-test('the service of the README stores a setting and sends it', needsFetch, async () => {
+async function freePort() {
   const free = createServer().listen(0, '127.0.0.1');
   await once(free, 'listening');
   const { port } = free.address();
   await once(free.close(), 'close');
+  return port;
+}
+
+const needsFetch = { skip: support.onHost.skip && "Node's own fetch can't connect under Wine" };
+
+test('the service of the README stores a setting and sends it', needsFetch, async () => {
+  const port = await freePort();
   const browser = `
     await new Promise(setImmediate);
     await fetch('http://127.0.0.1:${port}/theme', { method: 'PUT', body: '"dark"' });
     const { body } = await fetch('http://127.0.0.1:${port}/theme');
     process.stdout.write((await body.getReader().read()).value, () => process.exit());`;
   assert.equal(await outputOf('createServer', '', browser, { NORIKV_URL: url, PORT: `${port}`, NODE_NO_WARNINGS: '1' }), 'data: "dark"\n\n');
+});
+
+/** Starts the service of the README for the test `t`. `after` runs in its process, and can use its `client`. */
+async function service(t, target, after = '') {
+  const port = await freePort();
+  const text = `${programWith('createServer')}\n${after}\nsetImmediate(() => console.log('listening'));`;
+  const env = { ...process.env, NORIKV_URL: target, PORT: `${port}` };
+  const child = spawn(process.execPath, ['--input-type=module', '-e', text], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  t.after(() => child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  return { child, address: `http://127.0.0.1:${port}` };
+}
+
+const responseTo = async (sent) => (await once(sent, 'response'))[0];
+const put = (address, body) => responseTo(request(address, { method: 'PUT' }).end(body));
+// Without the behaviour that they check, these tests would wait for ever.
+const bounded = { ...support.onHost, timeout: 30_000 };
+
+test('the service of the README sends its headers during an outage', bounded, async (t) => {
+  const { address } = await service(t, `norikv://${await support.silentNode(t)}`);
+  const response = await responseTo(get(`${address}/theme`));
+  response.destroy();
+  assert.equal(response.headers['content-type'], 'text/event-stream');
+});
+
+test('the service of the README does not report a setting as missing when an outage ends', bounded, async (t) => {
+  const events = "[{ change: 'interrupted', error: {} }, { change: 'resumed' }, { change: 'current', after: { value: 1 } }]";
+  const { address } = await service(t, url, `client.watchKey = () => ${events};`);
+  const chunks = await (await responseTo(get(address))).toArray();
+  assert.equal(chunks.join(''), 'data: 1\n\n');
+});
+
+test('the service of the README disconnects a browser that has stopped reading', bounded, async (t) => {
+  // The watch has 100 MB of changes, which is far more than the kernel buffers for a socket.
+  const { child, address } = await service(t, url, `
+    client.watchKey = async function* (key, { signal }) {
+      for (let sent = 0; sent < 1000 && !signal.aborted; sent++) {
+        yield { change: 'updated', after: { value: 'x'.repeat(100_000) } };
+        await new Promise(setImmediate);
+      }
+      console.log(signal.aborted ? 'disconnected' : 'buffered');
+    };`);
+  const outcome = once(child.stdout, 'data');
+  (await responseTo(get(address))).on('error', () => {});
+  assert.equal(String(await outcome), 'disconnected\n');
+});
+
+test('the service of the README does not buffer a body of any size', bounded, async (t) => {
+  const { address } = await service(t, url);
+  await assert.rejects(put(`${address}/padded`, `${' '.repeat(2_000_000)}1`), { code: /ECONNRESET|EPIPE/ });
+  assert.equal((await put(`${address}/large`, `"${'x'.repeat(130_000)}"`)).statusCode, 200);
+});
+
+test('at SIGTERM the service of the README answers a pending write, ends its streams and exits', bounded, async (t) => {
+  const { child, address } = await service(t, url, `
+    const put = client.put.bind(client);
+    client.put = (...words) => {
+      process.kill(process.pid, 'SIGTERM');
+      return put(...words);
+    };`);
+  const exited = once(child, 'exit');
+  const stream = (await responseTo(get(`${address}/stopping`))).toArray();
+  // A request that never ends must not keep the process running.
+  request(address, { method: 'PUT' }).on('error', () => {}).write('[');
+  assert.equal((await put(`${address}/stopping`, '1')).statusCode, 200);
+  await stream;
+  assert.deepEqual(await exited, [0, null]);
 });
