@@ -127,8 +127,8 @@ struct LimitOptions {
   /// Maximum total size of pending keys and values. With several nodes, one node may use at most half. A single
   /// operation above the limit fails with `invalid_argument`. The value of an `update` is counted but not rejected.
   std::size_t bytes = 64 * 1024 * 1024;
-  /// Callbacks and events delivered in one turn; the rest follows in the next. A slow loop runs several turns in one
-  /// iteration, which makes that iteration up to 25 ms longer. A value below the default switches this off.
+  /// Callbacks and events delivered in one turn; the rest follows in the next. On a slow loop a client runs several
+  /// turns in one iteration, and makes that iteration up to 25 ms longer. A value below the default switches this off.
   std::size_t callbacks_per_turn = 256;
   /// Requests in flight to one node, including abandoned ones that have not ended yet. Further operations wait in this
   /// client.

@@ -36,8 +36,11 @@
 
 namespace norikv::core {
 
-/// Whether the client runs on the user's loop, or on a loop and a thread of its own.
-enum class LoopKind : std::uint8_t { borrowed, owned };
+/// What a session knows about the loop that runs it.
+struct LoopFacts {
+  bool has_own_thread = false;
+  WritePipeline::ExcludedTime time_in_repeated_turns{};
+};
 
 /// The client's state machine: no clock, no thread, no socket. An input changes state and appends to two lists, actions
 /// and deliveries, which the driver (`ClientCore`, or a test) executes after the input has returned. [one thread]
@@ -46,7 +49,7 @@ enum class LoopKind : std::uint8_t { borrowed, owned };
 /// hold the waiting operations and report which can continue; they never call the session.
 class Session {
  public:
-  Session(const ClientOptions& options, std::uint64_t seed, LoopKind loop = LoopKind::borrowed);
+  Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop = {});
 
   // Inputs. `now` is the only source of time, and must never decrease.
   void start(TimePoint now);
@@ -90,9 +93,6 @@ class Session {
   void advance_to(TimePoint now);
   /// Takes the place of `advance_to` in a turn in which the timers must wait.
   void on_turn_without_timers(TimePoint now) { outages_.on_turn(now); }
-  /// See `WritePipeline::hold_intervals`.
-  void hold_send_intervals(TimePoint since) { writes_.hold_intervals(since); }
-  void release_send_intervals(TimePoint now) { writes_.release_intervals(now); }
   /// Rejects new operations, and fails pending ones after `grace`. A second call can only shorten the grace period.
   void close(Duration grace, TimePoint now);
 
@@ -145,7 +145,7 @@ class Session {
   /// For `name_slow_loop`, if a write of this lane fails. That advises a thread for the client, so a client that has
   /// one reports no lateness. Its timers can still be late, for example while it refuses a burst of operations.
   [[nodiscard]] std::optional<Duration> timer_lateness(std::uint32_t lane, TimePoint now) const {
-    if (loop_ == LoopKind::owned) return std::nullopt;
+    if (has_own_thread_) return std::nullopt;
     return writes_.timer_lateness(lane, now);
   }
   /// The shard's operation that was submitted first; none if it has none.
@@ -317,7 +317,7 @@ class Session {
   };
 
   Environment env_;
-  const LoopKind loop_;
+  const bool has_own_thread_;
   TokenCache tokens_;
   std::set<OpId> token_waiters_;
   TimerId token_timer_;  // set while an operation or a stream waits for a token

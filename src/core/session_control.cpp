@@ -5,9 +5,9 @@
 // The session as a whole: start, timers, close, and queries.
 namespace norikv::core {
 
-Session::Session(const ClientOptions& options, std::uint64_t seed, LoopKind loop)
+Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop)
     : env_(options, seed),
-      loop_(loop),
+      has_own_thread_(loop.has_own_thread),
       tokens_(options.tokens),
       topology_(env_),
       streams_(env_),
@@ -21,6 +21,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopKind loop
       confirmer_(env_, shard_knowledge(), topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
+  writes_.exclude_from_intervals(std::move(loop.time_in_repeated_turns));
   for (std::size_t node = 0; node < cluster_state().index_count(); ++node) add_stream(node, {});
   topology_.publish_queueing_range();
   move_operations({});

@@ -29,6 +29,9 @@ class CatchUp {
     return true;
   }
 
+  /// Whether timeouts were deferred, and `may_time_out` would allow them now.
+  [[nodiscard]] bool has_caught_up(std::uint64_t rounds) const noexcept { return from_ && rounds >= *from_; }
+
  private:
   std::optional<std::uint64_t> from_;  ///< While it waits: the round after which everything has been read.
 };

@@ -12,6 +12,8 @@
 #include <norikv/types.hpp>
 #include <norikv/unique_function.hpp>
 
+#include "loop/thread_time.hpp"
+
 struct uv_loop_s;
 struct uv_handle_s;
 
@@ -37,8 +39,7 @@ class TurnHandler {
   virtual void on_turn() = 0;
   /// Whether the last turn has left work other than tasks, for which the handler has called `wake`.
   [[nodiscard]] virtual bool has_work_left() const { return false; }
-  /// These two enclose the repeated turns of a wake-up, whose first turn has begun at `woken`.
-  virtual void before_repeated_turns([[maybe_unused]] TimePoint woken) {}
+  /// After the last repeated turn of a wake-up, unless the event loop is closing.
   virtual void after_repeated_turns() {}
 
  protected:
@@ -62,8 +63,6 @@ class EventLoop {
  public:
   /// Maximum tasks per turn; the rest run in the next.
   static constexpr std::size_t tasks_per_turn = 256;
-
-  using Clock = TimePoint (*)();
 
   /// Returns null and sets `error` if libuv fails. `handler` must outlive the close callback. `budget_clock` measures
   /// only the budget of repeated turns; tests replace it.
@@ -100,7 +99,7 @@ class EventLoop {
   /// must fire no timers.
   [[nodiscard]] bool is_repeated_turn() const noexcept;
 
-  /// Enables measuring of turns, at the cost of two more clock reads per turn.
+  /// Enables measuring of turns, at the cost of two clock reads per turn.
   void measure();
   /// [loop thread, inside `on_turn`] The turn that is running. Empty unless turns are measured.
   [[nodiscard]] const Turn& turn() const noexcept;

@@ -14,8 +14,8 @@ namespace norikv::loop {
 ///
 /// That time is known only after a turn has left work. The next wake-up is then pending, so the loop can't be idle.
 ///
-/// All arguments are *host time*, which stands still during the turns of any `EventLoop` on the thread. Otherwise the
-/// clients and subjects of one loop would take each other's work for slowness, and raise each other's budgets.
+/// All arguments are host time (`OwnWork`). Otherwise the clients and subjects of one loop would take each other's work
+/// for slowness, and raise each other's budgets.
 class RepeatBudget {
  public:
   /// A busy machine delays a fast loop by a few milliseconds.

@@ -63,9 +63,11 @@ void tick_with_endless_work(Guest& guest, const std::function<void()>& each) {
 /// Before and after the repeated turns, `h2` can run up to three ordinary ones.
 constexpr std::size_t ordinary_turns = 3;
 
-struct AttemptTimes final : Observer {
-  void on_attempt_start(const AttemptStart& attempt) override { times.push_back(attempt.at); }
-  std::vector<TimePoint> times;
+struct Times final : Observer {
+  void on_attempt_start(const AttemptStart& attempt) override { attempts.push_back(attempt.at); }
+  void on_operation_end(const OperationEnd& end) override { last_end = end.at; }
+  std::vector<TimePoint> attempts;
+  TimePoint last_end{};
 };
 
 }  // namespace
@@ -77,9 +79,12 @@ TEST_CASE("A slow loop delivers several batches of callbacks in one iteration, u
   CAPTURE(is_lowered);
   if (is_lowered) --options.limits.callbacks_per_turn;
   Guest guest{std::move(options)};
+  REQUIRE(guest.loop().run_until_idle());
+  // On the loop's thread these calls need no task, so only callbacks are left after a turn.
   std::size_t called = 0;
-  for (std::size_t index = 0; index < 16 * per_turn; ++index) guest->post([&] { ++called; });
-  CHECK((most_in_a_tick(guest.loop(), called, 16 * per_turn) > per_turn) == !is_lowered);
+  for (std::size_t index = 0; index < 16 * per_turn; ++index) guest->drain([&] { ++called; });
+  const std::size_t without_repeating = 2 * per_turn;  // one turn for the timer, and one for the wake-up
+  CHECK((most_in_a_tick(guest.loop(), called, 16 * per_turn) > without_repeating) == !is_lowered);
 }
 
 TEST_CASE("A slow loop delivers several batches of a subject's events in one iteration") {
@@ -105,6 +110,40 @@ TEST_CASE("A timeout that becomes due during repeated turns fires after them") {
     if (ready.came()) ++turns_after_timeout;
   });
   CHECK(turns_after_timeout <= ordinary_turns);
+}
+
+TEST_CASE("A deferred timeout fires after the tasks that have arrived during the loop's absence") {
+  Cluster cluster = start();
+  const testing::Fault silence = cluster.isolate(0);
+  ClientOptions options = without_streams(cluster);
+  const auto times = std::make_shared<Times>();
+  options.observer = times;
+  const GetOutcome read;
+  std::function<void()> endless;
+  std::size_t waiting = 0;
+  TimePoint drained{};
+  Guest guest{std::move(options)};
+  endless = [&] {
+    if (!read.came()) guest->post([&] { endless(); });
+  };
+  endless();
+  tick(guest.loop());
+  guest->post([&] { guest->get("key", {.timeout = 30ms}, read.callback()); });
+  tick(guest.loop());
+  // The tasks stand for gRPC's replies. They need three turns, so each batch ends in a repeated turn.
+  bool has_kept_up = true;  // A busy machine can use up a budget.
+  while (!read.came()) {
+    const TimePoint began = std::chrono::steady_clock::now();
+    for (; waiting < 3 * per_turn; ++waiting) {
+      guest->post([&] {
+        if (--waiting == 0) drained = std::chrono::steady_clock::now();
+      });
+    }
+    tick(guest.loop());
+    has_kept_up = has_kept_up && waiting == 0;
+    const bool has_fired_early = began < times->last_end && times->last_end < drained;
+    CHECK_FALSE((has_kept_up && has_fired_early));
+  }
 }
 
 TEST_CASE("The timer of an operator that becomes due during repeated turns fires after them") {
@@ -133,8 +172,8 @@ TEST_CASE("The timer of an operator that becomes due during repeated turns fires
 TEST_CASE("Repeated turns send at most one paced write to a shard") {
   const Cluster cluster = start();
   ClientOptions options = without_streams(cluster);
-  const auto attempts = std::make_shared<AttemptTimes>();
-  options.observer = attempts;
+  const auto times = std::make_shared<Times>();
+  options.observer = times;
   options.writes = {.in_flight_per_shard = 0, .spacing = 1ms};
   options.writes.confirm = Confirm::never;
   Guest guest{std::move(options)};
@@ -151,7 +190,7 @@ TEST_CASE("Repeated turns send at most one paced write to a shard") {
     const auto earlier = static_cast<std::size_t>(std::ranges::lower_bound(turns, time) - turns.begin());
     return earlier > ordinary_turns + 1 && earlier + ordinary_turns < turns.size();
   };
-  CHECK(std::ranges::count_if(attempts->times, is_in_repeated_turn) <= 1);
+  CHECK(std::ranges::count_if(times->attempts, is_in_repeated_turn) <= 1);
 }
 
 TEST_CASE("A client with its own thread does not advise a thread, even if its timers are late") {

@@ -30,4 +30,15 @@ TEST_CASE("After a delay time-outs wait for two rounds, once") {
   CHECK_FALSE(catch_up.may_time_out(due, late, 11));
 }
 
+TEST_CASE("It has caught up only if time-outs have waited, and their rounds are over") {
+  CatchUp catch_up;
+  const TimePoint due{}, late = due + 1s;
+  CHECK_FALSE(catch_up.has_caught_up(7));
+  REQUIRE_FALSE(catch_up.may_time_out(due, late, 7));
+  CHECK_FALSE(catch_up.has_caught_up(8));
+  CHECK(catch_up.has_caught_up(9));
+  REQUIRE(catch_up.may_time_out(due, late, 9));
+  CHECK_FALSE(catch_up.has_caught_up(9));
+}
+
 }  // namespace norikv::catch_up_test

@@ -94,6 +94,38 @@ TEST_CASE_METHOD(SlowLoop, "The turns of other event loops do not count as slown
   is_posting = false;
 }
 
+TEST_CASE_METHOD(SlowLoop, "The work of a transport outside of turns does not count as slowness", "[repeat]") {
+  post_turns(10);
+  REQUIRE(iterate_after(0ms) == 1);
+  {
+    const loop::OwnWork work{[] { return EventLoopFixture::budget_time; }};
+    pass(30ms);
+  }
+  CHECK(iterate_after(1ms) == 1);
+}
+
+TEST_CASE_METHOD(SlowLoop, "The thread's total of repeated turns includes the running ones", "[repeat]") {
+  const auto total = [] { return loop::time_in_repeated_turns(EventLoopFixture::budget_time); };
+  const Duration before = total();
+  std::vector<Duration> totals;
+  events.in_turn = [&] { totals.push_back(total() - before); };
+  keep_posting(events, 4ms, is_posting);
+  iterate_after(0ms);
+  iterate_after(20ms);
+  CHECK(totals == std::vector<Duration>{0ms, 0ms, 4ms, 8ms});
+  pass(1s);
+  CHECK(total() - before == 8ms);
+  events.in_turn = [] {};
+}
+
+TEST_CASE("A repeated turn that does not end counts for a limited time", "[repeat]") {
+  const TimePoint began = EventLoopFixture::budget_time;
+  const Duration before = loop::time_in_repeated_turns(began);
+  loop::begin_repeated_turns(began);
+  CHECK(loop::time_in_repeated_turns(began + 1h) - before == 100ms);
+  loop::end_repeated_turns(began);
+}
+
 TEST_CASE_METHOD(SlowLoop, "An iteration grows by at most the budget and one turn", "[repeat]") {
   keep_posting(events, 4ms, is_posting);
   REQUIRE(iterate_after(0ms) == 1);
@@ -134,6 +166,7 @@ TEST_CASE_METHOD(SlowLoop, "The handler can tell repeated turns from the first o
   iterate_after(50ms);
   events->turn_now();
   CHECK(repeated == std::vector{false, false, true, true, false});
+  events.in_turn = [] {};
 }
 
 TEST_CASE_METHOD(SlowLoop, "Repeated turns can be disabled", "[repeat]") {

@@ -205,7 +205,8 @@ class Readiness {
 /// A session whose users, servers and clock are controlled by the test.
 class Script {
  public:
-  explicit Script(ClientOptions options, std::uint64_t seed = 1) : options_(options), session_(options, seed) {
+  explicit Script(ClientOptions options, std::uint64_t seed = 1)
+      : options_(options), session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }}) {
     session_.start(now_);
     settle();
   }
@@ -295,6 +296,7 @@ class Script {
   void oversleep(Duration time);
   void block(Duration time) { now_ += time; }
   [[nodiscard]] TimePoint now() const { return now_; }
+  Duration repeated{0};  ///< The thread's total time in repeated turns.
 
   // The delivered events.
   std::vector<TopologyEvent> topology;

@@ -57,7 +57,7 @@ std::string no_leader(const ClusterStatus& status) {
                                   : "start all nodes, and name them with --nodes");
 }
 
-/// As `Client::members` judges first reports: a node that sends views is alive, otherwise the worst report counts.
+/// As `core::Members` judges first reports: a node that sends views is alive, otherwise the worst report counts.
 std::vector<MemberView> members_of(std::vector<NodeReport> nodes) {
   std::erase_if(nodes, [](const NodeReport& node) { return !has_view(node); });
   std::map<std::string, MemberView> by_id;

@@ -79,11 +79,10 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   // The write requests of a shard are sent an interval apart. A write that has spent its interval on reading the key
   // again (below) does not wait for a second one. If another write was sent meanwhile, the two may collide, which is
   // acceptable only if read-backs detect the loss.
-  const TimePoint earliest = context.pipeline.next_send(lane, request_.assumed_shard());
-  const bool is_next =
-      own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || earliest == own_interval_ends_);
-  const bool is_early = context.now < earliest || context.pipeline.is_held(lane, request_.assumed_shard());
-  if (is_early && !is_next) {
+  const TimePoint earliest = context.pipeline.earliest_send(lane, request_.assumed_shard(), context.now);
+  const bool is_own_interval = context.pipeline.next_send(lane, request_.assumed_shard()) == own_interval_ends_;
+  const bool is_next = own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || is_own_interval);
+  if (context.now < earliest && !is_next) {
     if (!delayed_since_) delayed_since_ = context.now;
     context.pipeline.on_send_delayed(lane, earliest - *delayed_since_);
     return {earliest};

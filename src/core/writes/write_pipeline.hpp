@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory_resource>
 #include <optional>
@@ -122,13 +123,13 @@ class WritePipeline {
     return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
   }
   void sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard = {});
-  /// Until `release_intervals`, the interval after a write that is sent at `since` or later does not begin. This is for
-  /// repeated turns: the transport `h2` sends their requests together afterwards, so their writes would collide.
-  void hold_intervals(TimePoint since) { held_since_ = since; }
-  void release_intervals(TimePoint now);
-  /// Whether the lane's next write must wait for that release, even if `next_send` has passed.
-  [[nodiscard]] bool is_held(std::uint32_t lane, std::optional<std::uint32_t> shard = {}) const {
-    return std::max(lane_at(lane).last_send, lane_at(shard.value_or(lane)).last_send) >= held_since_;
+  /// The total of the time that does not count towards send intervals, up to the given moment. It is the time in
+  /// repeated turns. The transport `h2` sends nothing during those, so writes before and after them leave together.
+  using ExcludedTime = std::function<Duration(TimePoint)>;
+  void exclude_from_intervals(ExcludedTime total) { excluded_ = std::move(total); }
+  /// `next_send`, postponed by the excluded time since the previous write.
+  [[nodiscard]] TimePoint earliest_send(std::uint32_t lane, std::optional<std::uint32_t> shard, TimePoint now) const {
+    return std::max(interval_end(lane_at(lane), now), interval_end(lane_at(shard.value_or(lane)), now));
   }
   /// Call it before `next_send` for each write that must not take part in a fast start (`WritePace`). That write then
   /// has the steady interval before and after it.
@@ -187,8 +188,9 @@ class WritePipeline {
     TimePoint quiet{};              // when the last of them becomes free
     TimePoint closed_until{};       // while an exclusive operation settles
     TimePoint next_start{};
-    TimePoint last_send{};  // the start of the interval that ends at `next_send`
     TimePoint next_send{};
+    TimePoint last_send{};
+    Duration excluded_at_send{0};  // the total at `last_send`
     LateTimers timers{};
   };
   struct Wake {
@@ -218,7 +220,6 @@ class WritePipeline {
   void mark_changed(std::uint32_t lane);
   void notify_other_lanes();
   void expire_estimates(std::uint32_t lane, TimePoint now);
-  static void begin_interval(Lane& lane, TimePoint now, Duration length);
   static void dequeue(Lane& lane, const Place& place);
   void pass_on(Lane& lane, const Place& held);
   void settle(Lane& lane, TimePoint now);
@@ -233,6 +234,8 @@ class WritePipeline {
     return capacity_.write_duration(lane).value_or(Duration{0});
   }
   [[nodiscard]] Duration send_interval(std::uint32_t lane) const;
+  void begin_interval(Lane& lane, TimePoint now, Duration length) const;
+  [[nodiscard]] TimePoint interval_end(const Lane& lane, TimePoint now) const;
   void drop_if_idle(std::uint32_t id, TimePoint now);
 
   WriteOptions options_;
@@ -241,7 +244,7 @@ class WritePipeline {
   WritePace pace_;
   TimePoint fast_start_ended_{};
   TimePoint last_loss_{};
-  TimePoint held_since_ = TimePoint::max();  // see `hold_intervals`
+  ExcludedTime excluded_;  // may be empty
   std::uint32_t shards_with_lane_ = vector_lane;
   std::set<std::uint32_t> exclusive_lanes_;  // those of `lanes_` that have had an exclusive operation
   std::uint32_t slowest_ = 0;                // of the lanes that are in use, the one whose writes take longest

@@ -59,6 +59,7 @@ void Pump::stop() {
 }
 
 void Pump::run() {
+  const loop::OwnWork work;
   stop();
   requested_ = false;
   if (!process_.forked()) handler_.on_pump();  // a forked child must not write

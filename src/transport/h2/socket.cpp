@@ -44,6 +44,7 @@ void Socket::listen(int events) {
 void Socket::want_write(bool wanted) { listen(wanted ? UV_READABLE | UV_WRITABLE : UV_READABLE); }
 
 void Socket::on_poll(uv_poll_t* handle, int status, int events) {
+  const loop::OwnWork work;
   Socket& self = *PollHandle::from(handle).owner;
   // A forked child that runs its copy of the loop (uv_loop_fork) must not read the parent's data.
   if (self.process_.forked()) return static_cast<void>(uv_poll_stop(handle));

@@ -85,39 +85,37 @@ TEST_CASE("A loop is named if its writes have started in time, and then wait to 
   CHECK(writes.back().error().message.find("loop is slow") != std::string::npos);
 }
 
-TEST_CASE("A send interval that is held begins at its release") {
+TEST_CASE("Time in repeated turns does not count towards a send interval") {
   WriteOptions writes = pipelined;
   writes.spacing = 10ms;
   Led script{with_writes(writes)};
-  const TimePoint woken = script.now();
+  script.repeated = 1s;
   static_cast<void>(script.put(0));
   static_cast<void>(script.expect(a_put));
-  script.session().hold_send_intervals(woken);
-  script.block(20ms);
+  script.block(24ms);
+  script.repeated += 20ms;
   const auto next = script.put(0);
   CHECK(script.quiet());
   const auto of_other_shard = script.put(1);
   CHECK(script.expect(a_put).is_about(of_other_shard));
-
-  script.session().release_send_intervals(script.now());
-  script.wait(9ms);
+  script.wait(5ms);
   CHECK(script.quiet());
   script.wait(1ms);
   CHECK(script.expect(a_put).is_about(next));
 }
 
-TEST_CASE("A hold does not prolong a send interval that has begun earlier") {
+TEST_CASE("A send interval keeps its length when the loop moves to a thread with another total of repeated turns") {
   WriteOptions writes = pipelined;
-  writes.spacing = 100ms;
+  writes.spacing = 10ms;
   Led script{with_writes(writes)};
+  script.repeated = 1h;
   static_cast<void>(script.put(0));
   static_cast<void>(script.expect(a_put));
+  script.repeated = GENERATE(0h, 2h);
   const auto next = script.put(0);
-  script.wait(50ms);
-  script.session().hold_send_intervals(script.now());
-  script.block(25ms);
-  script.session().release_send_intervals(script.now());
-  script.wait(25ms);
+  script.wait(9ms);
+  CHECK(script.quiet());
+  script.wait(1ms);
   CHECK(script.expect(a_put).is_about(next));
 }
 

@@ -25,7 +25,7 @@ void Guarantees::set_awaits_attempt(bool awaits) {
 }
 
 void Guarantees::loop_resumed(TimePoint last_turn) {
-  constexpr std::chrono::milliseconds counted{200};  // the start of a pause, as docs/failover.md says
+  constexpr std::chrono::milliseconds counted{200};  // the start of a pause, as in core::Outages
   pauses_.emplace(last_turn + counted, agenda_.now());
 }
 
