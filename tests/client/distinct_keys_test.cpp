@@ -49,6 +49,15 @@ class Name {
   std::string text_;
 };
 
+/// Its constructor takes any argument, as that of `boost::any` does.
+struct Anything {
+  Anything() = default;
+  template <class Value>
+  Anything(const Value&) {}  // NOLINT(google-explicit-constructor)
+  bool operator==(const Anything& other) const { return text == other.text; }
+  std::string text;
+};
+
 /// Each element of the array counts as a field.
 template <class Last>
 struct ManyFields {
@@ -66,6 +75,7 @@ struct Event {
   std::map<int, Owner> owners;
   std::variant<int, Owned> choice;
   ManyFields<Name> many;
+  ManyFields<Anything> many_and_any;
 };
 
 /// How many of the events 1, 1, 2, 2, 1 pass. They all use one object, so a key that still refers to it never changes.
@@ -80,6 +90,7 @@ int passed(KeyFunction key_of) {
     event.member.id = event.name;
     event.former = event.member;
     event.many.last = Name{event.name};
+    event.many_and_any.last.text = event.name;
     return event;
   };
   int count = 0;
@@ -114,6 +125,7 @@ TEST_CASE("distinct_until_changed keeps what the views and references of a key r
   CHECK(passed([](const Event& event) { return std::tie(event.member); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.former); }) == 3);
   CHECK(passed([](const Event& event) { return std::tie(event.many); }) == 3);
+  CHECK(passed([](const Event& event) { return std::tie(event.many_and_any); }) == 3);
   CHECK(passed([](const Event& event) { return std::tuple{0, event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::optional{event.view}; }) == 3);
   CHECK(passed([](const Event& event) { return std::pair<const std::string&, int>{event.name, 0}; }) == 3);

@@ -46,13 +46,21 @@ struct UncopyableField {
 };
 // NOLINTEND(google-explicit-constructor)
 
+template <class Aggregate, class Next, class... Before>
+concept takes_next = requires(Before... before, Next& next) {
+  Aggregate{before..., next};
+};
+
 /// Whether the field after those in `Before`, or a later one, can't be copied. Each element of an array is a field.
 template <class Aggregate, int depth, bool trusts, class... Before>
 constexpr bool has_uncopyable_field() {
   constexpr std::size_t most_fields = 128;
-  // Released programs rely on the copy of a struct that has a class with hidden parts after its first 32 fields.
-  using Next = UncopyableField<depth, trusts || sizeof...(Before) >= 32>;
-  if constexpr (requires(Before... before, Next & next) { Aggregate{before..., next}; }) {
+  // Released programs rely on the copy of a struct that has a class with hidden parts after its first 32 fields. That
+  // includes a class which takes any argument, as `boost::any` does. No other copyable field takes the type with
+  // depth 0.
+  constexpr bool is_trusted = trusts || sizeof...(Before) >= 32;
+  constexpr bool is_exempt = is_trusted && takes_next<Aggregate, UncopyableField<0, true>, Before...>;
+  if constexpr (takes_next<Aggregate, UncopyableField<depth, is_trusted>, Before...> && !is_exempt) {
     return true;
   } else if constexpr (sizeof...(Before) + 1 < most_fields) {
     return has_uncopyable_field<Aggregate, depth, trusts, Before..., AnyField>();
