@@ -42,9 +42,10 @@ Object member_object(napi_env env, const MemberView& member) {
 
 std::string Wording::operator()(std::string_view message) const {
   std::string text = detail::with_option_names(message, detail::FrontEnd::node, url);
+  if (sets_ca) return text;
   // The library gets the default certificates as `TlsOptions::ca`, so it can't know that the user has set none.
   constexpr std::string_view blame = "not signed by tls.ca";
-  if (const std::size_t at = text.find(blame); !sets_ca && at != std::string::npos)
+  for (std::size_t at = text.find(blame); at != std::string::npos; at = text.find(blame, at))
     text.replace(at, blame.size(), "not signed by a default CA (tls.ca is not set)");
   return text;
 }

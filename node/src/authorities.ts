@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import * as tls from 'node:tls';
 
 /** Node has this function from 22.15 on. */
-const { getCACertificates } = tls as { getCACertificates?: (type: 'default' | 'extra') => string[] };
+const { getCACertificates } = tls as { getCACertificates?: (type: 'default' | 'bundled' | 'extra') => string[] };
 
 /** The bundles of Debian, RHEL, SUSE, and Alpine or macOS. On Windows any user may be able to create these paths. */
 const systemBundles = process.platform === 'win32' ? []
@@ -17,8 +17,10 @@ const systemDirectory = process.platform === 'win32' ? '' : '/etc/ssl/certs';
 export function defaultAuthorities(): string {
   const listed = getCACertificates?.('default') ?? [...tls.rootCertificates, ...extraAuthorities()];
   if (!usesOpensslStore()) return listed.join('\n');
+  // Release 0.8.0 passed an empty list on, which made the library trust gRPC's file.
+  const grpcFile = listed.length === 0 ? (process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH ?? '') : '';
   // The sources mostly hold the same certificates, and parsing them blocks the event loop.
-  const stored = new Map(storeFiles().flatMap(certificatesIn).map((pem) => [withoutWhitespace(pem), pem]));
+  const stored = new Map([...storeFiles(), grpcFile].flatMap(certificatesIn).map((pem) => [withoutWhitespace(pem), pem]));
   for (const pem of listed) stored.delete(withoutWhitespace(pem));
   return [...listed, ...[...stored.values()].filter(isReadable)].join('\n');
 }
@@ -32,17 +34,28 @@ function extraAuthorities(): string[] {
 
 /** Node has no API that reports this mode or lists the store, so this follows its flags and its build settings. */
 function usesOpensslStore(): boolean {
-  // In this mode Node lists only the extra certificates, unless `tls.setDefaultCACertificates` has replaced the store.
-  if (getCACertificates?.('default').join() !== getCACertificates?.('extra').join()) return false;
+  if (isStoreReplaced()) return false;
   const flags = [...(process.env.NODE_OPTIONS ?? '').split(/[\s"]+/), ...process.execArgv].map((flag) => flag.replaceAll('_', '-'));
-  const last = flags.filter((flag) => /^--(no-)?use-(openssl|bundled)-ca$/.test(flag)).at(-1);
-  if (last !== undefined) return last === '--use-openssl-ca' || last === '--no-use-bundled-ca';
+  const last = flags.filter((flag) => /^--use-(openssl|bundled)-ca$/.test(flag)).at(-1);
+  if (last !== undefined) return last === '--use-openssl-ca';
   return process.config.target_defaults?.defines?.includes('NODE_OPENSSL_CERT_STORE') ?? false;
 }
 
+/**
+ * Whether `tls.setDefaultCACertificates` has replaced OpenSSL's store. Until then, Node lists only the extra certificates
+ * if a flag has selected that store, and also the bundled ones if its build settings have.
+ */
+function isStoreReplaced(): boolean {
+  if (getCACertificates === undefined) return false;
+  const listed = getCACertificates('default').join();
+  const extra = getCACertificates('extra');
+  return listed !== extra.join() && listed !== [...getCACertificates('bundled'), ...extra].join();
+}
+
+/** As in OpenSSL, an empty variable selects no certificates. */
 function storeFiles(): string[] {
-  const bundle = process.env.SSL_CERT_FILE || (systemBundles.find(existsSync) ?? '');
-  const directories = (process.env.SSL_CERT_DIR || systemDirectory).split(delimiter);
+  const bundle = process.env.SSL_CERT_FILE ?? systemBundles.find(existsSync) ?? '';
+  const directories = (process.env.SSL_CERT_DIR ?? systemDirectory).split(delimiter);
   return [bundle, ...directories.flatMap(hashedFiles)];
 }
 

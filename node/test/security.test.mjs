@@ -5,6 +5,8 @@ import { test } from 'node:test';
 import * as tls from 'node:tls';
 import { inspect } from 'node:util';
 
+import { Client } from 'norikv';
+
 import * as support from './support.mjs';
 
 test('TLS needs the right authority, and takes a token along', support.onHost, async (t) => {
@@ -65,8 +67,8 @@ async function trustOf(options, flags, environment, prelude = '') {
   const { output } = await support.run(`
     import { once } from 'node:events';
     import tls from 'node:tls';
-    import { Client } from 'norikv';
     ${prelude}
+    const { Client } = await import('norikv');
     const options = JSON.parse(process.argv[2]);
     const [host, port] = options.nodes[0].split(':');
     const socket = tls.connect({ host, port: Number(port), ALPNProtocols: ['h2'] });
@@ -109,6 +111,52 @@ test("OpenSSL's store includes the hashed files of SSL_CERT_DIR, and adds to NOD
   assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', NODE_EXTRA_CA_CERTS: 'unhashed/ca.pem' }), trusted);
 });
 
+/** A prelude that imitates Node 22.15 or later. Its default list is the bundled one, or empty as with --use-openssl-ca. */
+function newerNode({ listsBundled, defines = [] }) {
+  return `
+    Object.defineProperty(process, 'config', { value: { ...process.config, target_defaults: { defines: ${JSON.stringify(defines)} } } });
+    tls.getCACertificates = (type) => (type === 'bundled' || (type === 'default' && ${listsBundled}) ? tls.rootCertificates : []);`;
+}
+
+test("OpenSSL's store is trusted in a newer Node that was built to use it", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('built.pem', options.tls.ca);
+  const trusts = async (defines) => (await trustOf(options, [], { SSL_CERT_FILE: 'built.pem' }, newerNode({ listsBundled: true, defines }))).norikv;
+  assert.equal(await trusts(['NODE_OPENSSL_CERT_STORE']), true);
+  assert.equal(await trusts([]), false);
+});
+
+test('the --no-use-*-ca flags do not select a store', support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('negated.pem', options.tls.ca);
+  for (const flag of ['--no-use-bundled-ca', '--no-use-openssl-ca']) {
+    const { node, norikv } = await trustOf(options, [flag], { SSL_CERT_FILE: 'negated.pem' });
+    assert.equal(norikv, node, flag);
+  }
+});
+
+test("an empty SSL_CERT_FILE or SSL_CERT_DIR does not select the system's certificates", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  // This makes the client find the node's CA in every file under /etc.
+  const prelude = `
+    const fs = (await import('node:fs')).default;
+    const { readFileSync } = fs;
+    fs.readFileSync = (file, ...rest) => (String(file).startsWith('/etc/') ? ${JSON.stringify(options.tls.ca)} : readFileSync(file, ...rest));`;
+  const trustWith = (environment) => trustOf(options, ['--use-openssl-ca'], environment, prelude);
+  assert.equal((await trustWith({ SSL_CERT_FILE: undefined, SSL_CERT_DIR: 'missing' })).norikv, true);
+  assert.deepEqual(await trustWith({ SSL_CERT_FILE: '', SSL_CERT_DIR: 'missing' }), refused);
+  assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', SSL_CERT_DIR: '' }), refused);
+});
+
+test('GRPC_DEFAULT_SSL_ROOTS_FILE_PATH is trusted only if Node lists no certificates', support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('grpc.pem', options.tls.ca);
+  const environment = { GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: 'grpc.pem' };
+  const trusts = async (listsBundled) => (await trustOf(options, ['--use-openssl-ca'], environment, newerNode({ listsBundled }))).norikv;
+  assert.equal(await trusts(false), true);
+  assert.equal(await trusts(true), false);
+});
+
 const canReplaceStore = { skip: support.onHost.skip || (!tls.setDefaultCACertificates && 'this Node is too old') };
 
 test("OpenSSL's store is not trusted after the program has replaced it", canReplaceStore, async (t) => {
@@ -124,4 +172,17 @@ test('an untrusted certificate is blamed on tls.ca only if that is set', support
   t.after(other.remove);
   await assert.rejects(support.client(t, { ...options, tls: true }).get('key'), /not signed by a default CA \(tls\.ca is not set\)/);
   await assert.rejects(support.client(t, { ...options, tls: { ca: other.ca } }).get('key'), /not signed by tls\.ca/);
+});
+
+test('Client.connect blames an untrusted certificate on the tls.ca that it was given', support.onHost, async (t) => {
+  const { nodes } = await support.maybeSecure(t, true);
+  const other = support.certificate();
+  t.after(other.remove);
+  await assert.rejects(Client.connect({ nodes, tls: { ca: other.ca } }, { timeout: 1000 }), /not signed by tls\.ca/);
+});
+
+test('an error about several nodes blames none of them on a tls.ca that is not set', support.onHost, async (t) => {
+  const [first, second] = [await support.maybeSecure(t, true), await support.maybeSecure(t, true)];
+  const client = support.client(t, { ...first, nodes: [...first.nodes, ...second.nodes], tls: true });
+  await assert.rejects(client.ready({ allNodes: true, timeout: 1000 }), /tls\.ca is not set.*tls\.ca is not set/s);
 });
