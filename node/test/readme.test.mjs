@@ -28,7 +28,7 @@ async function outputOf(word, before, after = '', environment = {}) {
   return output;
 }
 
-test('the counter of the README names its writer, and refuses a value that is no number', async () => {
+test('the counter of the README names its writer, and refuses a value that is not a number', async () => {
   assert.match(await outputOf('.update(', `${start} await client.put('visits', '41 by another');`), /^42 by .+:\d+\n$/);
   await assert.rejects(outputOf('.update(', `${start} await client.put('visits', 'many');`), /Error: the counter is missing/);
 });
