@@ -24,7 +24,7 @@ struct Counter {
       const std::string& value = (*found)->value;
       long count = 0;
       if (std::from_chars(value.data(), value.data() + value.size(), count).ec != std::errc{})
-        return fail("the counter is no number");
+        return fail("the counter is not a number");
       write(std::to_string(count + 1) + " by " + writer, (*found)->version);
     });
   }

@@ -13,7 +13,7 @@ norikv::Change increment(const std::optional<norikv::Entry>& entry) {
   const std::string& value = entry->value;
   long count = 0;
   if (std::from_chars(value.data(), value.data() + value.size(), count).ec != std::errc{})
-    return norikv::Change::keep();  // the value is no number
+    return norikv::Change::keep();  // the value is not a number
   return norikv::Change::store(std::to_string(count + 1) + " by host-7");
 }
 
