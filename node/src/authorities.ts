@@ -34,22 +34,17 @@ function extraAuthorities(): string[] {
 
 /** Node has no API that reports this mode or lists the store, so this follows its flags and its build settings. */
 function usesOpensslStore(): boolean {
-  if (isStoreReplaced()) return false;
   const flags = [...(process.env.NODE_OPTIONS ?? '').split(/[\s"]+/), ...process.execArgv].map((flag) => flag.replaceAll('_', '-'));
   const last = flags.filter((flag) => /^--use-(openssl|bundled)-ca$/.test(flag)).at(-1);
-  if (last !== undefined) return last === '--use-openssl-ca';
-  return process.config.target_defaults?.defines?.includes('NODE_OPENSSL_CERT_STORE') ?? false;
+  if (last !== undefined) return last === '--use-openssl-ca' && listsOnly('extra');
+  const isBuiltForStore = process.config.target_defaults?.defines?.includes('NODE_OPENSSL_CERT_STORE') ?? false;
+  return isBuiltForStore && listsOnly('bundled', 'extra');
 }
 
-/**
- * Whether `tls.setDefaultCACertificates` has replaced OpenSSL's store. Until then, Node lists only the extra certificates
- * if a flag has selected that store, and also the bundled ones if its build settings have.
- */
-function isStoreReplaced(): boolean {
-  if (getCACertificates === undefined) return false;
-  const listed = getCACertificates('default').join();
-  const extra = getCACertificates('extra');
-  return listed !== extra.join() && listed !== [...getCACertificates('bundled'), ...extra].join();
+/** Whether Node's default list has just these parts. If not, `tls.setDefaultCACertificates` has replaced the store. */
+function listsOnly(...parts: ('bundled' | 'extra')[]): boolean {
+  if (getCACertificates === undefined) return true;
+  return getCACertificates('default').join() === parts.flatMap((part) => getCACertificates(part)).join();
 }
 
 /** As in OpenSSL, an empty variable selects no certificates. */

@@ -126,6 +126,14 @@ test("OpenSSL's store is trusted in a newer Node that was built to use it", supp
   assert.equal(await trusts([]), false);
 });
 
+test("such a Node's store is not trusted once the program has kept only the extra certificates", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('dropped.pem', options.tls.ca);
+  const prelude = `${newerNode({ listsBundled: true, defines: ['NODE_OPENSSL_CERT_STORE'] })}
+    tls.getCACertificates = (type) => (type === 'bundled' ? tls.rootCertificates : tls.rootCertificates.slice(0, 1));`;
+  assert.equal((await trustOf(options, [], { SSL_CERT_FILE: 'dropped.pem' }, prelude)).norikv, false);
+});
+
 test('the --no-use-*-ca flags do not select a store', support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
   writeFileSync('negated.pem', options.tls.ca);
