@@ -80,15 +80,16 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
   // again (below) does not wait for a second one. If another write was sent meanwhile, the two may collide, which is
   // acceptable only if read-backs detect the loss.
   const TimePoint earliest = context.pipeline.earliest_send(lane, request_.assumed_shard(), context.now);
-  const bool is_own_interval = context.pipeline.next_send(lane, request_.assumed_shard()) == own_interval_ends_;
-  const bool is_next = own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || is_own_interval);
+  const TimePoint due = context.pipeline.next_send(lane, request_.assumed_shard());
+  const bool is_next =
+      own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || due == own_interval_ends_);
   if (context.now < earliest && !is_next) {
     if (!delayed_since_) delayed_since_ = context.now;
     context.pipeline.on_send_delayed(lane, earliest - *delayed_since_);
     return {earliest};
   }
   // Anything else that the write has waited for may have lasted beyond the interval.
-  if (delayed_since_ && waited == Waited::for_interval) context.pipeline.on_send_resumed(lane, earliest, context.now);
+  if (delayed_since_ && waited == Waited::for_interval) context.pipeline.on_send_resumed(lane, due, context.now);
   delayed_since_.reset();
 
   // If only this client checks the condition, the key may have changed while the write waited, so it is read again.
