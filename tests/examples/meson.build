@@ -5,7 +5,10 @@ programs = [norikv_demo]
 foreach name, program : examples
   programs += program
 endforeach
-test('examples', python, suite: 'examples', timeout: 180, depends: programs + (cli_enabled ? [norikv_command] : []),
+# It runs alone, because back_pressure needs a fast event loop. If other tests take the processors, its loop becomes
+# slow, and writes that the client has already accepted can't finish within their timeout.
+test('examples', python, suite: 'examples', timeout: 180, is_parallel: false,
+  depends: programs + (cli_enabled ? [norikv_command] : []),
   args: [files('examples.py'), meson.project_build_root() / 'examples'] + (cli_enabled ? [norikv_command.full_path()] : []))
 test('documents', python, suite: 'examples', args: files('documents.py'))
 
