@@ -5,10 +5,12 @@
 #include "norikv.pb.h"
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
+#include "support/tags.hpp"
 #include "wire/wire.hpp"
 
 namespace norikv::wire_decode_test {
 
+using norikv::tests::first_tag;
 using norikv::tests::from_hex;
 using norikv::tests::to_hex;
 
@@ -139,7 +141,7 @@ TEST_CASE("Random bytes never crash and never read as a missing key") {
     INFO("bytes " << to_hex(bytes));
     const auto found = wire::decode_get(bytes);
     // A lone meta map is the one thing that may stand beside a missing key.
-    if (found && !found->has_value()) REQUIRE(bytes.front() == '\x1a');
+    if (found && !found->has_value()) REQUIRE(first_tag(bytes) == 0x1a);
     static_cast<void>(wire::decode_put(bytes));
     static_cast<void>(wire::decode_remove(bytes));
     static_cast<void>(wire::decode_view(bytes));

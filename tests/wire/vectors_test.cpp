@@ -8,12 +8,14 @@
 #include "norikv.pb.h"
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
+#include "support/tags.hpp"
 #include "wire/vectors.hpp"
 #include "wire/wire.hpp"
 
 namespace norikv::wire_vectors_test {
 
 using namespace std::chrono_literals;
+using norikv::tests::first_tag;
 using norikv::tests::from_hex;
 using norikv::tests::to_hex;
 
@@ -211,6 +213,7 @@ TEST_CASE("The reply to a get of a vector gives the vector, packed or not") {
 TEST_CASE("A vector that was not found is a success without one") {
   CHECK(wire::decode_vector("").value() == std::nullopt);
   CHECK(wire::decode_vector(from_hex("10 00")).value() == std::nullopt);
+  CHECK(wire::decode_vector(from_hex("9000 00")).value() == std::nullopt);  // the same tag, padded to two bytes
 }
 
 TEST_CASE("A reply to a get of a vector that contradicts itself is an error") {
@@ -260,7 +263,7 @@ TEST_CASE("Random bytes never crash a decoder of vectors and never read as a mis
     static_cast<void>(wire::decode_shard(bytes));
     const auto found = wire::decode_vector(bytes);
     // A "not found" reply may contain only an empty packed field and a false flag.
-    if (found && !*found) REQUIRE((bytes.front() == '\x0a' || bytes.front() == '\x10'));
+    if (found && !*found) REQUIRE((first_tag(bytes) == 0x0a || first_tag(bytes) == 0x10));
   }
 }
 
