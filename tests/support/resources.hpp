@@ -65,9 +65,11 @@ class NewDescriptors {
 /// Waits until `count()` is at most `most`; false on timeout. gRPC releases connections and threads asynchronously.
 template <class Count>
 bool comes_down(Count count, std::ptrdiff_t most) {
-  for (int tries = 0; tries < 1000 && count() > most; ++tries)
+  for (int tries = 0; tries < 1000; ++tries) {
+    if (count() <= most) return true;
     std::this_thread::sleep_for(std::chrono::milliseconds{10});
-  return count() <= most;
+  }
+  return false;
 }
 
 }  // namespace norikv::test

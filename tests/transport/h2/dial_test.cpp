@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdlib>
 #include <stdexcept>
 #include <string>
@@ -94,6 +95,12 @@ int port_of(const RawPeer& peer) { return std::stoi(peer.address().substr(peer.a
 
 std::string named(int port) { return std::string(two_addresses) + ":" + std::to_string(port); }
 
+// A single count can be too high, because the gRPC channels of earlier tests open a socket for an instant whenever they
+// try to reconnect. The wait does not run the loop, so a socket that the h2 transport has left open stays open.
+bool all_closed(const NewDescriptors& opened) {
+  return comes_down([&] { return static_cast<std::ptrdiff_t>(opened.count()); }, 0);
+}
+
 // With sequential dialling, the call would time out before the first attempt does.
 TEST_CASE("h2: while one address of a name is silent the next one is dialled, and the node is reached there") {
   RawPeer peer(Form::ipv4, answer_all);
@@ -159,7 +166,7 @@ TEST_CASE("h2: a name whose addresses are all silent fails after the connect tim
   CHECK(reply.status == unavailable);
   CHECK(reply.sent == Sent::not_sent);
   CHECK(reply.message.find("ConnectionOptions::connect_timeout (400 ms)") != std::string::npos);
-  CHECK(opened.count() == 0);
+  CHECK(all_closed(opened));
   // As after every failed attempt there is a pause.
   CHECK(client.call(node).message == reply.message);
 }
@@ -232,6 +239,8 @@ TEST_CASE("h2: closing a transport while two addresses are dialled closes both s
   const SilentPeer second("127.0.0.1", 0);
   const SilentPeer first("127.0.0.2", second.port());
   const std::string node = named(first.port());
+  // With the first loop of a process, libuv opens a pipe that it never closes.
+  TestClient(h2, {}).close();
   const NewDescriptors opened;
   {
     TestClient client(h2, {node}, {.connect_timeout = 60s});
@@ -241,7 +250,7 @@ TEST_CASE("h2: closing a transport while two addresses are dialled closes both s
     REQUIRE(client.run_until([&] { return dialled.count() == 2; }));
     client.close();
   }
-  CHECK(opened.count() == 0);
+  CHECK(all_closed(opened));
 }
 
 TEST_CASE("h2: removing a node while two addresses are dialled closes both sockets") {
