@@ -50,7 +50,8 @@ class Operation {
  public:
   Operation() noexcept = default;
   /// Fails the operation with `cancelled` unless it has already completed. [any thread] The callback runs later, on the
-  /// loop's thread. A write that was already sent may still be applied: its error has `maybe_applied` set.
+  /// loop's thread. A write that was already sent may still be applied: its error has `maybe_applied` set. A put or
+  /// remove that is known to have been applied and then replaced (see `Client::put`) can succeed instead.
   NORIKV_EXPORT void cancel() const noexcept;
   /// An id that is unique within the client; 0 if the operation was rejected on submission. For `get_many`, the id of
   /// the first key; the other keys have consecutive ids.
@@ -65,8 +66,8 @@ class Operation {
   std::uint64_t id_ = 0;
 };
 
-/// A client of one NoriKV cluster, on one libuv loop. In these headers a "turn" is the client's share of one loop
-/// iteration, and tags such as [any thread] state where a function may be called.
+/// A client of one NoriKV cluster, on one libuv loop. In these headers a "turn" is one batch of the client's work, and
+/// a loop iteration can have several. Tags such as [any thread] state where a function may be called.
 ///
 /// Threads: every method may be called from any thread unless documented otherwise. All callbacks run on the loop's
 /// thread, never inside a method of this class; each is called exactly once and destroyed on the loop's thread. A
@@ -154,8 +155,9 @@ class Client {
   /// Reads several keys and calls back once, with one result per key in the order of `keys`. Each key is an independent
   /// `get`: the reads are not atomic, and a duplicate key is read twice. The keys are paced and given up like the
   /// entries of `put_many`, within half of `LimitOptions::operations`. A timeout or deadline in `options` covers the
-  /// whole call; the client's default timeout applies to each key, as `BulkOptions::timeout` does. An empty list gives
-  /// an empty result. The returned handle cancels the reads still pending.
+  /// whole call; without a timeout in `options`, the client's default timeout applies to each key, as
+  /// `BulkOptions::timeout` does. An empty list gives an empty result. The returned handle cancels the reads still
+  /// pending.
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetOptions options, GetManyCallback callback);
   NORIKV_EXPORT Operation get_many(const Keys& keys, GetManyCallback callback);
 
@@ -258,13 +260,15 @@ class Client {
   /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted. It is
   /// also false while bulk calls wait for capacity. An operation can still fail with `overloaded` if another thread
   /// takes the capacity, if the server stalls or, with several nodes, its node has reached
-  /// `LimitOptions::queued_per_node`. After `overloaded`, wait with `when_room`.
+  /// `LimitOptions::queued_per_node`. Writes that were already queued when the loop becomes slow may still fail. After
+  /// `overloaded`, wait with `when_room`.
   [[nodiscard]] NORIKV_EXPORT bool has_room() const noexcept;
   /// Calls back once there is capacity for `operations` more operations, capped at the limit, and `has_room`
-  /// holds; then submit while it does. Waiters are served in FIFO order, as many as fit. Room that another thread
-  /// has waited for is not reported to other waiters for 100 ms. After an `overloaded` rejection it also waits until
-  /// another operation completes, so a caller that resubmits to a full node, or with a value that does not fit yet,
-  /// retries once per completion instead of spinning.
+  /// holds. It checks the write queues for one write only, so a producer still asks `has_room` before each write.
+  /// Waiters are served in FIFO order, as many as fit. Room that another thread has waited for is not reported to other
+  /// waiters for 100 ms. After an `overloaded` rejection it also waits until another operation completes, so a caller
+  /// that resubmits to a full node, or with a value that does not fit yet, retries once per completion instead of
+  /// spinning.
   /// Error: `closed` if the client closes first.
   NORIKV_EXPORT void when_room(std::size_t operations, ScopeOptions options, ReadyCallback callback);
   NORIKV_EXPORT void when_room(std::size_t operations, ReadyCallback callback);

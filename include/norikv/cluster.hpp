@@ -19,8 +19,9 @@ enum class NodeHealth : std::uint8_t {
   unknown,  ///< No contact yet.
   up,       ///< It answers.
   suspect,  ///< Its topology stream is silent, or just broke.
-  /// Connecting to it fails, the check of its connection goes unanswered, or it has been silent for twice
-  /// `ConnectionOptions::silence`. It leads no shard. Silence alone does not count for `ClientOptions::fail_fast`.
+  /// Connecting to it fails, the check of its connection goes unanswered, its topology stream breaks twice with no
+  /// answer in between, or it has been silent for twice `ConnectionOptions::silence`. It leads no shard. Silence alone
+  /// does not count for `ClientOptions::fail_fast`.
   down,
 };
 
@@ -65,7 +66,7 @@ enum class LeaderSource : std::uint8_t {
   view,     ///< From a node's topology view.
   hint,     ///< From the leader hint in a rejection.
   answer,   ///< The node served a request that only a leader can serve.
-  refusal,  ///< The known leader answered NOT_LEADER.
+  refusal,  ///< The known leader answered NOT_LEADER, or did not answer in time.
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(LeaderSource source) noexcept;
@@ -122,7 +123,8 @@ struct LeaderChange {
   LeaderSource source = LeaderSource::none;  ///< How the client learned of the change.
 };
 
-/// Whether an event reports the current state (the first one of a subscription) or a change.
+/// Whether an event reports the state that the client knew when the subscription began, or a later change. A new client
+/// knows no members, so the first event of `Client::members` can be a change.
 enum class EventKind : std::uint8_t { replay, change };
 
 /// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
@@ -159,7 +161,9 @@ struct NORIKV_EXPORT LeadershipEvent {
 enum class MemberChange : std::uint8_t {
   joined,     ///< It is alive, and was unknown or had left.
   suspected,  ///< It has not answered a node's probe.
-  failed,     ///< The suspicion was not refuted in time. It remains a member.
+  /// A node reports it as failed, or it is one of the client's own nodes, is `NodeHealth::down`, and no other node
+  /// reports its state. It remains a member. With a single node, no `suspected` event comes first.
+  failed,
   recovered,  ///< It is alive, and was suspected or had failed.
   left,       ///< It is no longer listed, as after a graceful shutdown.
 };

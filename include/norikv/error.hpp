@@ -21,23 +21,26 @@ enum class ErrorCode : int {
   cancelled = 3,          ///< The operation was cancelled before it completed.
   deadline_exceeded = 4,  ///< The operation timed out.
   overloaded = 5,         ///< A limit of this client was reached, or a write had too little time left; no effect.
-  unavailable = 6,        ///< No node could be reached, or the connection was lost.
-  /// No node claimed leadership of the shard. An operation that waits for another operation's leader search, as writes
-  /// do, fails with `deadline_exceeded` instead, in the phase `awaiting_leader`.
+  unavailable = 6,        ///< No node could be reached, the connection was lost, or a proxy answered instead.
+  /// No node claimed leadership of the shard, or the shard lost its leader during a write (`Error::maybe_applied`). An
+  /// operation that waits for another operation's leader search, as writes do, fails with `deadline_exceeded` instead,
+  /// in the phase `awaiting_leader`.
   not_leader = 7,
-  precondition_failed = 8,  ///< The key has another version (`Error::mismatch`) or does not exist.
-  protocol = 9,             ///< The server's answer is missing or does not parse.
-  not_supported = 10,       ///< The server does not support this request, or this form of it.
-  server_error = 11,        ///< The server failed (INTERNAL).
-  throttled = 12,           ///< The server is out of some resource (RESOURCE_EXHAUSTED).
-  permission_denied = 13,   ///< The caller lacks permission.
-  unauthenticated = 14,     ///< A token is missing or was refused.
-  not_found = 15,           ///< The target does not exist. Never from `get`: a missing key is a success.
-  already_exists = 16,      ///< The object to create already exists.
-  out_of_range = 17,        ///< A message exceeds the server's limit or `max_reply_size`.
-  aborted = 18,             ///< The server aborted the request, or acknowledged a write that could not be confirmed.
-  data_loss = 19,           ///< The server lost data.
-  unknown = 20,             ///< A status the client does not know.
+  /// The key has another version (`Error::mismatch`), does not exist, or exists despite the precondition `absent`. If
+  /// `Error::maybe_applied` is set, the client can't tell whether the conditional write was applied.
+  precondition_failed = 8,
+  protocol = 9,            ///< The server's answer is missing or does not parse.
+  not_supported = 10,      ///< The server does not support this request, or this form of it.
+  server_error = 11,       ///< The server failed (INTERNAL).
+  throttled = 12,          ///< The server is out of some resource (RESOURCE_EXHAUSTED), or a proxy sent HTTP 429.
+  permission_denied = 13,  ///< The caller lacks permission.
+  unauthenticated = 14,    ///< A token is missing or was refused.
+  not_found = 15,          ///< The target does not exist. Never from `get`: a missing key is a success.
+  already_exists = 16,     ///< The object to create already exists.
+  out_of_range = 17,       ///< A message exceeds the server's limit or `max_reply_size`.
+  aborted = 18,            ///< The server aborted the request, or acknowledged a write that could not be confirmed.
+  data_loss = 19,          ///< The server lost data.
+  unknown = 20,            ///< A status the client does not know.
 };
 
 /// The enumerator's name, such as "deadline_exceeded". [any thread]
@@ -63,7 +66,7 @@ enum class Phase : std::uint8_t {
 
 /// What to do about an error.
 enum class Advice : std::uint8_t {
-  do_not_retry,  ///< The same call would fail again.
+  do_not_retry,  ///< The same call would fail again, or it was cancelled. Check `maybe_applied` after a write.
   retry_now,     ///< Nothing was applied and waiting does not help: read the new state and try again.
   retry_later,   ///< Try again after a pause. If `maybe_applied` is set, read first.
 };

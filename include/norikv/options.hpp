@@ -33,9 +33,11 @@ struct WriteOptions {
   Duration spacing{0};
   /// Maximum queued writes per shard; further ones fail with `overloaded`, unless the number of shards is in doubt.
   std::uint32_t queued_per_shard = 64;
-  /// How long a shard's write queue (its "lane") pauses after a write with an unknown outcome, and before every
-  /// snapshot. The default covers three commit ticks of the server. If `in_flight_per_shard` is 0 and writes are not
-  /// read back, a write with an idempotency key is retried without this pause.
+  /// How long further writes of a key wait after a write with an unknown outcome. If `in_flight_per_shard` is 1, the
+  /// rest of the shard's write queue (its "lane") waits too, unless either write is ordered by its key only. The lane
+  /// also pauses this long before every snapshot. The default covers three commit ticks of the server. If
+  /// `in_flight_per_shard` is 0 and writes are not read back, a write with an idempotency key is retried without this
+  /// pause.
   Duration lane_settle = std::chrono::milliseconds{500};
   /// Generates an idempotency key for every write that has none, as `IdempotencyKey{automatic}` does. Off by default,
   /// because NoriKV 0.1.0 never frees these keys.
@@ -80,7 +82,8 @@ struct RetryBudget {
 /// Per-node circuit breaker: after consecutive failures, requests avoid the node if another one can serve them.
 struct BreakerOptions {
   /// Consecutive failures that open the breaker; 0 = no breaker. If there is no alternative node, this also limits how
-  /// many retryable requests (reads, and writes with an idempotency key) try the failing node concurrently.
+  /// many retryable requests (reads, repeatable writes, and writes with an idempotency key) try the failing node
+  /// concurrently.
   std::uint32_t failures = 5;
   /// How long it stays open before one request tries the node again.
   Backoff open{std::chrono::milliseconds{250}, std::chrono::seconds{5}};
@@ -97,11 +100,12 @@ struct RetryOptions {
   Backoff ambiguous{std::chrono::milliseconds{25}, std::chrono::seconds{1}};
   /// The server is out of some resource.
   Backoff throttled{std::chrono::milliseconds{100}, std::chrono::seconds{2}};
-  /// Timeout of a retryable attempt, not counting a slow transfer or a blocked loop. A write request is then cancelled.
-  /// A read is left running beside the next attempt, and the first answer counts. Other attempts may run until the
-  /// operation's deadline, and a repeatable write has at least half of its remaining time. A read that may be opening a
-  /// shard outlives its operation: it is left running for a minute, or for this time if that is longer. A node
-  /// whose reads are all slow gets only a few further attempts.
+  /// Timeout of a retryable attempt, not counting a slow transfer or a blocked loop. A repeatable write gets half of
+  /// its remaining time instead, if that is longer. After the timeout, the request of a repeatable write or of a write
+  /// with an idempotency key is cancelled. A read is left running beside the next attempt, and the first answer counts.
+  /// Other attempts may run until the operation's deadline. A read that may be opening a shard outlives its operation:
+  /// it is left running for up to a minute, or for this time if that is longer. A node whose reads are all slow gets
+  /// only a few further attempts.
   Duration attempt_timeout = std::chrono::seconds{1};
   /// If a search for a leader has no answer after this time, a second node is asked as well. 0 = never.
   Duration join_probe_after = std::chrono::milliseconds{250};
@@ -112,7 +116,8 @@ struct RetryOptions {
   /// Maximum consecutive leader hints that an operation follows before it backs off.
   std::uint32_t max_hint_hops = 4;
   /// How long a request may still wait for a shard's former leader after the leader has moved. Then a read is sent to
-  /// the new one as well, and the first success wins; a write with an idempotency key is abandoned and retried.
+  /// the new one as well, and the first success wins; a repeatable write or a write with an idempotency key is
+  /// abandoned and retried.
   Duration moved_patience = std::chrono::milliseconds{100};
   RetryBudget budget{};
   BreakerOptions breaker{};
@@ -195,6 +200,9 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
 }
 
 /// The options of a client. Only `nodes` has no default.
+///
+/// The defaults send only one write to a shard at a time, so many writes of a burst can fail with `overloaded`. To keep
+/// many writes in flight, start from the result of `options_from_url` in norikv/url.hpp.
 struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
   std::vector<std::string> nodes{};

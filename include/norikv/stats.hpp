@@ -96,7 +96,7 @@ struct Stats {
   std::uint64_t shard_count_mismatches = 0;  ///< See WarningKind::shard_count_mismatch.
   std::vector<NodeStats> nodes;              ///< One per node of `cluster()`, in the same order.
   std::uint64_t confirmations = 0;           ///< Part of `attempts`: the reads of writes (AttemptReason::confirm).
-  std::uint64_t lost_writes_repeated = 0;    ///< Times an acknowledged write was found missing and rewritten.
+  std::uint64_t lost_writes_repeated = 0;    ///< Times a lost write, or an unconfirmed repeatable one, was sent again.
   /// Times a put or remove was sent again because another write had replaced it within its commit.
   std::uint64_t replaced_writes_repeated = 0;
   /// Puts and removes that succeeded although they were still found replaced: another client's update may undo them.
