@@ -183,6 +183,11 @@ def figure_of(one: dict, column: str) -> Figure:
     return Figure(one[column], one[f"{column}_min"], one[f"{column}_max"])
 
 
+def chart_entry(one: dict) -> chart.Contestant:
+    """The chart takes the table's ratio, because a quotient of median rates can differ from it."""
+    return chart.Contestant(one["name"], figure_of(one, "ops_ratio"), figure_of(one, "cpu_us_per_op"))
+
+
 def row(name, workload, rounds):
     figures = {figure: median([one[name][figure] for one in rounds]) for figure in FIGURES}
     return {"name": name, "op": workload.op, "in_flight": workload.in_flight, "value_bytes": workload.value_bytes, **figures,
@@ -327,7 +332,7 @@ def main(words):
             if options.headline:
                 show_ranges(found)
             if options.chart and not compared:
-                bars = [chart.Contestant(one["name"], figure_of(one, "ops_per_s"), figure_of(one, "cpu_us_per_op")) for one in found]
+                bars = [chart_entry(one) for one in found]
                 options.chart.write_text(chart.draw(workload, bars, pinned=options.pinned, tls=options.tls), encoding="utf-8")
             compared[workload] = found
         if len(compared) > 1:

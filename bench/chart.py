@@ -1,4 +1,4 @@
-"""Draws the rate and the CPU time of each contestant as an SVG bar chart (`./dev bench --chart FILE`).
+"""Draws the relative rate and the CPU time of each contestant as an SVG bar chart (`./dev bench --chart FILE`).
 
 The README shows the chart to people who have read nothing else, so it uses none of the benchmark's own names.
 """
@@ -27,7 +27,7 @@ NOUNS = {"get": "read", "put": "write"}
 @dataclass(frozen=True)
 class Contestant:
     name: str
-    ops_per_s: Figure
+    ops_ratio: Figure  # to the callback stub's rate in the same round
     cpu_us_per_op: Figure
 
     @property
@@ -64,19 +64,20 @@ def draw(workload: Workload, measured: Sequence[Contestant], *, pinned: bool = F
     """The chart has its own background, so that it can be read on dark pages too."""
     noun = NOUNS[workload.op]
     contestants = [one for one in measured if one.label]
-    max_ops = max(one.ops_per_s.most for one in contestants)
+    max_ratio = max(one.ops_ratio.most for one in contestants)
     max_cpu = max(one.cpu_us_per_op.most for one in contestants)
-    height = TOP + ROW * len(contestants) + 26
+    height = TOP + ROW * len(contestants) + 44
     lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" font-size="13">',
              '<rect width="100%" height="100%" rx="6" fill="white"/>',
              f'<text x="16" y="26" font-size="15" font-weight="bold">{noun.capitalize()}s with norikv-cpp and with generated gRPC stubs</text>',
              f'<text x="16" y="46" fill="#57606a">{conditions(workload, pinned, tls)}</text>',
-             f'<text x="{RATE_LEFT}" y="76">{noun}s per second (more is better)</text>',
+             f'<text x="{RATE_LEFT}" y="76">relative {noun} rate (more is better)</text>',
              f'<text x="{CPU_LEFT}" y="76">client CPU time per {noun} (less is better)</text>']
-    for index, one in enumerate(sorted(contestants, key=lambda one: -one.ops_per_s.median)):
+    for index, one in enumerate(sorted(contestants, key=lambda one: -one.ops_ratio.median)):
         colour = OURS if one.name.startswith("norikv") else OTHERS
         lines.append(f'<g transform="translate(0 {TOP + ROW * index})"><text x="16" y="14">{one.label}</text>'
-                     + bar(RATE_LEFT, one.ops_per_s, max_ops, "", colour)
+                     + bar(RATE_LEFT, one.ops_ratio, max_ratio, "×", colour)
                      + bar(CPU_LEFT, one.cpu_us_per_op, max_cpu, " µs", colour) + "</g>")
+    lines.append(f'<text x="{RATE_LEFT}" y="{height - 30}" fill="#57606a">Rates are relative to the stub with callbacks in the same round.</text>')
     lines.append(f'<text x="{RATE_LEFT}" y="{height - 12}" fill="#57606a">A bar is the median of all rounds, and its line is their range.</text>')
     return "\n".join([*lines, "</svg>", ""])

@@ -36,9 +36,9 @@ def run(*words):
         return output.getvalue(), json.loads(rows.read_text(encoding="utf-8"))
 
 
-def steady(name: str, rate: float, cpu: float) -> chart.Contestant:
+def steady(name: str, ratio: float, cpu: float) -> chart.Contestant:
     """A contestant whose rounds were all alike."""
-    return chart.Contestant(name, harness.Figure(rate, rate, rate), harness.Figure(cpu, cpu, cpu))
+    return chart.Contestant(name, harness.Figure(ratio, ratio, ratio), harness.Figure(cpu, cpu, cpu))
 
 
 class Smoke(unittest.TestCase):
@@ -72,7 +72,7 @@ class Smoke(unittest.TestCase):
             text, rows = run("--quick", "--in-flight", "4", "--in-flight", "1", "--chart", file.name)
             labels = list(ElementTree.parse(file.name).getroot().itertext())
         self.assertIn("Values of 100 bytes, 4 at a time", "".join(labels))
-        self.assertIn(harness.number(rows[0]["ops_per_s"]), labels)
+        self.assertIn(harness.number(rows[0]["ops_ratio"]) + "×", labels)
         self.assertEqual(text.count("\n| get 100 B, "), 2)
 
     def test_chart(self):
@@ -80,6 +80,16 @@ class Smoke(unittest.TestCase):
         bars = [steady("norikv-grpc", 100, 8), steady("norikv-h2", 400, 4)]
         picture = ElementTree.fromstring(chart.draw(harness.Workload("get", 64, 100), bars))
         self.assertEqual([float(bar.get("width")) / chart.BAR for bar in picture.findall("{*}g/{*}rect")], [1, 0.5, 0.25, 1])
+
+    def test_chart_ratios(self) -> None:
+        """the chart shows the median of the rounds' ratios, and not the quotient of the median rates"""
+        workload, figures = harness.Workload("get", 64, 100), dict.fromkeys(bench.FIGURES, 1)
+        # The ratios are 4, 5 and 3, while the median rates are 1,000 and 200.
+        rounds = [{"norikv-h2": figures | {"ops_per_s": ours}, bench.BASELINE: figures | {"ops_per_s": stub}}
+                  for ours, stub in [(400, 100), (1000, 200), (1200, 400)]]
+        bars = [bench.chart_entry(bench.row(name, workload, rounds)) for name in rounds[0]]
+        picture = ElementTree.fromstring(chart.draw(workload, bars))
+        self.assertEqual([text for text in picture.itertext() if text.endswith("×")], ["4.0×", "1.0×"])
 
     def test_chart_ranges(self):
         """the chart draws the range of the rounds on the scale of its bar"""
