@@ -55,7 +55,8 @@ class TurnHandler {
 /// Order: tasks run in the order in which they were posted. `may_start_directly` returns whether the loop's thread can
 /// run work inline without overtaking a posted task.
 ///
-/// A wake-up runs one turn. If the loop is slow and work is left, it repeats that turn within a `RepeatBudget`.
+/// A wake-up runs one turn. If the loop is slow and a limit has held work back, it repeats that turn within a
+/// `RepeatBudget`.
 ///
 /// The application may close the handles with `uv_walk`. Nothing runs then until `hold(true)` or a post on the loop's
 /// thread creates new handles, or `close` drains the queued tasks.

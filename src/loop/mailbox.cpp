@@ -52,7 +52,8 @@ std::optional<TimePoint> Mailbox::fetch() {
   std::lock_guard lock(mutex_);
   armed_ = false;
   const std::optional<TimePoint> armed_at = std::exchange(armed_at_, std::nullopt);
-  if (!batch_used_up()) return armed_at;  // finish this batch before newer tasks
+  is_batch_continued_ = !batch_used_up();
+  if (is_batch_continued_) return armed_at;  // finish this batch before newer tasks
   batch_.clear();
   next_ = 0;
   batch_.swap(posted_);

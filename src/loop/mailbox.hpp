@@ -53,6 +53,9 @@ class Mailbox {
   void wake_for_rest();
   /// [loop thread] Whether every task that was posted has at least begun.
   [[nodiscard]] bool empty() const noexcept;
+  /// [loop thread] Whether tasks wait because a batch did not fit into one turn. A task that was posted during a turn
+  /// with a whole batch does not count, or one that posts itself would look like an endless backlog.
+  [[nodiscard]] bool has_backlog() const noexcept { return !batch_used_up() || (is_batch_continued_ && !empty()); }
 
  private:
   void arm();
@@ -74,6 +77,7 @@ class Mailbox {
   std::vector<Task> batch_;
   std::size_t next_ = 0;
   bool rest_is_left_ = false;
+  bool is_batch_continued_ = false;  // the latest `fetch` has found it unfinished
 };
 
 }  // namespace norikv::loop

@@ -43,20 +43,41 @@ ClientOptions without_streams(const Cluster& cluster) {
   return options;
 }
 
-/// Runs one tick in which a task keeps posting itself and calls `each`, so that turns repeat until the budget is used
-/// up.
+/// Keeps tasks for two turns queued, so that turns repeat until the budget is used up.
+class EndlessBacklog {
+ public:
+  explicit EndlessBacklog(Guest& guest) : guest_(guest) {
+    post_turn();
+    post_turn();
+  }
+  ~EndlessBacklog() {
+    in_each_turn = nullptr;
+    while (queued_turns_ > 0) uv_run(guest_.loop().loop(), UV_RUN_NOWAIT);
+  }
+
+  std::function<void()> in_each_turn = [] {};
+
+ private:
+  void post_turn() {
+    ++queued_turns_;
+    for (std::size_t task = 1; task < per_turn; ++task) guest_->post([] {});
+    guest_->post([this] {
+      --queued_turns_;
+      if (!in_each_turn) return;
+      in_each_turn();
+      post_turn();
+    });
+  }
+
+  Guest& guest_;
+  int queued_turns_ = 0;
+};
+
+/// Runs one tick with an endless backlog, and calls `each` in each of its turns.
 void tick_with_endless_work(Guest& guest, const std::function<void()>& each) {
-  std::function<void()> work = [] {};
-  std::function<void()> task = [&] {
-    if (!work) return;
-    work();
-    guest->post([&] { task(); });
-  };
-  task();
+  EndlessBacklog backlog{guest};
   tick(guest.loop());  // This one leaves work.
-  work = each;
-  tick(guest.loop());
-  work = nullptr;
+  backlog.in_each_turn = each;
   tick(guest.loop());
 }
 
@@ -119,14 +140,10 @@ TEST_CASE("A deferred timeout fires after the tasks that have arrived during the
   const auto times = std::make_shared<Times>();
   options.observer = times;
   const GetOutcome read;
-  std::function<void()> endless;
   std::size_t waiting = 0;
   TimePoint drained{};
   Guest guest{std::move(options)};
-  endless = [&] {
-    if (!read.came()) guest->post([&] { endless(); });
-  };
-  endless();
+  const EndlessBacklog backlog{guest};
   tick(guest.loop());
   guest->post([&] { guest->get("key", {.timeout = 30ms}, read.callback()); });
   tick(guest.loop());
@@ -151,18 +168,19 @@ TEST_CASE("The timer of an operator that becomes due during repeated turns fires
   {
     Subject<int> subject{loop.loop()};
     bool is_endless = true, has_fired = false;
-    int turns = 0, turns_after_timer = 0;
-    const auto is_third = [](int turn) { return turn == 3; };
+    constexpr int backlog = 2 * per_turn;
+    int published = 0, events_after_timer = 0;
+    const auto is_in_third_turn = [](int event) { return event == backlog + 1; };
     const Subscription timed =
-        subject.observable().filter(is_third).debounce(1ms).subscribe([&](int) { has_fired = true; });
+        subject.observable().filter(is_in_third_turn).debounce(1ms).subscribe([&](int) { has_fired = true; });
     const Subscription endless = subject.observable().subscribe([&](int) {
-      if (has_fired) ++turns_after_timer;
-      if (is_endless) subject.publish(++turns);
+      if (has_fired) ++events_after_timer;
+      if (is_endless) subject.publish(++published);
     });
-    subject.publish(++turns);
+    while (published < backlog) subject.publish(++published);
     tick(loop);  // This one leaves work.
     tick(loop);
-    CHECK(turns_after_timer == 0);
+    CHECK(events_after_timer == 0);
     is_endless = false;
     CHECK(loop.run_until([&] { return has_fired; }));
   }

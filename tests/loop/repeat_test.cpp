@@ -1,5 +1,6 @@
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "event_loop_fixture.hpp"
@@ -16,10 +17,12 @@ constexpr int per_turn = loop::EventLoop::tasks_per_turn;
 
 void pass(Duration time) { EventLoopFixture::budget_time += time; }
 
-/// Posts a task that takes `time` and then posts itself again, as long as `goes_on` is set.
+/// Posts a task that takes `time` and then posts itself again, as long as `goes_on` is set. The handler reports
+/// work left for that time.
 void keep_posting(EventLoopFixture& events, Duration time, const bool& goes_on) {
   events.post([&events, time, &goes_on] {
     pass(time);
+    events.has_work = goes_on;
     if (goes_on) keep_posting(events, time, goes_on);
   });
 }
@@ -64,6 +67,23 @@ TEST_CASE_METHOD(SlowLoop, "A slow loop repeats its turn while the handler has w
   }
   SECTION("after a turn that a transport has run") { events->turn_now(); }
   CHECK(iterate_after(50ms) == 4);
+}
+
+TEST_CASE_METHOD(SlowLoop, "A task that posts itself is no reason to repeat", "[repeat]") {
+  const std::function<void()> task = [&] {
+    pass(1ms);
+    if (is_posting) events.post([&] { task(); });
+  };
+  task();
+  SECTION("alone") {}
+  SECTION("after a backlog") {
+    post_turns(2);
+    CHECK(iterate_after(50ms) == 1);
+    CHECK(iterate_after(50ms) == 3);  // The last turn runs the task, which has waited behind the backlog.
+  }
+  for (int iteration = 0; iteration < 3; ++iteration) CHECK(iterate_after(50ms) == 1);
+  is_posting = false;
+  iterate_after(0ms);
 }
 
 TEST_CASE_METHOD(SlowLoop, "A fast loop runs one turn in each iteration", "[repeat]") {
