@@ -8,6 +8,11 @@
 #include <uv.h>
 
 GSource* attach_libuv() {
+  // Without an active handle, libuv reports a timeout of 0 and reads no events, so GLib would spin.
+  static uv_async_t keep_alive;
+  uv_async_init(uv_default_loop(), &keep_alive, nullptr);
+  uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // registers libuv's descriptors
+
   static GSourceFuncs functions{};
   functions.prepare = [](GSource*, gint* timeout) -> gboolean {  // before each wait
     uv_update_time(uv_default_loop());
@@ -18,27 +23,42 @@ GSource* attach_libuv() {
     uv_run(uv_default_loop(), UV_RUN_NOWAIT);
     return G_SOURCE_CONTINUE;
   };
+  functions.finalize = [](GSource*) {
+    uv_close(reinterpret_cast<uv_handle_t*>(&keep_alive), nullptr);
+    uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // completes the close
+  };
   GSource* source = g_source_new(&functions, sizeof(GSource));
   g_source_add_unix_fd(source, uv_backend_fd(uv_default_loop()), G_IO_IN);
   g_source_attach(source, nullptr);
   return source;
 }
 
+// Stands for the rest of a program. It waits for an idle handler, which GLib runs only if no other source is ready.
+void run_until_idle(GMainLoop* main_loop) {
+  const auto quit = [](gpointer running) -> gboolean {
+    g_main_loop_quit(static_cast<GMainLoop*>(running));
+    return G_SOURCE_REMOVE;
+  };
+  g_idle_add(quit, main_loop);
+  g_main_loop_run(main_loop);
+  std::cout << "idle\n";
+}
+
 int main() {
   auto cluster = norikv::testing::Cluster::start({});
   if (!cluster) return 1;
-  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
-  if (!client) return 1;
-  client->ref();                             // otherwise the timeout is 0 while the client is idle
-  uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // registers libuv's descriptors
-
   GMainLoop* main_loop = g_main_loop_new(nullptr, FALSE);
   GSource* source = attach_libuv();
+  run_until_idle(main_loop);
+
+  auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
+  if (!client) return 1;
   client->put("user:alice", "hello", [&](const norikv::Result<norikv::Written>& written) {
     std::cout << (written ? "stored" : written.error().describe()) << '\n';
     client->close([&] { g_main_loop_quit(main_loop); });
   });
   g_main_loop_run(main_loop);
+  run_until_idle(main_loop);
 
   g_source_destroy(source);
   g_source_unref(source);

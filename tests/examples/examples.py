@@ -163,10 +163,10 @@ class Examples(unittest.TestCase):
         self.check("blocking", "user:alice = hello", "in a callback: invalid_argument: .*")
 
     def test_glib_loop(self):
-        """glib_loop stores a value from GLib's main loop and leaves a clean libuv loop"""
+        """glib_loop stores a value from GLib's main loop, is idle without a client, and leaves a clean libuv loop"""
         if not (programs / "example_glib_loop").exists():
             self.skipTest("GLib is not installed")
-        self.check("glib_loop", "stored")
+        self.check("glib_loop", "idle", "stored", "idle")
 
     def test_borrowed_loop(self):
         """borrowed_loop stores five readings and leaves a clean loop"""
