@@ -162,7 +162,7 @@ enum class MemberChange : std::uint8_t {
   joined,     ///< It is alive, and was unknown or had left.
   suspected,  ///< It has not answered a node's probe.
   /// A node reports it as failed, or it is one of the client's own nodes, is `NodeHealth::down`, and no other node
-  /// reports its state. It remains a member. With a single node, no `suspected` event comes first.
+  /// reports its state. It remains a member. In a cluster of one node, no `suspected` event comes first.
   failed,
   recovered,  ///< It is alive, and was suspected or had failed.
   left,       ///< It is no longer listed, as after a graceful shutdown.

@@ -172,9 +172,9 @@ inline constexpr Automatic automatic{};
 /// Lets the server deduplicate a write, so that the client can retry it after an unknown outcome.
 ///
 /// The server remembers idempotency keys for the lifetime of its process, in one set for all data keys. Once it has
-/// answered a write, it acknowledges and drops any later write with the same idempotency key. Resubmitting the same
-/// unconditional write succeeds as long as the key still holds its result; for a put with a TTL, an equal value alone
-/// does not prove that. A dropped or lost write that the client can't confirm fails with `aborted`, or with
+/// acknowledged a write, it acknowledges and drops any later write with the same idempotency key. Resubmitting the same
+/// unconditional write succeeds as long as the data key still holds its result; for a put with a TTL, an equal value
+/// alone does not prove that. A dropped or lost write that the client can't confirm fails with `aborted`, or with
 /// `precondition_failed` if it is conditional. Resubmitting it with the same idempotency key stores nothing, so read
 /// the data and use a new one.
 /// `automatic` generates 128 random bits per operation and reuses them across attempts; if the write is lost, the
