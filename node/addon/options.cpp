@@ -9,6 +9,8 @@
 #include <norikv/detail/option_names.hpp>
 #include <norikv/url.hpp>
 
+#include <uv.h>
+
 #include "calls.hpp"
 #include "values.hpp"
 
@@ -113,11 +115,26 @@ void assign_shards(napi_env env, napi_value given, ClientOptions& options) {
     options.shard_count = ShardCount::automatic;
 }
 
+/// A variable of the process's environment, or undefined. A worker's `process.env` may differ from that environment.
+napi_value process_variable(napi_env env, const Arguments& arguments) {
+  const std::string name = text(env, arguments[0]);
+  std::string value;
+  std::size_t size = 1;
+  int error = UV_ENOBUFS;
+  while (error == UV_ENOBUFS) {
+    value.resize(size);
+    error = uv_os_getenv(name.c_str(), value.data(), &size);
+  }
+  return error == 0 ? to_js(env, std::string_view{value.data(), size}) : nullptr;
+}
+
 void assign_security(napi_env env, napi_value given, ClientOptions& options) {
   const napi_value tls = property(env, given, "tls");
   if (is(env, tls, napi_object)) assign(env, tls, options.tls ? *options.tls : options.tls.emplace());
-  if (options.tls && options.tls->ca.file.empty() && !is(env, property(env, tls, "ca"), napi_string))
-    assign(env, Function{env, property(env, given, "defaultAuthorities")}({}), options.tls->ca);
+  if (options.tls && options.tls->ca.file.empty() && !is(env, property(env, tls, "ca"), napi_string)) {
+    const Function default_authorities{env, property(env, given, "defaultAuthorities")};
+    assign(env, default_authorities({make_function(env, &process_variable)}), options.tls->ca);
+  }
   if (const napi_value token = property(env, given, "token"); is(env, token, napi_function))
     options.tokens.source = token_source(env, token);
   assign(env, property(env, given, "allowPlaintextToken"), options.tokens.allow_plaintext);

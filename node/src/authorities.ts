@@ -13,21 +13,29 @@ const systemBundles = process.platform === 'win32' ? []
   : ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/cert.pem', '/etc/ssl/ca-bundle.pem', '/etc/ssl/cert.pem'];
 const systemDirectory = process.platform === 'win32' ? '' : '/etc/ssl/certs';
 
-/** The certificates as one PEM text. */
-export function defaultAuthorities(): string {
+/** Reads the environment of the process, as OpenSSL does. A worker's `process.env` may differ from it. */
+export type ProcessVariable = (name: string) => string | undefined;
+
+/** The certificates as one PEM text. If that is empty, the library chooses them. */
+export function defaultAuthorities(variable: ProcessVariable): string {
   const listed = getCACertificates?.('default') ?? [...tls.rootCertificates, ...extraAuthorities()];
   if (!usesOpensslStore()) return listed.join('\n');
-  // Release 0.8.0 passed an empty list on, which made the library trust gRPC's file.
-  const grpcFile = listed.length === 0 ? (process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH ?? '') : '';
+  // As in OpenSSL, an empty variable selects no certificates.
+  const bundle = variable('SSL_CERT_FILE') ?? systemBundles.find((path) => isDenied(path) || existsSync(path)) ?? '';
+  const directories = (variable('SSL_CERT_DIR') ?? systemDirectory).split(delimiter);
+  // The library trusts gRPC's file alone, and it can read what JavaScript may not. But it can't add Node's list.
+  const needsLibrary = Boolean(variable('GRPC_DEFAULT_SSL_ROOTS_FILE_PATH')) || [bundle, ...directories].some(isDenied);
+  if (needsLibrary && listed.length === 0) return '';
+  const files = [bundle, ...directories.flatMap(hashedFiles)];
   // The sources mostly hold the same certificates, and parsing them blocks the event loop.
-  const stored = new Map([...storeFiles(), grpcFile].flatMap(certificatesIn).map((pem) => [withoutWhitespace(pem), pem]));
+  const stored = new Map(files.flatMap(certificatesIn).map((pem) => [withoutWhitespace(pem), pem]));
   for (const pem of listed) stored.delete(withoutWhitespace(pem));
   return [...listed, ...[...stored.values()].filter(isReadable)].join('\n');
 }
 
-/** Like Node, which also prints a warning, this stops at the first damaged certificate. */
+/** Like Node, this skips certificates with trust settings, and stops at the first damaged certificate. */
 function extraAuthorities(): string[] {
-  const found = certificatesIn(process.env.NODE_EXTRA_CA_CERTS ?? '');
+  const found = certificatesIn(process.env.NODE_EXTRA_CA_CERTS ?? '').filter((pem) => !pem.includes('BEGIN TRUSTED'));
   const damaged = found.findIndex((pem) => !isReadable(pem));
   return damaged < 0 ? found : found.slice(0, damaged);
 }
@@ -47,11 +55,10 @@ function listsOnly(...parts: ('bundled' | 'extra')[]): boolean {
   return getCACertificates('default').join() === parts.flatMap((part) => getCACertificates(part)).join();
 }
 
-/** As in OpenSSL, an empty variable selects no certificates. */
-function storeFiles(): string[] {
-  const bundle = process.env.SSL_CERT_FILE ?? systemBundles.find(existsSync) ?? '';
-  const directories = (process.env.SSL_CERT_DIR ?? systemDirectory).split(delimiter);
-  return [bundle, ...directories.flatMap(hashedFiles)];
+/** Whether Node's permission model forbids reading the path. Even `existsSync` would throw then. */
+function isDenied(path: string): boolean {
+  const { permission } = process as { permission?: { has(scope: 'fs.read', path: string): boolean } };
+  return path !== '' && permission?.has('fs.read', path) === false;
 }
 
 /** OpenSSL trusts only the files that `openssl rehash` has named, such as 1a2b3c4d.0. */
@@ -65,7 +72,7 @@ function hashedFiles(directory: string): string[] {
 
 function certificatesIn(file: string): string[] {
   try {
-    return readFileSync(file, 'utf8').match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+    return readFileSync(file, 'utf8').match(/-----BEGIN (TRUSTED |X509 |)CERTIFICATE-----[^-]*-----END \1CERTIFICATE-----/g) ?? [];
   } catch {
     return [];  // Node continues without a missing file too.
   }

@@ -1,3 +1,4 @@
+import type { ProcessVariable } from './authorities';
 import type { ClusterState, Stats } from './cluster';
 import type { NativeError, Outage } from './errors';
 import type {
@@ -16,7 +17,7 @@ export interface NativeOptions extends Omit<ClientOptions, 'nodes' | 'tls' | 'to
   nodes: readonly string[];
   tls: Record<keyof TlsOptions, string | undefined> | false | undefined;
   /** Called if TLS is used, and no option or parameter names an authority. */
-  defaultAuthorities: () => string;
+  defaultAuthorities: (variable: ProcessVariable) => string;
   /** Must call `answer` once: with a token and its lifetime in milliseconds, or with undefined and a reason. */
   token: ((reason: TokenReason, answer: (token?: string, more?: number | string) => void) => void) | undefined;
 }

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import * as tls from 'node:tls';
 import { inspect } from 'node:util';
@@ -8,6 +10,10 @@ import { inspect } from 'node:util';
 import { Client } from 'norikv';
 
 import * as support from './support.mjs';
+
+// The programs that these tests start would inherit the variables, and trust other certificates.
+delete process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH;
+delete process.env.NODE_EXTRA_CA_CERTS;
 
 test('TLS needs the right authority, and takes a token along', support.onHost, async (t) => {
   const certificate = support.certificate();
@@ -163,6 +169,60 @@ test('GRPC_DEFAULT_SSL_ROOTS_FILE_PATH is trusted only if Node lists no certific
   const trusts = async (listsBundled) => (await trustOf(options, ['--use-openssl-ca'], environment, newerNode({ listsBundled }))).norikv;
   assert.equal(await trusts(false), true);
   assert.equal(await trusts(true), false);
+});
+
+const withEmptyList = tls.getCACertificates ? '' : newerNode({ listsBundled: false });
+
+test("gRPC's file replaces OpenSSL's store if Node lists no certificates", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('excluded.pem', options.tls.ca);
+  writeFileSync('pinned.pem', tls.rootCertificates[0]);
+  const environment = { SSL_CERT_FILE: 'excluded.pem', GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: 'pinned.pem' };
+  assert.deepEqual(await trustOf(options, ['--use-openssl-ca'], environment, withEmptyList), { node: true, norikv: false });
+});
+
+test("a worker takes OpenSSL's variables from the process, and not from its own environment", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  writeFileSync('right.pem', options.tls.ca);
+  writeFileSync('wrong.pem', tls.rootCertificates[0]);
+  const worker = `
+    const { Client } = await import('norikv');
+    const client = new Client(${JSON.stringify({ ...options, tls: true, timeout: 60_000, failFast: true })});
+    console.log(await client.get('key').then(() => 'connected', (error) => error.message));`;
+  const outputWith = async (ofProcess, ofWorker) => (await support.run(`
+    import { Worker } from 'node:worker_threads';
+    new Worker(${JSON.stringify(worker)}, { eval: true, env: { SSL_CERT_FILE: '${ofWorker}' } });`,
+  {}, ['--use-openssl-ca'], 60_000, { SSL_CERT_FILE: ofProcess })).output;
+  assert.match(await outputWith('right.pem', 'wrong.pem'), /^connected/);
+  assert.match(await outputWith('wrong.pem', 'right.pem'), /not signed/);
+});
+
+test("a certificate with trust settings counts in OpenSSL's store, but not in NODE_EXTRA_CA_CERTS", support.onHost, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  execFileSync('openssl', ['x509', '-addtrust', 'serverAuth', '-out', 'accepted.pem'], { input: options.tls.ca });
+  execFileSync('openssl', ['x509', '-addreject', 'serverAuth', '-out', 'rejected.pem'], { input: options.tls.ca });
+  const trustWith = (environment) => trustOf(options, ['--use-openssl-ca'], environment);
+  assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'accepted.pem' }), trusted);
+  assert.match((await trustWith({ SSL_CERT_FILE: 'rejected.pem' })).norikv, /certificate rejected/);
+  assert.deepEqual(await trustWith({ NODE_EXTRA_CA_CERTS: 'accepted.pem' }), refused);
+});
+
+const knownFlags = (...flags) => flags.filter((flag) => process.allowedNodeEnvironmentFlags.has(flag));
+const hasPermissions = { skip: support.onHost.skip || (knownFlags('--allow-addons').length === 0 && 'this Node is too old') };
+
+test("a client connects although the permission model denies access to OpenSSL's store", hasPermissions, async (t) => {
+  const options = await support.maybeSecure(t, true);
+  const hash = execFileSync('openssl', ['x509', '-noout', '-hash'], { input: options.tls.ca, encoding: 'utf8' }).trim();
+  const denied = mkdtempSync(join(tmpdir(), 'norikv-'));
+  t.after(() => rmSync(denied, { recursive: true }));
+  writeFileSync(join(denied, `${hash}.0`), options.tls.ca);
+  writeFileSync('allowed.pem', tls.rootCertificates[0]);
+  const [permission] = knownFlags('--permission', '--experimental-permission');
+  const flags = ['--no-warnings', '--use-openssl-ca', permission, `--allow-fs-read=${process.cwd()}`, ...knownFlags('--allow-addons', '--allow-net')];
+  for (const bundle of [undefined, 'allowed.pem']) {
+    const environment = { SSL_CERT_FILE: bundle, SSL_CERT_DIR: denied };
+    assert.deepEqual(await trustOf(options, flags, environment, withEmptyList), trusted);
+  }
 });
 
 const canReplaceStore = { skip: support.onHost.skip || (!tls.setDefaultCACertificates && 'this Node is too old') };
