@@ -35,7 +35,7 @@ void check_cycles(void (*use)(const ClientOptions&)) {
   const NewDescriptors opened;
   for (int cycle = 10; cycle < 200; ++cycle) use(options);
   CHECK(comes_down(lasting_threads, most_threads));
-  CHECK(comes_down([&] { return static_cast<std::ptrdiff_t>(opened.count()); }, 0));
+  CHECK(all_closed(opened));
 }
 
 }  // namespace

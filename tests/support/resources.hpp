@@ -72,4 +72,11 @@ bool comes_down(Count count, std::ptrdiff_t most) {
   return false;
 }
 
+/// Waits until all new descriptors are closed; false on timeout. A single count can be too high, because the gRPC
+/// channels of earlier tests open a socket for an instant whenever they try to reconnect. The wait runs no loop, so a
+/// socket that the h2 transport has left open stays open.
+inline bool all_closed(const NewDescriptors& opened) {
+  return comes_down([&] { return static_cast<std::ptrdiff_t>(opened.count()); }, 0);
+}
+
 }  // namespace norikv::test

@@ -95,12 +95,6 @@ int port_of(const RawPeer& peer) { return std::stoi(peer.address().substr(peer.a
 
 std::string named(int port) { return std::string(two_addresses) + ":" + std::to_string(port); }
 
-// A single count can be too high, because the gRPC channels of earlier tests open a socket for an instant whenever they
-// try to reconnect. The wait does not run the loop, so a socket that the h2 transport has left open stays open.
-bool all_closed(const NewDescriptors& opened) {
-  return comes_down([&] { return static_cast<std::ptrdiff_t>(opened.count()); }, 0);
-}
-
 // With sequential dialling, the call would time out before the first attempt does.
 TEST_CASE("h2: while one address of a name is silent the next one is dialled, and the node is reached there") {
   RawPeer peer(Form::ipv4, answer_all);
