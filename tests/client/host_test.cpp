@@ -2,14 +2,17 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <cstring>
 #include <memory>
 #include <stdexcept>
 #include <thread>
 
 #include "client/guest.hpp"
+#include "support/system_calls.hpp"
 #include "transport/raw_peer.hpp"
 
 namespace norikv::host_test {
@@ -21,6 +24,7 @@ namespace {
 
 /// How the child of a fork ended; -1 = it hung, and was killed.
 int exit_code_of(pid_t pid) {
+  REQUIRE(pid > 0);  // For waitpid and kill, -1 means every process.
   for (int tries = 0; tries < 1000; ++tries) {
     int status = 0;
     if (waitpid(pid, &status, WNOHANG) == pid) return WIFEXITED(status) ? WEXITSTATUS(status) : 1000 + WTERMSIG(status);
@@ -34,7 +38,7 @@ int exit_code_of(pid_t pid) {
 /// Runs `child` in a forked process. It returns the number of its first failed check, or 0.
 template <class Child>
 int exit_code_of_fork(Child child) {
-  const pid_t pid = fork();
+  const pid_t pid = checked("fork", fork());
   if (pid == 0) _exit(child());
   return exit_code_of(pid);
 }
@@ -260,7 +264,7 @@ TEST_CASE("A forked child may run its copy of the loop, and the parent's client 
   loop.run_for(20ms);  // they are sent, and their answers arrive while the child runs
   const auto came = [&] { return std::ranges::count_if(after, [](const GetOutcome& get) { return get.came(); }); };
   const auto at_fork = came();
-  const pid_t child = fork();
+  const pid_t child = checked("fork", fork());
   if (child == 0) {
     if (uv_loop_fork(loop.loop()) != 0) _exit(1);
     const auto end = std::chrono::steady_clock::now() + 300ms;
@@ -288,6 +292,7 @@ TEST_CASE("A callback may fork, with requests that are still to be written") {
   client.get(key_of(0), [&](const auto&) {
     for (int i = 0; i < 20; ++i) client.get(key_of(0), gets.emplace_back().callback());
     child = fork();
+    if (child < 0) FAIL_CHECK("fork: " << std::strerror(errno));  // A callback must not throw.
     if (child == 0 && uv_loop_fork(loop.loop()) != 0) _exit(1);
   });
   int turns = 0;

@@ -11,11 +11,12 @@
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
-#include <stdexcept>
+#include <system_error>
 #include <thread>
 #include <utility>
 
 #include "client/guest.hpp"
+#include "support/system_calls.hpp"
 
 extern char** environ;
 
@@ -26,7 +27,7 @@ constexpr int telling = 3;  // the descriptor on which a child writes to its par
 
 std::array<int, 2> make_pipe() {
   std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
+  checked("pipe2", pipe2(ends.data(), O_CLOEXEC));
   return ends;
 }
 
@@ -60,7 +61,7 @@ Process::Process(const std::string& test_case, std::vector<std::string> settings
   close(output[1]);
   to_ = input[1];
   from_ = output[0];
-  if (error != 0) throw std::runtime_error("no process");
+  if (error != 0) throw std::system_error(error, std::generic_category(), "posix_spawn");
 }
 
 Process::Process(Process&& other) noexcept

@@ -5,12 +5,14 @@
 #include <unistd.h>
 #endif
 
+#include <cerrno>
 #include <cstdlib>
 #include <iterator>
 #include <random>
 #include <set>
 #include <sstream>
 #include <stdexcept>
+#include <system_error>
 
 #include <norikv/url.hpp>
 
@@ -58,6 +60,15 @@ std::uint32_t shard_count(const std::string& text) {
     throw std::runtime_error("NORIKV_TEST_SHARDS: \"" + text + "\" is no number of shards");
   }
   return count;
+}
+
+[[noreturn]] void throw_socket_error(const char* call) {
+#ifdef _WIN32
+  const int error = WSAGetLastError();
+#else
+  const int error = errno;
+#endif
+  throw std::system_error(error, std::system_category(), call);
 }
 
 }  // namespace
@@ -198,14 +209,14 @@ std::string unique_text() { return random_hex(); }
 DeadPeer::DeadPeer(Kind kind) {
   static_cast<void>(uv_hrtime());  // makes libuv initialise Winsock
   fd_ = static_cast<int>(socket(AF_INET, SOCK_STREAM, 0));
+  if (fd_ < 0) throw_socket_error("socket");
   sockaddr_in address{};
   uv_ip4_addr("127.0.0.1", 0, &address);
   socklen_t size = sizeof address;
   auto* const generic = reinterpret_cast<sockaddr*>(&address);
-  if (fd_ < 0 || bind(fd_, generic, size) != 0 || getsockname(fd_, generic, &size) != 0 ||
-      (kind == Kind::silent && listen(fd_, 64) != 0)) {
-    throw std::runtime_error("no port");
-  }
+  if (bind(fd_, generic, size) != 0) throw_socket_error("bind");
+  if (getsockname(fd_, generic, &size) != 0) throw_socket_error("getsockname");
+  if (kind == Kind::silent && listen(fd_, 64) != 0) throw_socket_error("listen");
   address_ = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
 }
 

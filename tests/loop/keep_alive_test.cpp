@@ -4,6 +4,7 @@
 #endif
 
 #include "event_loop_fixture.hpp"
+#include "support/system_calls.hpp"
 
 namespace norikv::keep_alive_test {
 
@@ -120,7 +121,7 @@ TEST_CASE("A forked child's loop ends although the parent's timer was due", "[ke
   events.settle();
   events->hold(true);
   events->set_timer(std::chrono::steady_clock::now() - 1ms);
-  const pid_t child = fork();
+  const pid_t child = test::checked("fork", fork());
   if (child == 0) _exit(uv_loop_fork(host.loop()) == 0 && host.run_until_idle(5s) ? 0 : 1);
   int status = -1;
   waitpid(child, &status, 0);

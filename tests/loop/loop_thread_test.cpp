@@ -12,6 +12,7 @@
 #include "seams.hpp"
 #include "support/catch.hpp"
 #include "support/resources.hpp"
+#include "support/system_calls.hpp"
 
 #include <uv.h>
 
@@ -51,7 +52,7 @@ struct Core final : TurnHandler {
 /// The signal that ended a child which ran `body`; 0 if it ran to its end.
 template <class Body>
 int signal_of(Body body) {
-  const pid_t child = fork();
+  const pid_t child = test::checked("fork", fork());
   if (child == 0) {
     std::freopen("/dev/null", "w", stderr);
     std::signal(SIGABRT, SIG_DFL);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 #endif
 
-#include "support/catch.hpp"
+#include "support/system_calls.hpp"
 
 namespace norikv::test {
 
@@ -21,10 +21,10 @@ class WithoutPrivileges {
 
 #ifdef __linux__
   WithoutPrivileges() {
-    REQUIRE(::syscall(SYS_capget, &header_, before_.data()) == 0);
+    checked("capget", ::syscall(SYS_capget, &header_, before_.data()));
     Capabilities none = before_;
     for (auto& part : none) part.effective = 0;
-    REQUIRE(::syscall(SYS_capset, &header_, none.data()) == 0);
+    checked("capset", ::syscall(SYS_capset, &header_, none.data()));
   }
   ~WithoutPrivileges() { ::syscall(SYS_capset, &header_, before_.data()); }
 

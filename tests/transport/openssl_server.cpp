@@ -9,6 +9,9 @@
 #include <csignal>
 #include <cstdlib>
 #include <stdexcept>
+#include <system_error>
+
+#include "support/system_calls.hpp"
 
 namespace norikv::test {
 
@@ -40,7 +43,7 @@ void OpensslServer::start(const std::vector<std::string>& options) {
   arguments.push_back(nullptr);
 
   int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) throw std::runtime_error("no socketpair");
+  checked("socketpair", socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
   talk_ = ends[0];
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
@@ -51,7 +54,9 @@ void OpensslServer::start(const std::vector<std::string>& options) {
   const int error = posix_spawnp(&process_, arguments.front(), &actions, nullptr, arguments.data(), environ);
   posix_spawn_file_actions_destroy(&actions);
   close(ends[1]);
-  if (error != 0) process_ = -1;
+  if (error == 0) return;
+  close(talk_);
+  throw std::system_error(error, std::generic_category(), "posix_spawnp of timeout");
 }
 
 OpensslServer::~OpensslServer() {

@@ -9,7 +9,9 @@
 
 #include <cerrno>
 #include <cstring>
-#include <stdexcept>
+#include <system_error>
+
+#include "support/system_calls.hpp"
 
 namespace norikv::test {
 namespace {
@@ -48,16 +50,17 @@ Address any_port(Form form, const std::string& path) {
 
 int bound_socket(Form form, const std::string& path) {
   Address address = any_port(form, path);
-  const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd >= 0 && bind(fd, address.get(), address.size) == 0) return fd;
-  if (fd >= 0) close(fd);
-  return -1;
+  const int fd = checked("socket", socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (bind(fd, address.get(), address.size) == 0) return fd;
+  const int error = errno;
+  close(fd);
+  throw std::system_error(error, std::generic_category(), "bind for " + std::string(to_string(form)));
 }
 
 int port_of(int fd) {
   Address address;
   address.size = sizeof address.storage;
-  getsockname(fd, address.get(), &address.size);
+  checked("getsockname", getsockname(fd, address.get(), &address.size));
   return ntohs(address.storage.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6&>(address.storage).sin6_port
                                                      : reinterpret_cast<sockaddr_in&>(address.storage).sin_port);
 }
@@ -87,9 +90,13 @@ std::string_view to_string(Form form) noexcept {
 
 std::vector<Form> usable_forms() {
   std::vector<Form> forms{Form::ipv4, Form::name, Form::unix_path};
-  if (const int fd = bound_socket(Form::ipv6, {}); fd >= 0) {
+  try {
+    close(bound_socket(Form::ipv6, {}));
     forms.push_back(Form::ipv6);
-    close(fd);
+  } catch (const std::system_error& failure) {
+    // Only these errors say that the system has no IPv6, or none on its loopback interface.
+    const int error = failure.code().value();
+    if (error != EAFNOSUPPORT && error != EPROTONOSUPPORT && error != EADDRNOTAVAIL) throw;
   }
   return forms;
 }
@@ -186,10 +193,9 @@ RawPeer::RawPeer(Form form, Script script) : script_(std::move(script)) {
   const std::string listening = listen_text(form);
   if (form == Form::unix_path) path_ = listening.substr(listening.find(':') + 1);
   fd_ = bound_socket(form, path_);
-  if (fd_ < 0) throw std::runtime_error("Nothing can listen at " + listening);
   address_ = dial_text(form, listening, form == Form::unix_path ? 0 : port_of(fd_));
   if (!script_) return;
-  listen(fd_, 16);
+  checked("listen", listen(fd_, 16));
   thread_ = std::thread([this] { accept_all(); });
 }
 

@@ -91,7 +91,7 @@ class ScriptedServer::Server final : public testing::RpcServer::Handler {
 
   int listen(const std::string& address, const std::optional<ServerTls>& tls) {
     const std::optional<int> port = rpc_.listen(credentials_of(tls), address);
-    if (!port) throw std::runtime_error("Nothing can listen at " + address);
+    if (!port) throw std::runtime_error("RpcServer::listen at " + address + " failed; only gRPC's log has the error");
     return *port;
   }
   void stop() { rpc_.kill(); }

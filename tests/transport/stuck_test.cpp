@@ -7,6 +7,7 @@
 #include <string>
 
 #include "support/catch.hpp"
+#include "support/system_calls.hpp"
 #include "transport/grpc/channels.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
@@ -26,10 +27,10 @@ struct FullPort {
     local.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     socklen_t size = sizeof local;
     auto* const any = reinterpret_cast<sockaddr*>(&local);
-    REQUIRE(bind(listener, any, size) == 0);
-    REQUIRE(listen(listener, 0) == 0);
-    REQUIRE(getsockname(listener, any, &size) == 0);
-    REQUIRE(connect(filler, any, size) == 0);
+    checked("bind", bind(listener, any, size));
+    checked("listen", listen(listener, 0));
+    checked("getsockname", getsockname(listener, any, &size));
+    checked("connect", connect(filler, any, size));
     address = "127.0.0.1:" + std::to_string(ntohs(local.sin_port));
   }
   ~FullPort() {
@@ -37,8 +38,8 @@ struct FullPort {
     close(listener);
   }
 
-  int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  int filler = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  int listener = checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  int filler = checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   std::string address;
 };
 

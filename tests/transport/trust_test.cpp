@@ -15,7 +15,9 @@ namespace norikv::test::trust_test {
 namespace {
 
 void run(const Folder& folder, const std::string& command) {
-  REQUIRE(std::system(("cd '" + folder.path() + "' && " + command + " >log 2>&1").c_str()) == 0);
+  const int status = std::system(("cd '" + folder.path() + "' && " + command + " >log 2>&1").c_str());
+  INFO(command << ": " << folder.read("log"));
+  REQUIRE(status == 0);
 }
 
 /// Its common name is node1.norikv.test.

@@ -3,13 +3,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <fstream>
 #include <future>
 #include <string>
+#include <system_error>
 #include <thread>
 
 #include "support/catch.hpp"
+#include "support/system_calls.hpp"
 
 namespace norikv::token_file_test {
 
@@ -23,7 +26,7 @@ class Scratch {
  public:
   Scratch() {
     std::string folder = "/tmp/norikv-token-XXXXXX";
-    REQUIRE(::mkdtemp(folder.data()) != nullptr);
+    if (::mkdtemp(folder.data()) == nullptr) throw std::system_error(errno, std::generic_category(), "mkdtemp");
     folder_ = folder;
     path = folder + "/token";
   }
@@ -84,7 +87,7 @@ TEST_CASE("a regular file is read again for each token") {
   const TokenSource source = read_token_file(file.path, 1s).value();
   file.write("new");
   CHECK(answer_of(source) == "new");
-  REQUIRE(::unlink(file.path.c_str()) == 0);
+  test::checked("unlink", ::unlink(file.path.c_str()));
   CHECK(answer_of(source).find("No such file") != std::string::npos);
 }
 
@@ -111,7 +114,7 @@ TEST_CASE("the error for an unreadable file gives the reason") {
 
 TEST_CASE("a pipe is read up to its first line, and only once") {
   const Scratch pipe;
-  REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
+  test::checked("mkfifo", ::mkfifo(pipe.path.c_str(), 0600));
   std::promise<void> done;
   std::thread writer([&] {
     std::ofstream out(pipe.path);
@@ -129,7 +132,7 @@ TEST_CASE("a pipe is read up to its first line, and only once") {
 
 TEST_CASE("reading a pipe without a writer times out") {
   const Scratch pipe;
-  REQUIRE(::mkfifo(pipe.path.c_str(), 0600) == 0);
+  test::checked("mkfifo", ::mkfifo(pipe.path.c_str(), 0600));
   const Failure failure = failure_of(pipe.path, 20ms);
   CHECK(failure.exit_code == ExitCode::unreachable);
   CHECK(failure.message.find("within 20 ms") != std::string::npos);

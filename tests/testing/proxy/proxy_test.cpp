@@ -17,6 +17,7 @@
 #include "support/packets.hpp"
 #include "support/privileges.hpp"
 #include "support/resources.hpp"
+#include "support/system_calls.hpp"
 #include "testing/cluster_stub.hpp"
 
 namespace norikv::proxy_test {
@@ -43,7 +44,8 @@ std::uint16_t port_of(const std::string& address) {
 class Peer {
  public:
   explicit Peer(int socket) : socket_(socket) {}
-  explicit Peer(const std::string& address) : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  explicit Peer(const std::string& address)
+      : socket_(test::checked("socket", ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0))) {
     const sockaddr_in target = loopback(port_of(address));
     connected_ = ::connect(socket_, reinterpret_cast<const sockaddr*>(&target), sizeof target) == 0;
   }
@@ -90,12 +92,12 @@ class Peer {
 /// A server's port.
 class Server {
  public:
-  Server() : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  Server() : socket_(test::checked("socket", ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0))) {
     sockaddr_in address = loopback(0);
     socklen_t size = sizeof address;
-    REQUIRE(::bind(socket_, reinterpret_cast<sockaddr*>(&address), size) == 0);
-    REQUIRE(::getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &size) == 0);
-    REQUIRE(::listen(socket_, 64) == 0);
+    test::checked("bind", ::bind(socket_, reinterpret_cast<sockaddr*>(&address), size));
+    test::checked("getsockname", ::getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &size));
+    test::checked("listen", ::listen(socket_, 64));
     address_ = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
   }
   ~Server() { ::close(socket_); }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "support/catch.hpp"
+#include "support/system_calls.hpp"
 #include "transport/grpc/grpc_transport.hpp"
 #include "transport/grpc/sockets.hpp"
 #include "transport/scripted_server.hpp"
@@ -47,9 +48,9 @@ std::uint32_t packets_to(const std::string& address) {
 }
 
 TEST_CASE("a cork holds only the channel's own socket, also if its descriptor is reused meanwhile") {
-  const int own = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-  const int foreign = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-  const int known = dup(own);
+  const int own = test::checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0));
+  const int foreign = test::checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0));
+  const int known = test::checked("dup", dup(own));
   ChannelSockets sockets;
   REQUIRE(sockets.add(known));
   {

@@ -15,6 +15,7 @@
 #include "support/certificates.hpp"
 #include "support/lateness.hpp"
 #include "support/patience.hpp"
+#include "support/system_calls.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
 #include "transport/raw_peer.hpp"
@@ -615,8 +616,8 @@ TEST_CASE("h2: the peer sees the end of a connection although a child of a fork 
   TestClient client(h2, {peer.address()});
   REQUIRE(client.call(peer.address()).status == 0);
   int until[2];
-  REQUIRE(pipe(until) == 0);
-  const pid_t child = fork();
+  checked("pipe", pipe(until));
+  const pid_t child = checked("fork", fork());
   if (child == 0) {
     close(until[1]);
     char none = 0;

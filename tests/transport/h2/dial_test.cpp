@@ -4,11 +4,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <cstdlib>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <vector>
 
@@ -18,6 +20,7 @@
 #include "support/certificates.hpp"
 #include "support/lateness.hpp"
 #include "support/resources.hpp"
+#include "support/system_calls.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
 #include "transport/raw_peer.hpp"
@@ -39,13 +42,19 @@ const TransportKind h2{"h2", &transport::make_h2_transport};
 /// An address that ignores connection attempts: it listens with a full accept queue, so Linux drops the SYNs.
 class SilentPeer {
  public:
-  SilentPeer(const char* host, int port) : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  SilentPeer(const char* host, int port) : fd_(checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0))) {
     address_.sin_family = AF_INET;
     address_.sin_port = htons(static_cast<std::uint16_t>(port));
     inet_pton(AF_INET, host, &address_.sin_addr);
-    if (bind(fd_, get(), sizeof address_) != 0 || listen(fd_, 0) != 0) throw std::runtime_error("It can't listen");
+    if (bind(fd_, get(), sizeof address_) != 0) {
+      const int error = errno;
+      close(fd_);
+      throw std::system_error(error, std::generic_category(),
+                              "bind to " + std::string(host) + ":" + std::to_string(port));
+    }
+    checked("listen", listen(fd_, 0));
     socklen_t size = sizeof address_;
-    getsockname(fd_, get(), &size);
+    checked("getsockname", getsockname(fd_, get(), &size));
     while (fill_a_place()) {
       if (fillers_.size() > 100) throw std::runtime_error("The queue has no end");
     }
@@ -76,9 +85,11 @@ class SilentPeer {
 
   // Returns false if the queue is full: otherwise a loopback connect never takes 100 ms.
   bool fill_a_place() {
-    const int filler = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const int filler = checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     pollfd connected{filler, POLLOUT, 0};
-    if (connect(filler, get(), sizeof address_) == 0 || poll(&connected, 1, 100) == 1) {
+    const int result = connect(filler, get(), sizeof address_);
+    if (result != 0 && errno != EINPROGRESS) checked("connect", result);
+    if (checked("poll", poll(&connected, 1, 100)) == 1) {
       fillers_.push_back(filler);
       return true;
     }

@@ -13,6 +13,7 @@
 
 #include "support/catch.hpp"
 #include "support/loop_fixture.hpp"
+#include "support/system_calls.hpp"
 #include "util/tsan.hpp"
 
 // More look-ups than the process has resolver threads. The name server is this program's own `getaddrinfo`.
@@ -130,8 +131,7 @@ TEST_CASE("h2: a forked child looks names up although all resolver threads of it
   Askers askers;
   askers.occupy_all_threads();
   askers.ask(prompt_name, 1);
-  const pid_t child = fork();
-  REQUIRE(child >= 0);
+  const pid_t child = test::checked("fork", fork());
   if (child == 0) {
     alarm(60);
     running = 0;
