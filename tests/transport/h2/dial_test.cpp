@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdlib>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <system_error>
@@ -103,14 +104,43 @@ class SilentPeer {
 };
 
 int port_of(const RawPeer& peer) { return std::stoi(peer.address().substr(peer.address().rfind(':') + 1)); }
+int port_of(const ScriptedServer& server) { return server.port(); }
+int port_of(const SilentPeer& peer) { return peer.port(); }
 
-std::string named(int port) { return std::string(two_addresses) + ":" + std::to_string(port); }
+/// The peers behind the name `two_addresses`, which have the same port. The first is silent, and the second is a `Peer`
+/// that is made from the arguments and chooses a free port of 127.0.0.1.
+template <class Peer>
+class TwoPeers {
+ public:
+  template <class... Arguments>
+  explicit TwoPeers(const Arguments&... arguments) {
+    // A port that is free on 127.0.0.1 can be taken on 127.0.0.2, for example by a socket that an earlier case has left
+    // in TIME_WAIT. Few ports are, so the limit only prevents an endless loop.
+    for (int tries = 1; !first_; ++tries) {
+      second_.emplace(arguments...);
+      try {
+        first_.emplace("127.0.0.2", port_of(*second_));
+      } catch (const std::system_error& failure) {
+        if (failure.code() != std::errc::address_in_use || tries == 100) throw;
+      }
+    }
+  }
+
+  [[nodiscard]] std::string address() const {
+    return std::string(two_addresses) + ":" + std::to_string(first_->port());
+  }
+  [[nodiscard]] SilentPeer& first() { return *first_; }
+  [[nodiscard]] const Peer& second() const { return *second_; }
+
+ private:
+  std::optional<Peer> second_;
+  std::optional<SilentPeer> first_;
+};
 
 // With sequential dialling, the call would time out before the first attempt does.
 TEST_CASE("h2: while one address of a name is silent the next one is dialled, and the node is reached there") {
-  RawPeer peer(Form::ipv4, answer_all);
-  const SilentPeer silent("127.0.0.2", port_of(peer));
-  const std::string node = named(silent.port());
+  const TwoPeers<RawPeer> peers(Form::ipv4, answer_all);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   CHECK(client.call(node, {.timeout = 5s}).status == 0);
@@ -119,23 +149,21 @@ TEST_CASE("h2: while one address of a name is silent the next one is dialled, an
 }
 
 TEST_CASE("h2: while one address of a name is silent the node is reached at the next one with TLS too") {
-  ScriptedServer server(always({}), "127.0.0.1:0",
-                        ServerTls{certificates().server.certificate, certificates().server.key, {}});
-  const SilentPeer silent("127.0.0.2", server.port());
-  const std::string node = named(silent.port());
+  const TwoPeers<ScriptedServer> peers(always({}), "127.0.0.1:0",
+                                       ServerTls{certificates().server.certificate, certificates().server.key, {}});
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s},
                     core::TlsMaterial{.ca = certificates().ca, .server_name = "localhost"});
   CHECK(client.call(node, {.timeout = 5s}).status == 0);
 }
 
 TEST_CASE("h2: while one address of a proxy is silent the node is reached through the next one") {
-  RawPeer proxy(Form::ipv4, [](RawConnection& connection) {
+  const TwoPeers<RawPeer> peers(Form::ipv4, [](RawConnection& connection) {
     (void)connection.read_head();
     connection.write("HTTP/1.1 200 OK\r\n\r\n");
     answer_all(connection);
   });
-  const SilentPeer silent("127.0.0.2", port_of(proxy));
-  REQUIRE(setenv("http_proxy", ("http://" + named(silent.port())).c_str(), 1) == 0);
+  REQUIRE(setenv("http_proxy", ("http://" + peers.address()).c_str(), 1) == 0);
   {
     TestClient client(h2, {"node.example:7447"}, {.connect_timeout = 60s, .use_http_proxy = true});
     CHECK(client.call("node.example:7447", {.timeout = 5s}).status == 0);
@@ -145,25 +173,23 @@ TEST_CASE("h2: while one address of a proxy is silent the node is reached throug
 
 // Takes a second, until Linux retransmits the SYN.
 TEST_CASE("h2: another program on one address does not displace a slow node on another") {
-  RawPeer other(Form::ipv4, [](RawConnection&) {});  // hangs up
-  SilentPeer slow("127.0.0.2", port_of(other));
+  TwoPeers<RawPeer> peers(Form::ipv4, [](RawConnection&) {});  // hangs up
   std::thread server([&] {
-    for (int tries = 0; tries < 10'000 && other.finished() == 0; ++tries) std::this_thread::sleep_for(1ms);
-    slow.serve(answer_all);
+    for (int tries = 0; tries < 10'000 && peers.second().finished() == 0; ++tries) std::this_thread::sleep_for(1ms);
+    peers.first().serve(answer_all);
   });
-  const std::string node = named(slow.port());
+  const std::string node = peers.address();
   {
     TestClient client(h2, {node}, {.connect_timeout = 60s});
     CHECK(client.call(node).status == 0);
-    CHECK(other.accepted() == 1);
+    CHECK(peers.second().accepted() == 1);
   }
   server.join();
 }
 
 TEST_CASE("h2: a name whose addresses are all silent fails after the connect timeout, and nothing was sent") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 400ms, .reconnect = {.base = 60s, .cap = 60s}});
   const NewDescriptors opened;
   const core::Reply reply = client.call(node);
@@ -177,9 +203,8 @@ TEST_CASE("h2: a name whose addresses are all silent fails after the connect tim
 }
 
 TEST_CASE("h2: when the addresses of a name fail in different ways, the failure tells each of them") {
-  RawPeer other(Form::ipv4, [](RawConnection&) {});  // hangs up
-  const SilentPeer silent("127.0.0.2", port_of(other));
-  const std::string node = named(silent.port());
+  const TwoPeers<RawPeer> peers(Form::ipv4, [](RawConnection&) {});  // hangs up
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 400ms});
   const std::string text = client.call(node).message;
   INFO(text);
@@ -224,9 +249,8 @@ TEST_CASE("h2: while its name server is silent a node that restarts is reached a
 }
 
 TEST_CASE("h2: the next address is not dialled for a cancelled call") {
-  RawPeer peer(Form::ipv4, answer_all);
-  const SilentPeer silent("127.0.0.2", port_of(peer));
-  const std::string node = named(silent.port());
+  const TwoPeers<RawPeer> peers(Form::ipv4, answer_all);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   const core::CallId call = client.start(node);
@@ -234,16 +258,15 @@ TEST_CASE("h2: the next address is not dialled for a cancelled call") {
   client.transport().cancel(call);
   // Real time: longer than the delay, in which nothing is to happen.
   (void)client.run_until([] { return false; }, 400ms);
-  CHECK(peer.accepted() == 0);
+  CHECK(peers.second().accepted() == 0);
   CHECK(client.replied(call));
   // The next call continues with the next address.
   CHECK(client.call(node).status == 0);
 }
 
 TEST_CASE("h2: closing a transport while two addresses are dialled closes both sockets") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   // With the first loop of a process, libuv opens a pipe that it never closes.
   TestClient(h2, {}).close();
   const NewDescriptors opened;
@@ -259,9 +282,8 @@ TEST_CASE("h2: closing a transport while two addresses are dialled closes both s
 }
 
 TEST_CASE("h2: removing a node while two addresses are dialled closes both sockets") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   const core::CallId call = client.start(node);
@@ -273,9 +295,8 @@ TEST_CASE("h2: removing a node while two addresses are dialled closes both socke
 }
 
 TEST_CASE("h2: addresses that are dialled do not hold the loop") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   client.start(node, {.timeout = 60s});
