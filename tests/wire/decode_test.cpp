@@ -178,6 +178,7 @@ TEST_CASE("Random fields of a reply to a get mean what they mean to protobuf") {
     const auto found = wire::decode_get(bytes);
     if (!parses) REQUIRE_FALSE(found);
     if (parses && message.has_version() && !message.value().empty()) REQUIRE(found);
+    if (found) REQUIRE(found->has_value() == message.has_version());
     if (!found || !found->has_value()) continue;
     REQUIRE((*found)->value == message.value());
     REQUIRE((*found)->version == Version{message.version().term(), message.version().index()});

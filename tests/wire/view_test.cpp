@@ -2,6 +2,9 @@
 
 #include <random>
 
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
+
 #include "norikv.pb.h"
 #include "support/bytes.hpp"
 #include "support/catch.hpp"
@@ -44,6 +47,31 @@ bool same(const wire::LeaderView& a, const wire::LeaderView& b) {
   return a.epoch == b.epoch && std::equal(a.nodes.begin(), a.nodes.end(), b.nodes.begin(), b.nodes.end(), node) &&
          a.leaders == b.leaders &&
          std::equal(a.shards.begin(), a.shards.end(), b.shards.begin(), b.shards.end(), shard);
+}
+
+bool has_group(const std::string& fields) {
+  using Format = google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const std::uint8_t*>(fields.data()),
+                                               static_cast<int>(fields.size()));
+  while (const std::uint32_t tag = input.ReadTag()) {
+    if (Format::GetTagWireType(tag) == Format::WIRETYPE_START_GROUP) return true;
+    if (!Format::SkipField(&input, tag)) FAIL("protobuf can't skip a field that it has parsed");
+  }
+  return false;
+}
+
+/// Whether `decode_leaders` must accept the bytes. Protobuf skips groups, but the decoder refuses them outside of
+/// nodes, because proto3 has none.
+bool is_valid_view(const std::string& bytes) {
+  pb::ClusterView view;
+  if (!view.ParseFromString(bytes) || has_group(bytes)) return false;
+  for (const pb::ShardInfo& shard : view.shards()) {
+    if (has_group(shard.SerializeAsString())) return false;
+    for (const pb::ShardReplica& replica : shard.replicas()) {
+      if (has_group(replica.SerializeAsString())) return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -144,8 +172,8 @@ TEST_CASE("A view with random changes never crashes, and what is read is what pr
     }
     INFO("bytes " << tests::to_hex(changed));
     const auto ours = wire::decode_leaders(changed);
-    const auto theirs = wire::decode_view(changed);
-    if (ours && theirs) REQUIRE(same(*ours, *theirs));
+    REQUIRE(ours.has_value() == is_valid_view(changed));
+    if (ours) REQUIRE(same(*ours, wire::decode_view(changed).value()));
   }
 }
 

@@ -283,6 +283,7 @@ TEST_CASE("A write that can't be read back in time may have been applied, and fr
     CHECK(put.failed_with(ErrorCode::closed));
   }
   CHECK(put.error().maybe_applied);
+  REQUIRE(next.pending() == (put.error().code != ErrorCode::closed));
   if (next.pending()) CHECK(script.expect(a_get).is_about(next));
 }
 

@@ -318,15 +318,17 @@ TEST_CASE("h2: an answer that is padded, in CONTINUATION frames and with an inte
     connection.write_frame(data, padded, 1, std::string("\0", 1));
     const std::string trailers = header_block({{"leader-hint", "1.2.3.4:5"}, {"grpc-status", "0"}});
     connection.write_frame(headers, end_stream, 1, trailers.substr(0, 5));
-    for (std::size_t at = 5; at < trailers.size(); ++at)
-      connection.write_frame(continuation, at + 1 == trailers.size() ? end_headers : 0, 1, trailers.substr(at, 1));
+    // Some versions of nghttp2 refuse more than eight CONTINUATION frames. These three begin inside a name or a value.
+    connection.write_frame(continuation, 0, 1, trailers.substr(5, 1));
+    connection.write_frame(continuation, 0, 1, trailers.substr(6, 12));
+    connection.write_frame(continuation, end_headers, 1, trailers.substr(18));
     connection.read_to_end();
   });
-  // nghttp2's limit of CONTINUATION frames depends on its version, so this response may close the connection.
   TestClient client(h2, {peer.address()});
   const core::Reply reply = client.call(peer.address());
-  if (reply.status == 0) CHECK(reply.body == "x");
-  if (reply.status != 0) CHECK(reply.sent == Sent::unknown);
+  INFO(reply.message);
+  CHECK(reply.status == 0);
+  CHECK(reply.body == "x");
 }
 
 TEST_CASE("h2: answers that break the rules cost the call or the connection, never more") {
