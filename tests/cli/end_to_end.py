@@ -32,6 +32,9 @@ LIMIT = 20
 
 TIMEOUT_FACTOR = int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
 
+# The build says whether it has h2, because a command that refuses h2 may be broken.
+TRANSPORTS = ("grpc",) if os.environ.get("NORIKV_TEST_WITHOUT_H2") else ("grpc", "h2")
+
 
 def scaled_timeout(milliseconds):
     """The flag --timeout, for a test that expects the error to name a cause.
@@ -714,10 +717,7 @@ class Bench(Case):
     def test_gets(self):
         """a bench of gets finds what it stored, on each transport that was built"""
         with serving() as server:
-            for transport in ("grpc", "h2"):
-                code, _, stderr = run("bench", *server.options, "--transport", transport, "--keys", "1", "--time", "1ms")
-                if code == 2 and "h2" in stderr:
-                    continue
+            for transport in TRANSPORTS:
                 with self.subTest(transport=transport):
                     found = self.bench(server, "--transport", transport)
                     self.assertEqual((found["op"], found["transport"]), ("get", transport))

@@ -10,6 +10,7 @@ test('cli', cli_tests, suite: 'cli')
 if testing_enabled
   test('cli - end to end', find_program('python3'),
     args: [files('end_to_end.py'), norikv_command, meson.project_source_root() / 'tests' / 'data'],
+    env: h2_enabled ? [] : ['NORIKV_TEST_WITHOUT_H2=1'],
     suite: 'cli', timeout: 180)
   test('cli - many keys', find_program('python3'), args: [files('many_keys.py'), norikv_command], suite: 'cli', timeout: 180)
 endif

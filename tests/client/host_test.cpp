@@ -320,10 +320,11 @@ TEST_CASE("In a forked child a client with its own loop is closed and harmless")
 }
 
 TEST_CASE("A forked child of a process that has used gRPC is refused a client over gRPC, and has one over h2") {
+  if (!built_with_h2) return skip("this build has no h2 transport");
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.connection.transport = TransportKind::h2;
-  if (!Client::create(options)) return;  // transport not in this build
+  static_cast<void>(made(Client::create(options)));
   options.connection.transport = GENERATE(TransportKind::grpc, TransportKind::automatic);
   static_cast<void>(made(Client::create(options)));
   CHECK(exit_code_of_fork([&] {
@@ -341,10 +342,11 @@ TEST_CASE("A forked child of a process that has used gRPC is refused a client ov
 }
 
 TEST_CASE("A hook that throws ends the process, also where its host would catch that") {
+  if (!built_with_h2) return skip("this build has no h2 transport");
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
   options.connection.transport = TransportKind::h2;
-  if (!Client::create(options)) return;  // transport not in this build
+  static_cast<void>(made(Client::create(options)));
   for (const int hook : {0, 1, 2}) {
     if (hook == 0) options.log = [](LogLevel, std::string_view) { throw std::runtime_error("a bad sink"); };
     if (hook == 1)

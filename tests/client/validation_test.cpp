@@ -105,11 +105,12 @@ TEST_CASE("Bad options are refused by both forms of create, naming field and tex
   }
 }
 
-TEST_CASE("A build without the h2 transport refuses it, and says why") {
+TEST_CASE("Only a build without the h2 transport refuses it, and says why") {
   LoopFixture loop;
   ClientOptions options{.nodes = {"127.0.0.1:7447"}};
   options.connection.transport = TransportKind::h2;
   Result<Client> made = Client::create(loop.loop(), options);
+  REQUIRE(made.has_value() == built_with_h2);
   if (!made) {
     CHECK(made.error().code == ErrorCode::invalid_argument);
     CHECK(made.error().message.find("no h2 transport") != std::string::npos);

@@ -9,6 +9,14 @@
 
 namespace norikv::test {
 
+/// Whether the library was configured with h2. The build says so, because a library that refuses h2 may be broken.
+/// Only `client_tests` is told.
+#ifdef NORIKV_TEST_WITHOUT_H2
+inline constexpr bool built_with_h2 = false;
+#else
+inline constexpr bool built_with_h2 = true;
+#endif
+
 /// The transport that the tests are run with: NORIKV_TEST_TRANSPORT, or what a client has by default.
 [[nodiscard]] inline TransportKind chosen_transport() {
   const char* const chosen = std::getenv("NORIKV_TEST_TRANSPORT");  // NOLINT(concurrency-mt-unsafe)
