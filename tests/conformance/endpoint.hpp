@@ -62,6 +62,10 @@ class Endpoint {
   /// Whether the server may lack the feature. This follows from its profile and never from its answers, because a case
   /// that is skipped after a wrong answer can't fail.
   [[nodiscard]] bool may_lack(Feature feature) const;
+  /// Whether the profile says that the server is NoriKV 0.1.0 or imitates it, so that its limits are known too.
+  [[nodiscard]] bool is_norikv() const noexcept { return profile_ == Profile::norikv; }
+  /// Whether the server is the in-process cluster.
+  [[nodiscard]] bool in_process() const noexcept { return own_ != nullptr; }
   /// Whether cases may damage the server: true for an in-process cluster, or with NORIKV_TEST_DISPOSABLE=1.
   [[nodiscard]] bool disposable() const noexcept { return disposable_; }
 

@@ -246,8 +246,8 @@ TEST_CASE("(18) Every consistency level reads what was written") {
     INFO(to_string(level));
     const auto found = guest.get(key, {.consistency = level});
     REQUIRE(ended(found) == "ok");
-    // Another replica than the leader may lag behind.
-    const bool may_lag = level == Consistency::stale || level == Consistency::bounded;
+    // Another replica than the leader may lag behind, but NoriKV 0.1.0 reads only at the leader.
+    const bool may_lag = !endpoint().is_norikv() && (level == Consistency::stale || level == Consistency::bounded);
     if (!may_lag || found->has_value()) CHECK(value_of(found) == "value");
   }
 }

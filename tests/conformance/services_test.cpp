@@ -79,10 +79,11 @@ TEST_CASE("(35) Without a Vector service each call ends with not_supported and i
   Guest guest{endpoint().options()};
   const std::string name = "conformance/" + unique_text();
   const auto created = create(guest, name, {.dimensions = 2});
-  if (!unsupported(created)) {
+  if (created) {
     static_cast<void>(drop(guest, name));
-    return skip("this server has vectors");
+    if (!endpoint().is_norikv()) return skip("this server has vectors");
   }
+  REQUIRE(ended(created) == "not_supported");
   CHECK(created.error().attempts_made == 1);
   CHECK_FALSE(created.error().maybe_applied);
   CHECK_FALSE(created.error().message.empty());
@@ -162,8 +163,10 @@ TEST_CASE("(36) A snapshot of a shard that was never touched is not_found") {
     return skip("each shard was touched, or may have been");
   Guest guest{endpoint().options()};
   const auto refused = snapshot(guest, untouched);
-  if (refused) return skip("this server has the shard");
-  CHECK(ended(refused) == "not_found");
+  // Another kind of server may open all shards at its start, and one that is not disposable may have other users.
+  const bool may_have_shard = !endpoint().is_norikv() || !endpoint().disposable();
+  if (may_have_shard && refused) return skip("this server has the shard");
+  REQUIRE(ended(refused) == "not_found");
   CHECK_FALSE(refused.error().maybe_applied);
 }
 
@@ -177,8 +180,9 @@ TEST_CASE("(36) Moving a shard is not_supported, with the server's message") {
   REQUIRE(ended(guest.get(endpoint().key("transfer", 0))) == "ok");
   const auto moved =
       run<ShardInfo>(guest, [&](auto callback) { guest->admin().transfer_shard(0, "nowhere", std::move(callback)); });
-  if (moved || moved.error().code == ErrorCode::not_found) return skip("this server moves shards");
-  CHECK(ended(moved) == "not_supported");
+  const bool may_move = !endpoint().is_norikv() && !endpoint().in_process();
+  if (may_move && (moved || moved.error().code == ErrorCode::not_found)) return skip("this server moves shards");
+  REQUIRE(ended(moved) == "not_supported");
   CHECK(moved.error().message.find("not yet implemented") != std::string::npos);
   CHECK(moved.error().attempts_made == 1);
   CHECK_FALSE(moved.error().maybe_applied);
