@@ -134,10 +134,13 @@ class Dev(ParentProject):
             with self.subTest(kind):
                 run(self.dev, "sanitize", kind)
                 variables = dict(entry.split("=", 1) for entry in (self.folder / "environment").read_text().split("\0") if entry)
-                source = self.write("fault.cpp", f"#include <thread>\nint main() {{ {fault} return 1; }}\n")
+                # An empty program comes first, so that a mistake in the faulty one is not taken for a missing sanitizer.
+                source = self.write("fault.cpp", "int main() {}\n")
                 compiler = ["c++", f"-fsanitize={kind}", "-pthread", source, "-o", self.folder / "fault"]
                 if subprocess.run(compiler, check=False, capture_output=True, env={"PATH": os.defpath}).returncode != 0:
                     self.skipTest(f"the compiler has no sanitizer {kind}")
+                self.write("fault.cpp", f"#include <thread>\nint main() {{ {fault} return 1; }}\n")
+                subprocess.run(compiler, check=True, env={"PATH": os.defpath})
                 ended = subprocess.run([self.folder / "fault"], check=False, capture_output=True, text=True, env=variables)
                 if "unexpected memory mapping" in ended.stderr:
                     self.skipTest("ThreadSanitizer does not support this kernel's address space")

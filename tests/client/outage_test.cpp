@@ -4,6 +4,7 @@
 #include <norikv/testing/proxy.hpp>
 
 #include "client/guest.hpp"
+#include "support/lateness.hpp"
 #include "support/packets.hpp"
 #include "transport/raw_peer.hpp"
 
@@ -139,13 +140,18 @@ TEST_CASE("With fail_fast, a busy loop goes on getting its errors at once from a
   const testing::Fault frozen = proxy.hold();
   REQUIRE(ended(guest.put("key", "during")) == "unavailable");
 
+  const Lateness lateness;
   std::vector<GetOutcome> results;
   for (int iteration = 0; iteration < 10; ++iteration) {
     const auto began = std::chrono::steady_clock::now();
     std::this_thread::sleep_for(150ms);
     guest->get("key", results.emplace_back().callback());
     uv_run(guest.loop().loop(), UV_RUN_NOWAIT);
-    if (std::chrono::steady_clock::now() - began > 400ms) return skip("the machine has paused the loop");
+    if (const Duration took = std::chrono::steady_clock::now() - began; took > 400ms) {
+      // A client that blocks the loop must not be mistaken for a busy machine.
+      REQUIRE(took < 400ms + 10 * lateness.worst());
+      return skip("the machine has paused the loop");
+    }
     REQUIRE(results.back().came());
   }
 }

@@ -62,6 +62,13 @@ def outcomes(file):
     return found
 
 
+def packed_files(app):
+    """The tests of the packed command skip if it is missing, so this check has to notice that it was lost."""
+    dist = app / "node_modules" / "norikv" / "dist"
+    missing = [file.name for file in addon if file.suffix != ".node" and not (dist / file.name).exists()]
+    return "the installed package has the command and the licences that were given to it", not missing, f"missing: {missing}"
+
+
 def types(app):
     """Compiles the programs that use the types."""
     modules = folder / "package" / "node_modules"
@@ -185,7 +192,7 @@ def load_tests(loader, _tests, _pattern):
     with ThreadPoolExecutor(2) as pool:  # one file takes about as long as all others, which mostly wait
         files = pool.map(outcomes, sorted(app.glob("*.test.mjs")))
         checks = [pool.submit(lint), pool.submit(types, app), pool.submit(readme_types, app)]
-    ran = [check.result() for check in checks] + [outcome for file in files for outcome in file]
+    ran = [packed_files(app)] + [check.result() for check in checks] + [outcome for file in files for outcome in file]
     return unittest.TestSuite([*(NodeTest(*outcome) for outcome in ran), loader.loadTestsFromTestCase(Packaging)])
 
 

@@ -62,7 +62,7 @@ TEST_CASE("Decoding a get leaves the value in the reply's buffer") {
 }
 
 TEST_CASE("In the steady state the session allocates nothing for an operation") {
-  if (!util::Recycler::keeps_blocks) return;
+  if (!util::Recycler::keeps_blocks) return norikv::test::skip("no memory is recycled with AddressSanitizer");
   ClientOptions options;
   options.nodes = {"127.0.0.1:7447"};
   options.total_shards = 1;
