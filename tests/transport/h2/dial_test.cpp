@@ -4,11 +4,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <cstdlib>
+#include <optional>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <vector>
 
@@ -18,6 +21,7 @@
 #include "support/certificates.hpp"
 #include "support/lateness.hpp"
 #include "support/resources.hpp"
+#include "support/system_calls.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
 #include "transport/raw_peer.hpp"
@@ -39,13 +43,19 @@ const TransportKind h2{"h2", &transport::make_h2_transport};
 /// An address that ignores connection attempts: it listens with a full accept queue, so Linux drops the SYNs.
 class SilentPeer {
  public:
-  SilentPeer(const char* host, int port) : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  SilentPeer(const char* host, int port) : fd_(checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0))) {
     address_.sin_family = AF_INET;
     address_.sin_port = htons(static_cast<std::uint16_t>(port));
     inet_pton(AF_INET, host, &address_.sin_addr);
-    if (bind(fd_, get(), sizeof address_) != 0 || listen(fd_, 0) != 0) throw std::runtime_error("It can't listen");
+    if (bind(fd_, get(), sizeof address_) != 0) {
+      const int error = errno;
+      close(fd_);
+      throw std::system_error(error, std::generic_category(),
+                              "bind to " + std::string(host) + ":" + std::to_string(port));
+    }
+    checked("listen", listen(fd_, 0));
     socklen_t size = sizeof address_;
-    getsockname(fd_, get(), &size);
+    checked("getsockname", getsockname(fd_, get(), &size));
     while (fill_a_place()) {
       if (fillers_.size() > 100) throw std::runtime_error("The queue has no end");
     }
@@ -76,9 +86,11 @@ class SilentPeer {
 
   // Returns false if the queue is full: otherwise a loopback connect never takes 100 ms.
   bool fill_a_place() {
-    const int filler = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const int filler = checked("socket", socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     pollfd connected{filler, POLLOUT, 0};
-    if (connect(filler, get(), sizeof address_) == 0 || poll(&connected, 1, 100) == 1) {
+    const int result = connect(filler, get(), sizeof address_);
+    if (result != 0 && errno != EINPROGRESS) checked("connect", result);
+    if (checked("poll", poll(&connected, 1, 100)) == 1) {
       fillers_.push_back(filler);
       return true;
     }
@@ -92,20 +104,43 @@ class SilentPeer {
 };
 
 int port_of(const RawPeer& peer) { return std::stoi(peer.address().substr(peer.address().rfind(':') + 1)); }
+int port_of(const ScriptedServer& server) { return server.port(); }
+int port_of(const SilentPeer& peer) { return peer.port(); }
 
-std::string named(int port) { return std::string(two_addresses) + ":" + std::to_string(port); }
+/// The peers behind the name `two_addresses`, which have the same port. The first is silent, and the second is a `Peer`
+/// that is made from the arguments and chooses a free port of 127.0.0.1.
+template <class Peer>
+class TwoPeers {
+ public:
+  template <class... Arguments>
+  explicit TwoPeers(const Arguments&... arguments) {
+    // A port that is free on 127.0.0.1 can be taken on 127.0.0.2, for example by a socket that an earlier case has left
+    // in TIME_WAIT. Few ports are, so the limit only prevents an endless loop.
+    for (int tries = 1; !first_; ++tries) {
+      second_.emplace(arguments...);
+      try {
+        first_.emplace("127.0.0.2", port_of(*second_));
+      } catch (const std::system_error& failure) {
+        if (failure.code() != std::errc::address_in_use || tries == 100) throw;
+      }
+    }
+  }
 
-// A single count can be too high, because the gRPC channels of earlier tests open a socket for an instant whenever they
-// try to reconnect. The wait does not run the loop, so a socket that the h2 transport has left open stays open.
-bool all_closed(const NewDescriptors& opened) {
-  return comes_down([&] { return static_cast<std::ptrdiff_t>(opened.count()); }, 0);
-}
+  [[nodiscard]] std::string address() const {
+    return std::string(two_addresses) + ":" + std::to_string(first_->port());
+  }
+  [[nodiscard]] SilentPeer& first() { return *first_; }
+  [[nodiscard]] const Peer& second() const { return *second_; }
+
+ private:
+  std::optional<Peer> second_;
+  std::optional<SilentPeer> first_;
+};
 
 // With sequential dialling, the call would time out before the first attempt does.
 TEST_CASE("h2: while one address of a name is silent the next one is dialled, and the node is reached there") {
-  RawPeer peer(Form::ipv4, answer_all);
-  const SilentPeer silent("127.0.0.2", port_of(peer));
-  const std::string node = named(silent.port());
+  const TwoPeers<RawPeer> peers(Form::ipv4, answer_all);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   CHECK(client.call(node, {.timeout = 5s}).status == 0);
@@ -114,23 +149,21 @@ TEST_CASE("h2: while one address of a name is silent the next one is dialled, an
 }
 
 TEST_CASE("h2: while one address of a name is silent the node is reached at the next one with TLS too") {
-  ScriptedServer server(always({}), "127.0.0.1:0",
-                        ServerTls{certificates().server.certificate, certificates().server.key, {}});
-  const SilentPeer silent("127.0.0.2", server.port());
-  const std::string node = named(silent.port());
+  const TwoPeers<ScriptedServer> peers(always({}), "127.0.0.1:0",
+                                       ServerTls{certificates().server.certificate, certificates().server.key, {}});
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s},
                     core::TlsMaterial{.ca = certificates().ca, .server_name = "localhost"});
   CHECK(client.call(node, {.timeout = 5s}).status == 0);
 }
 
 TEST_CASE("h2: while one address of a proxy is silent the node is reached through the next one") {
-  RawPeer proxy(Form::ipv4, [](RawConnection& connection) {
+  const TwoPeers<RawPeer> peers(Form::ipv4, [](RawConnection& connection) {
     (void)connection.read_head();
     connection.write("HTTP/1.1 200 OK\r\n\r\n");
     answer_all(connection);
   });
-  const SilentPeer silent("127.0.0.2", port_of(proxy));
-  REQUIRE(setenv("http_proxy", ("http://" + named(silent.port())).c_str(), 1) == 0);
+  REQUIRE(setenv("http_proxy", ("http://" + peers.address()).c_str(), 1) == 0);
   {
     TestClient client(h2, {"node.example:7447"}, {.connect_timeout = 60s, .use_http_proxy = true});
     CHECK(client.call("node.example:7447", {.timeout = 5s}).status == 0);
@@ -140,25 +173,23 @@ TEST_CASE("h2: while one address of a proxy is silent the node is reached throug
 
 // Takes a second, until Linux retransmits the SYN.
 TEST_CASE("h2: another program on one address does not displace a slow node on another") {
-  RawPeer other(Form::ipv4, [](RawConnection&) {});  // hangs up
-  SilentPeer slow("127.0.0.2", port_of(other));
+  TwoPeers<RawPeer> peers(Form::ipv4, [](RawConnection&) {});  // hangs up
   std::thread server([&] {
-    for (int tries = 0; tries < 10'000 && other.finished() == 0; ++tries) std::this_thread::sleep_for(1ms);
-    slow.serve(answer_all);
+    for (int tries = 0; tries < 10'000 && peers.second().finished() == 0; ++tries) std::this_thread::sleep_for(1ms);
+    peers.first().serve(answer_all);
   });
-  const std::string node = named(slow.port());
+  const std::string node = peers.address();
   {
     TestClient client(h2, {node}, {.connect_timeout = 60s});
     CHECK(client.call(node).status == 0);
-    CHECK(other.accepted() == 1);
+    CHECK(peers.second().accepted() == 1);
   }
   server.join();
 }
 
 TEST_CASE("h2: a name whose addresses are all silent fails after the connect timeout, and nothing was sent") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 400ms, .reconnect = {.base = 60s, .cap = 60s}});
   const NewDescriptors opened;
   const core::Reply reply = client.call(node);
@@ -172,9 +203,8 @@ TEST_CASE("h2: a name whose addresses are all silent fails after the connect tim
 }
 
 TEST_CASE("h2: when the addresses of a name fail in different ways, the failure tells each of them") {
-  RawPeer other(Form::ipv4, [](RawConnection&) {});  // hangs up
-  const SilentPeer silent("127.0.0.2", port_of(other));
-  const std::string node = named(silent.port());
+  const TwoPeers<RawPeer> peers(Form::ipv4, [](RawConnection&) {});  // hangs up
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 400ms});
   const std::string text = client.call(node).message;
   INFO(text);
@@ -219,9 +249,8 @@ TEST_CASE("h2: while its name server is silent a node that restarts is reached a
 }
 
 TEST_CASE("h2: the next address is not dialled for a cancelled call") {
-  RawPeer peer(Form::ipv4, answer_all);
-  const SilentPeer silent("127.0.0.2", port_of(peer));
-  const std::string node = named(silent.port());
+  const TwoPeers<RawPeer> peers(Form::ipv4, answer_all);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   const core::CallId call = client.start(node);
@@ -229,16 +258,15 @@ TEST_CASE("h2: the next address is not dialled for a cancelled call") {
   client.transport().cancel(call);
   // Real time: longer than the delay, in which nothing is to happen.
   (void)client.run_until([] { return false; }, 400ms);
-  CHECK(peer.accepted() == 0);
+  CHECK(peers.second().accepted() == 0);
   CHECK(client.replied(call));
   // The next call continues with the next address.
   CHECK(client.call(node).status == 0);
 }
 
 TEST_CASE("h2: closing a transport while two addresses are dialled closes both sockets") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   // With the first loop of a process, libuv opens a pipe that it never closes.
   TestClient(h2, {}).close();
   const NewDescriptors opened;
@@ -254,9 +282,8 @@ TEST_CASE("h2: closing a transport while two addresses are dialled closes both s
 }
 
 TEST_CASE("h2: removing a node while two addresses are dialled closes both sockets") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   const core::CallId call = client.start(node);
@@ -268,9 +295,8 @@ TEST_CASE("h2: removing a node while two addresses are dialled closes both socke
 }
 
 TEST_CASE("h2: addresses that are dialled do not hold the loop") {
-  const SilentPeer second("127.0.0.1", 0);
-  const SilentPeer first("127.0.0.2", second.port());
-  const std::string node = named(first.port());
+  const TwoPeers<SilentPeer> peers("127.0.0.1", 0);
+  const std::string node = peers.address();
   TestClient client(h2, {node}, {.connect_timeout = 60s});
   const NewDescriptors opened;
   client.start(node, {.timeout = 60s});
