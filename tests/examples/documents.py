@@ -211,7 +211,8 @@ class Snippets(unittest.TestCase):
         compiler = os.environ.get("CXX") or shutil.which("c++")
         folders = [ROOT / "include", *ROOT.glob("subprojects/*/include")]
         command = [*(compiler or "").split(), "-std=c++20", "-fsyntax-only", "-x", "c++", *(f"-I{folder}" for folder in folders), "-"]
-        if not compiler or subprocess.run([*command, "-E"], input=CONTEXT, capture_output=True, text=True).returncode != 0:
+        libraries = "#include <uv.h>\n#include <tl/expected.hpp>\n"
+        if not compiler or subprocess.run([*command, "-E"], input=libraries, capture_output=True, text=True).returncode != 0:
             self.skipTest("there is no compiler that finds libuv and tl-expected")
         done = subprocess.run(command, input=program, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
