@@ -272,6 +272,7 @@ class Session {
   void start_writes(std::uint32_t lane, TimePoint now);
   void leave_place(const Place& place, bool outcome_unknown, TimePoint now);
   [[nodiscard]] bool prepare_write(Operation& op, WriteFsm::Waited waited, TimePoint now);
+  [[nodiscard]] bool try_yield_interval(Operation& op, WriteFsm::Waited waited, TimePoint now);
   void on_write_answer(Operation& op, const CallRecord& call, Success&& answer, TimePoint now);
   void execute(Operation& op, WriteStep&& next, TimePoint now);
   [[nodiscard]] WriteContext write_context(TimePoint now) {

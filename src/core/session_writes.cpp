@@ -81,10 +81,24 @@ bool Session::prepare_write(Operation& op, WriteFsm::Waited waited, TimePoint no
     execute(op, too_late(op), now);
     return false;
   }
+  if (try_yield_interval(op, waited, now)) return false;
   const step::Send next = op.write.on_ready_to_send(context, waited);
   if (op.stage() != Stage::request) op.set_reason(AttemptReason::confirm);
   if (next.not_before) pause(op, *next.not_before, Waits::send_interval);
   return !next.not_before;
+}
+
+/// Lets a write whose timer is overdue use the send interval before `op`. A slow loop reads replies before it fires
+/// timers, so in each iteration a write that has just read its key would otherwise overtake the one that waits.
+bool Session::try_yield_interval(Operation& op, WriteFsm::Waited waited, TimePoint now) {
+  const std::optional<OpId> id = writes_.take_overdue(op.request().place().lane, now);
+  Operation* const overdue = id ? operations_.find(*id) : nullptr;
+  if (overdue == nullptr || overdue->waits() != Waits::send_interval) return false;
+  // These writes would lose their position or their slot, or would have to read their key again.
+  if (waited != WriteFsm::Waited::otherwise || op.request().only_client_checks()) return false;
+  operations_.resume(*overdue);
+  operations_.resume(op);
+  return true;
 }
 
 /// The request of a stage has succeeded.

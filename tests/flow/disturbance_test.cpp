@@ -15,25 +15,6 @@ ClientOptions combining() {
   return options;
 }
 
-/// Stores values under rising indices, as NoriKV 0.1.0 does.
-struct Store {
-  explicit Store(World& world) {
-    world.serve = [this](const Seen& seen) {
-      if (seen.method == wire::Method::put) {
-        ++index;
-        if (!loses(seen.key)) entries[seen.key] = test::found(seen.value, index);
-        return Service{round_trip() + 100ms, test::written(index)};
-      }
-      return Service{round_trip(), entries.contains(seen.key) ? entries[seen.key] : test::missing()};
-    };
-  }
-
-  std::function<Duration()> round_trip = [] { return Duration{2ms}; };
-  std::function<bool(const std::string&)> loses = [](const std::string&) { return false; };
-  std::map<std::string, core::Reply> entries;
-  std::uint64_t index = 0;
-};
-
 /// Starts operations on new keys at even intervals, and counts those that fail.
 struct Caller {
   void run(Effect effect, int count, Duration time) {

@@ -58,6 +58,8 @@ class World : private test::Driver::Host {
   std::function<Service(const Seen&)> serve = [](const Seen&) { return Service{}; };
   std::function<std::size_t(const std::string& key)> value_size = [](const std::string&) { return 10; };
   double bytes_per_second = 1e12;
+  bool orders_by_key = true;
+  Duration tick{0};  ///< The least time between two turns.
   std::map<std::string, std::string> stored;
   std::size_t requests = 0, max_in_flight = 0;
   Duration slowest_request{}, longest_turn{};
@@ -122,7 +124,7 @@ class World : private test::Driver::Host {
       if (!events_.empty()) next = util::earlier(next, events_.begin()->first);
       if (driver_.is_due()) next = now + 10us;
       if (!next || elapsed() > 2h) FAIL("the client waits for ever");
-      now = std::max(now, *next);
+      now = std::max(now + tick, *next);
     }
   }
   void run_for(Duration time) {
@@ -142,7 +144,7 @@ class World : private test::Driver::Host {
     request.method = writes ? wire::Method::put : wire::Method::get;
     request.shard = shard_of(entry.first);
     request.key = std::stoull(entry.first);
-    request.ordered_by_key = true;
+    request.ordered_by_key = orders_by_key;
     request.may_apply_twice = writes && repeatable;
     request.ticket.bytes = entry.first.size() + entry.second.size();
     request.payload = std::make_shared<const std::string>(
@@ -220,6 +222,25 @@ class World : private test::Driver::Host {
   TimePoint link_free_{};
   double carried_ = 0;
   std::uint64_t next_id_ = 1, epoch_ = 0;
+};
+
+/// Stores values under rising indices, as NoriKV 0.1.0 does.
+struct Store {
+  explicit Store(World& world) {
+    world.serve = [this](const Seen& seen) {
+      if (seen.method == wire::Method::put) {
+        ++index;
+        if (!loses(seen.key)) entries[seen.key] = test::found(seen.value, index);
+        return Service{round_trip() + 100ms, test::written(index)};
+      }
+      return Service{round_trip(), entries.contains(seen.key) ? entries[seen.key] : test::missing()};
+    };
+  }
+
+  std::function<Duration()> round_trip = [] { return Duration{2ms}; };
+  std::function<bool(const std::string&)> loses = [](const std::string&) { return false; };
+  std::map<std::string, core::Reply> entries;
+  std::uint64_t index = 0;
 };
 
 /// A server whose shards each complete `rate` requests a second, after a commit of 150 ms.

@@ -85,7 +85,7 @@ step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited
       own_interval_ends_ && (context.env.options.writes.confirm != Confirm::never || due == own_interval_ends_);
   if (context.now < earliest && !is_next) {
     if (!delayed_since_) delayed_since_ = context.now;
-    context.pipeline.on_send_delayed(lane, earliest - *delayed_since_);
+    context.pipeline.on_send_delayed(lane, {request_.id, earliest}, earliest - *delayed_since_);
     return {earliest};
   }
   // Anything else that the write has waited for may have lasted beyond the interval.
@@ -120,6 +120,7 @@ bool WriteFsm::is_too_late(const WriteContext& context) const {
 void WriteFsm::on_sent(const WriteContext& context) {
   own_interval_ends_.reset();
   context.pipeline.sent(request_.place().lane, context.now, request_.assumed_shard());
+  context.pipeline.measure_interval(request_.place().lane, context.now);
   confirmation_.on_sent(context);
 }
 

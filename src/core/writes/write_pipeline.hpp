@@ -17,6 +17,7 @@
 #include "core/estimates/capacity.hpp"
 #include "core/ids.hpp"
 #include "core/timer_queue.hpp"
+#include "core/writes/achieved_interval.hpp"
 #include "core/writes/contention.hpp"
 #include "core/writes/late_timers.hpp"
 #include "core/writes/write_backlog.hpp"
@@ -62,7 +63,7 @@ namespace norikv::core {
 /// | after its wait    | `is_too_late`     | would the deadline pass before the answer comes? | `overloaded`        |
 ///
 /// `depth` is the strictest. So the writes of a producer that follows `has_room` normally pass the other three, if they
-/// have the client's default timeout and no bulk call writes beside them.
+/// have the client's default timeout and no bulk call writes beside them. Only `depth` uses `AchievedInterval`.
 class WritePipeline {
  public:
   WritePipeline(const WriteOptions& options, TimerQueue& timers, Capacity& capacity,
@@ -123,6 +124,8 @@ class WritePipeline {
     return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
   }
   void sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard = {});
+  /// Call it for each write request, but not for a read that has used a send interval.
+  void measure_interval(std::uint32_t lane, TimePoint now);
   /// The total of the time that does not count towards send intervals, up to the given moment. It is the time in
   /// repeated turns. The transport `h2` sends nothing during those, so writes before and after them leave together.
   using ExcludedTime = std::function<Duration(TimePoint)>;
@@ -134,8 +137,14 @@ class WritePipeline {
   /// Call it before `next_send` for each write that must not take part in a fast start (`WritePace`). That write then
   /// has the steady interval before and after it.
   void end_fast_start(TimePoint now);
+  struct Delayed {
+    OpId write;
+    TimePoint until;
+  };
   /// A started write has `waited` for `next_send`. No more start while such writes accumulate.
-  void on_send_delayed(std::uint32_t lane, Duration waited);
+  void on_send_delayed(std::uint32_t lane, Delayed delayed, Duration waited);
+  /// The oldest such write, if its wait is over. It may have gone on or ended since.
+  [[nodiscard]] std::optional<OpId> take_overdue(std::uint32_t lane, TimePoint now);
   /// Such a write goes on, which it was allowed to do from `due`.
   void on_send_resumed(std::uint32_t lane, TimePoint due, TimePoint now) { lanes_[lane].timers.on_timer(due, now); }
   /// See `LateTimers::lateness`.
@@ -176,6 +185,7 @@ class WritePipeline {
     OpId holder{};
     std::optional<TimePoint> settles{};
     std::list<Write> waiting{};
+    std::optional<TimePoint> started{};  // only in the place of a key
   };
   struct Lane {
     std::uint32_t in_flight = 0;
@@ -192,6 +202,9 @@ class WritePipeline {
     TimePoint last_send{};
     Duration excluded_at_send{0};  // the total at `last_send`
     LateTimers timers{};
+    std::optional<Delayed> oldest_delayed{};
+    std::optional<TimePoint> last_write{};  // unlike `last_send`, always a write request of this lane
+    bool has_backlog = false;               // another write has been waiting since `last_write`
   };
   struct Wake {
     TimerId timer;
@@ -242,6 +255,8 @@ class WritePipeline {
   TimerQueue& timers_;
   Capacity& capacity_;
   WritePace pace_;
+  AchievedInterval lane_interval_;   // between two write requests of a lane
+  AchievedInterval place_interval_;  // from the start of a write to its end, when the next one of its place can start
   TimePoint fast_start_ended_{};
   TimePoint last_loss_{};
   ExcludedTime excluded_;  // may be empty

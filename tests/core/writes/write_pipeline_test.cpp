@@ -142,9 +142,9 @@ TEST_CASE("No write starts while started ones have long waited for their interva
   Writes writes{Writes::Paced{pipelined}};
   for (std::uint64_t i = 0; i < 2; ++i) static_cast<void>(writes.enter(i, start));
   writes.pipeline.sent(1, start + 5ms);
-  writes.pipeline.on_send_delayed(1, 10ms);
+  writes.pipeline.on_send_delayed(1, {}, 10ms);
   CHECK(writes.pipeline.next_ready(1) == start + 10ms);
-  writes.pipeline.on_send_delayed(1, 40ms);
+  writes.pipeline.on_send_delayed(1, {}, 40ms);
   CHECK(writes.pipeline.next_ready(1) == start + 25ms);
 }
 

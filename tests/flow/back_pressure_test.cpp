@@ -1,0 +1,125 @@
+#include "flow/world.hpp"
+
+// A producer that follows `has_room`, on fast and slow loops.
+namespace norikv::flow_back_pressure_test {
+
+using namespace norikv::flow_test;
+
+namespace {
+
+ClientOptions with_writes(WriteOptions writes, std::uint32_t shards = 4, Duration timeout = 5s) {
+  ClientOptions options = one_node(shards);
+  options.writes = writes;
+  options.timeout = timeout;
+  return options;
+}
+
+struct Producer {
+  explicit Producer(ClientOptions options = with_writes(pipelined)) : world(std::move(options)) {}
+
+  /// Writes new keys while there is room, and returns how many were stored in that time.
+  int run_for(Duration time) {
+    const int before = stored;
+    is_producing = true;
+    produce();
+    world.run_for(time);
+    return stored - before;
+  }
+  void produce() {
+    const auto on_end = [this](const Error* error) {
+      ++(error == nullptr ? stored : failed);
+      produce();
+    };
+    while (is_producing && world.admission.has_room())
+      world.submit(core::Effect::write, {std::to_string(next++), "value"}, world.options.timeout, on_end);
+  }
+  void drain() {
+    is_producing = false;
+    world.run_until([this] { return stored + failed == next; });
+  }
+
+  World world;
+  Store store{world};
+  bool is_producing = false;
+  int next = 0, stored = 0, failed = 0;
+};
+
+}  // namespace
+
+TEST_CASE("No write fails on a slow loop if the producer follows has_room") {
+  const auto [tick, timeout] = GENERATE(table<Duration, Duration>({{16ms, 1s}, {50ms, 2s}, {100ms, 5s}}));
+  CAPTURE(tick / 1ms);
+  Producer producer{with_writes(pipelined, 4, timeout)};
+  producer.world.tick = tick;
+  constexpr int ticks = 300;
+  // The second burst finds a high permitted rate, so the client must remember the achieved one.
+  for (int burst = 0; burst < 2; ++burst) {
+    CHECK(producer.run_for(ticks * tick) > 4 * ticks * 9 / 10);  // Each shard takes one write in a tick.
+    producer.drain();
+    producer.world.run_for(10s);
+  }
+  CHECK(producer.failed == 0);
+}
+
+TEST_CASE("Of ordered writes on a slow loop, only those fail that were queued before the first one ended") {
+  Producer producer{with_writes({})};
+  producer.world.orders_by_key = false;
+  producer.world.tick = 200ms;
+  producer.run_for(6s);
+  producer.drain();
+  const int failed_at_first = producer.failed;
+  CHECK(producer.run_for(60s) > 4 * 90);  // A write takes three ticks.
+  producer.drain();
+  CHECK(producer.failed == failed_at_first);
+}
+
+TEST_CASE("A producer on a fast loop is soon as fast as before a disturbance") {
+  Producer producer{with_writes(pipelined, 1)};
+  producer.run_for(5s);  // The permitted rate reaches its maximum.
+  const int before = producer.run_for(500ms);
+  SECTION("a slow phase") {
+    producer.world.tick = 500ms;
+    producer.run_for(20s);
+    producer.world.tick = 0ms;
+  }
+  SECTION("a pause") { producer.world.now += 2s; }
+  SECTION("idle time") {
+    producer.drain();
+    producer.world.run_for(1min);
+  }
+  SECTION("a frozen server") {
+    const TimePoint end = producer.world.now + 3s;
+    producer.store.round_trip = [&producer, end] { return std::max<Duration>(end - producer.world.now, 2ms); };
+    producer.run_for(3s);
+  }
+  producer.run_for(1s);
+  CHECK(producer.run_for(500ms) >= before * 9 / 10);
+}
+
+TEST_CASE("On a slow loop, later writes do not keep overtaking one that waits for its send interval") {
+  Producer producer{with_writes(pipelined, 1)};
+  producer.world.tick = 50ms;
+  producer.run_for(1s);
+  // The first read of one write takes a tick longer, so that two writes become ready in the same tick.
+  std::vector<int> sent;
+  bool is_delayed = false;
+  producer.world.serve = [&, serve = producer.world.serve](const Seen& seen) {
+    Service service = serve(seen);
+    if (seen.method == wire::Method::put)
+      sent.push_back(std::stoi(seen.key));
+    else if (!producer.store.entries.contains(seen.key) && !std::exchange(is_delayed, true))
+      service.takes = 51ms;
+    return service;
+  };
+  producer.run_for(2s);
+  CHECK(sent.size() >= 2s / 50ms - 1);
+  producer.drain();
+  int newest = 0, most_overtaken = 0;
+  for (const int key : sent) {
+    newest = std::max(newest, key);
+    most_overtaken = std::max(most_overtaken, newest - key);
+  }
+  CHECK(most_overtaken <= 1);  // Two writes that wait together may be sent in either order.
+}
+
+}  // namespace norikv::flow_back_pressure_test
