@@ -24,8 +24,9 @@ GSource* attach_libuv() {
     return G_SOURCE_CONTINUE;
   };
   functions.finalize = [](GSource*) {
-    uv_close(reinterpret_cast<uv_handle_t*>(&keep_alive), nullptr);
-    uv_run(uv_default_loop(), UV_RUN_NOWAIT);  // completes the close
+    auto* handle = reinterpret_cast<uv_handle_t*>(&keep_alive);
+    if (!uv_is_closing(handle)) uv_close(handle, nullptr);  // a uv_walk may have closed it
+    uv_run(uv_default_loop(), UV_RUN_NOWAIT);               // completes the close
   };
   GSource* source = g_source_new(&functions, sizeof(GSource));
   g_source_add_unix_fd(source, uv_backend_fd(uv_default_loop()), G_IO_IN);
