@@ -223,6 +223,10 @@ test("a client connects although the permission model denies access to OpenSSL's
     const environment = { SSL_CERT_FILE: bundle, SSL_CERT_DIR: denied };
     assert.deepEqual(await trustOf(options, flags, environment, withEmptyList), trusted);
   }
+  // An empty variable excludes the system's certificates, so the library must not choose. It alone can read `denied`.
+  mkdirSync('allowed', { recursive: true });
+  writeFileSync('allowed/00000000.0', tls.rootCertificates[0]);
+  assert.equal((await trustOf(options, flags, { SSL_CERT_FILE: '', SSL_CERT_DIR: `allowed:${denied}` }, withEmptyList)).norikv, false);
 });
 
 const canReplaceStore = { skip: support.onHost.skip || (!tls.setDefaultCACertificates && 'this Node is too old') };
