@@ -140,10 +140,15 @@ TEST_CASE("A deferred timeout fires after the tasks that have arrived during the
   const auto times = std::make_shared<Times>();
   options.observer = times;
   const GetOutcome read;
+  std::function<void()> endless;
   std::size_t waiting = 0;
   TimePoint drained{};
   Guest guest{std::move(options)};
-  const EndlessBacklog backlog{guest};
+  // Each tick leaves callbacks but no tasks, so the next one has a budget and begins a new batch.
+  endless = [&] {
+    if (!read.came()) guest->when_room(1, [&](const Result<void>&) { endless(); });
+  };
+  endless();
   tick(guest.loop());
   guest->post([&] { guest->get("key", {.timeout = 30ms}, read.callback()); });
   tick(guest.loop());
