@@ -260,8 +260,8 @@ class Client {
   /// drain it within `ClientOptions::timeout`. So one stalled shard stops a producer; reads are still accepted. It is
   /// also false while bulk calls wait for capacity. An operation can still fail with `overloaded` if another thread
   /// takes the capacity, if the server stalls or, with several nodes, its node has reached
-  /// `LimitOptions::queued_per_node`. Writes that were already queued when the loop becomes slow may still fail. After
-  /// `overloaded`, wait with `when_room`.
+  /// `LimitOptions::queued_per_node`. Writes may still fail if they were queued before the loop became slow, or before
+  /// the client had measured its write rate. After `overloaded`, wait with `when_room`.
   [[nodiscard]] NORIKV_EXPORT bool has_room() const noexcept;
   /// Calls back once there is capacity for `operations` more operations, capped at the limit, and `has_room`
   /// holds. It checks the write queues for one write only, so a producer still asks `has_room` before each write.
