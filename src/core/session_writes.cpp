@@ -88,11 +88,11 @@ bool Session::prepare_write(Operation& op, WriteFsm::Waited waited, TimePoint no
   return !next.not_before;
 }
 
-/// Lets a write whose timer is overdue use the send interval before `op`. A slow loop reads replies before it fires
-/// timers, so in each iteration a write that has just read its key would otherwise overtake the one that waits.
+/// Lets an older write whose timer is overdue use the send interval before `op`. A slow loop reads replies before it
+/// fires timers, so in each iteration a write that has just read its key would otherwise overtake the one that waits.
 bool Session::try_yield_interval(Operation& op, WriteFsm::Waited waited, TimePoint now) {
   const std::optional<OpId> id = writes_.take_overdue(op.request().place().lane, now);
-  Operation* const overdue = id ? operations_.find(*id) : nullptr;
+  Operation* const overdue = id && *id < op.id() ? operations_.find(*id) : nullptr;
   if (overdue == nullptr || overdue->waits() != Waits::send_interval) return false;
   // These writes would lose their position or their slot, or would have to read their key again.
   if (waited != WriteFsm::Waited::otherwise || op.request().only_client_checks()) return false;
