@@ -15,7 +15,7 @@ ClientOptions with_writes(WriteOptions writes, std::uint32_t shards = 4, Duratio
 }
 
 struct Producer {
-  explicit Producer(ClientOptions options = with_writes(pipelined)) : world(std::move(options)) {}
+  explicit Producer(ClientOptions options) : world(std::move(options)) {}
 
   /// Writes new keys while there is room, and returns how many were stored in that time.
   int run_for(Duration time) {
@@ -96,7 +96,7 @@ TEST_CASE("A producer on a fast loop is soon as fast as before a disturbance") {
   CHECK(producer.run_for(500ms) >= before * 9 / 10);
 }
 
-TEST_CASE("On a slow loop, later writes do not keep overtaking one that waits for its send interval") {
+TEST_CASE("On a slow loop, later writes do not overtake one that waits for its send interval") {
   Producer producer{with_writes(pipelined, 1)};
   producer.world.tick = 50ms;
   producer.run_for(1s);
@@ -114,12 +114,7 @@ TEST_CASE("On a slow loop, later writes do not keep overtaking one that waits fo
   producer.run_for(2s);
   CHECK(sent.size() >= 2s / 50ms - 1);
   producer.drain();
-  int newest = 0, most_overtaken = 0;
-  for (const int key : sent) {
-    newest = std::max(newest, key);
-    most_overtaken = std::max(most_overtaken, newest - key);
-  }
-  CHECK(most_overtaken <= 1);  // Two writes that wait together may be sent in either order.
+  CHECK(std::ranges::is_sorted(sent));
 }
 
 }  // namespace norikv::flow_back_pressure_test
