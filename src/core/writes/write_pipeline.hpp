@@ -143,7 +143,7 @@ class WritePipeline {
   };
   /// A started write has `waited` for `next_send`. No more start while such writes accumulate.
   void on_send_delayed(std::uint32_t lane, Delayed delayed, Duration waited);
-  /// The oldest such write, if its wait is over. It may have gone on or ended since.
+  /// The oldest such write, if its timer is late. The lane then forgets it. It may have gone on or ended since.
   [[nodiscard]] std::optional<OpId> take_overdue(std::uint32_t lane, TimePoint now);
   /// Such a write goes on, which it was allowed to do from `due`.
   void on_send_resumed(std::uint32_t lane, TimePoint due, TimePoint now) { lanes_[lane].timers.on_timer(due, now); }
