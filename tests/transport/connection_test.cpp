@@ -87,14 +87,13 @@ TEST_CASE("a peer that accepts and stays silent is given up after the connect ti
 
 TEST_CASE("a call that runs out of time says whether it waited for a connection or for an answer") {
   RawPeer mute(Form::ipv4, [](RawConnection& connection) { connection.read_to_end(); });
-  RawPeer busy(Form::ipv4, [](RawConnection& connection) {
-    (void)take_request(connection);
-    connection.read_to_end();
-  });
+  RawPeer busy(Form::ipv4, answer_all);  // It answers only the first request of a connection.
   TestClient client(each_kind(), {mute.address(), busy.address()}, {.connect_timeout = 60s});
   const std::string unconnected = client.call(mute.address(), {.timeout = 200ms}).message;
   INFO(unconnected);
   CHECK(unconnected.find("connection") != std::string::npos);
+  // A first call opens the connection, which can take longer than the short timeout on a busy machine.
+  REQUIRE(client.call(busy.address()).status == 0);
   CHECK(client.call(busy.address(), {.timeout = 200ms}).message == "No answer in time");
 }
 

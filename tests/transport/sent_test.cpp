@@ -35,13 +35,14 @@ constexpr Sent excluded_write = GRPC_CPP_VERSION_MINOR >= 81 ? Sent::refused_unp
 bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
 // Checks one failure with every form of address, because the form determines gRPC's peer string.
-void check_peer(const RawPeer::Script& script, int status, Sent over_grpc, Sent over_h2, CallSpec spec = {}) {
+void check_peer(const RawPeer::Script& script, int status, Sent over_grpc, Sent over_h2, CallSpec spec = {},
+                const ConnectionOptions& options = {}) {
   const TransportKind kind = each_kind();
   const Sent sent = is_grpc(kind) ? over_grpc : over_h2;
   for (const Form form : usable_forms()) {
     INFO(kind.name << " " << to_string(form));
     RawPeer peer(form, script);
-    TestClient client(kind, {peer.address()}, {.connect_timeout = 300ms});
+    TestClient client(kind, {peer.address()}, options);
     const core::Reply reply = client.call(peer.address(), spec);
     INFO(reply.message);
     CHECK(reply.status == status);
@@ -70,7 +71,8 @@ TEST_CASE("sent: a connection that is reset before the peer's SETTINGS is not se
 }
 
 TEST_CASE("sent: a peer that accepts and stays silent is not sent") {
-  check_peer([](RawConnection& connection) { connection.read_to_end(); }, unavailable, Sent::not_sent, Sent::not_sent);
+  check_peer([](RawConnection& connection) { connection.read_to_end(); }, unavailable, Sent::not_sent, Sent::not_sent,
+             {}, {.connect_timeout = 300ms});
 }
 
 TEST_CASE("sent: a peer that speaks HTTP/1 is not sent") {
@@ -193,12 +195,18 @@ TEST_CASE("sent: a deadline on a connection that never came to be is unknown to 
 }
 
 TEST_CASE("sent: a deadline after the request is unknown") {
-  check_peer(
-      [](RawConnection& connection) {
-        take_request(connection);
-        connection.read_to_end();
-      },
-      deadline_exceeded, Sent::unknown, Sent::unknown, {.timeout = 300ms});
+  const TransportKind kind = each_kind();
+  for (const Form form : usable_forms()) {
+    INFO(kind.name << " " << to_string(form));
+    RawPeer peer(form, answer_all);  // It answers only the first request of a connection.
+    TestClient client(kind, {peer.address()});
+    // A first call opens the connection, which can take longer than the short timeout on a busy machine.
+    REQUIRE(client.call(peer.address()).status == 0);
+    const core::Reply reply = client.call(peer.address(), {.timeout = 300ms});
+    INFO(reply.message);
+    CHECK(reply.status == deadline_exceeded);
+    CHECK(reply.sent == Sent::unknown);
+  }
 }
 
 // Checks one failure against a server that got the request.

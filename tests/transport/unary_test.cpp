@@ -239,13 +239,18 @@ TEST_CASE("requests carry the client's user agent") {
 }
 
 TEST_CASE("a call ends at its deadline when the server stays silent") {
-  ScriptedServer server(silent());
+  ScriptedServer server([](ServerCall& call) {
+    if (call.request() == "connect") call.answer({});
+  });
   TestClient client(each_kind(), {server.address()});
+  // A first call opens the connection, which can take longer than the short timeout on a busy machine.
+  REQUIRE(client.call(server.address(), {.body = "connect"}).status == 0);
   const Lateness lateness;
   const TimePoint start = std::chrono::steady_clock::now();
   // Real time, because that is what a deadline is about. The server is told a later deadline, so that only the client's
   // timer can end the call. On a busy machine gRPC's server ends calls before their deadline.
   const Reply reply = client.call(server.address(), {.timeout = 100ms, .server_timeout = 1h});
+  INFO(reply.message);
   CHECK(reply.status == deadline_exceeded);
   CHECK(reply.sent == Sent::unknown);
   CHECK(elapsed_since(start) >= 100ms);
@@ -271,7 +276,11 @@ TEST_CASE("many calls time out together, and the server notices") {
   std::vector<core::CallId> ids;
   for (std::size_t i = 0; i < crowd; ++i) ids.push_back(client.start(server.address(), {.timeout = 1s}));
   REQUIRE(client.run_until([&] { return server.calls() == crowd; }));
-  for (const core::CallId id : ids) CHECK(client.reply_of(id).status == deadline_exceeded);
+  for (const core::CallId id : ids) {
+    const Reply reply = client.reply_of(id);
+    CHECK(reply.status == deadline_exceeded);
+    CHECK(reply.sent == Sent::unknown);
+  }
   CHECK(client.run_until([&] { return server.call(0).over() && server.call(crowd - 1).over(); }));
 }
 
