@@ -505,11 +505,15 @@ TEST_CASE("h2: a PING that stays unanswered ends the connection, and one that is
 }
 
 TEST_CASE("h2: the answer to a PING that came while the loop was blocked counts") {
+  std::atomic<int> requests{0};
   std::atomic<int> pings{0};
   RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
     connection.write_frame(settings, 0, 0);
-    for (int calls = 0; calls < 3; ++calls) {
-      if (!connection.read_until_frame(data)) return;
+    while (requests < 3) {
+      const auto frame = connection.read_frame();
+      if (!frame) return;
+      if (*frame == data) ++requests;
+      if (*frame == ping) connection.write_frame(ping, ack, 0, connection.payload());
     }
     while (connection.read_until_frame(ping)) {
       if (pings == 0) std::this_thread::sleep_for(35ms);  // the loop is blocked by then
@@ -522,6 +526,8 @@ TEST_CASE("h2: the answer to a PING that came while the loop was blocked counts"
   bool first = true;
   client.on_anything = [&] { std::this_thread::sleep_for(std::exchange(first, false) ? 300ms : 3ms); };
   const core::CallId call = client.start(peer.address());
+  // The first call opens the connection, which can take longer than the short timeouts on a busy machine.
+  REQUIRE(client.run_until([&] { return requests == 1; }));
   const core::CallId soon = client.start(peer.address(), {.timeout = 40ms});
   const core::CallId later = client.start(peer.address(), {.timeout = 100ms});
   CHECK(client.reply_of(call).status == 0);
