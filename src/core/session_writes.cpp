@@ -128,6 +128,11 @@ void Session::on_decided(Decide decided, Result<Change> change, std::string_view
 }
 
 void Session::execute(Operation& op, WriteStep&& next, TimePoint now) {
+  // A write that ends at its first read sends no write request, but it shortens the queue of its lane just as much.
+  const bool ends = std::holds_alternative<Success>(next) || std::holds_alternative<step::Fail>(next);
+  if (ends && op.has_place() && op.stage() == Stage::first_read)
+    writes_.measure_interval(op.request().place().lane, now);
+
   if (const auto* const to_send = std::get_if<step::Send>(&next)) {
     if (op.stage() == Stage::request) op.retries.forget_ambiguous();
     if (op.write.confirms()) op.set_reason(AttemptReason::confirm);

@@ -96,6 +96,47 @@ TEST_CASE("A producer on a fast loop is soon as fast as before a disturbance") {
   CHECK(producer.run_for(500ms) >= before * 9 / 10);
 }
 
+TEST_CASE("has_room admits bursts in which most writes end at their first read") {
+  using Kind = core::Conditional::Kind;
+  const Kind kind = GENERATE(Kind::update, Kind::absent);
+  CAPTURE(kind);
+  World world{with_writes(pipelined, 1)};
+  Store store{world};
+  const auto store_if_missing = [](const std::optional<Entry>& found) {
+    return found ? Change::keep() : Change::store("value");
+  };
+  constexpr int bursts = 20, burst_size = 15;
+  int refused = 0;
+  for (int burst = 0; burst < bursts; ++burst) {
+    for (int i = 0; i < burst_size; ++i) {
+      const std::string key = std::to_string(burst * burst_size + i);
+      if (i > 0) store.entries[key] = test::found("old");
+      if (world.admission.has_room())
+        world.submit({kind, key, store_if_missing});
+      else
+        ++refused;
+    }
+    world.run_for(150ms);
+  }
+  CHECK(refused == 0);
+  CHECK(world.stored.size() == bursts);
+}
+
+TEST_CASE("A slow write for which no other write has waited does not limit the next burst") {
+  const auto admitted_after = [](Duration pause) {
+    Producer producer{with_writes({}, 1)};
+    World& world = producer.world;
+    world.orders_by_key = false;
+    const TimePoint end = world.now + pause;
+    producer.store.round_trip = [&world, end] { return std::max<Duration>(end - world.now, 2ms); };
+    world.submit(core::Effect::write, {"1000", "value"}, 5s, [](const Error* error) { CHECK(error == nullptr); });
+    world.run_for(10s);
+    producer.run_for(0s);
+    return producer.next;
+  };
+  CHECK(admitted_after(1200ms) == admitted_after(0ms));
+}
+
 TEST_CASE("On a slow loop, later writes do not overtake one that waits for its send interval") {
   Producer producer{with_writes(pipelined, 1)};
   producer.world.tick = 50ms;

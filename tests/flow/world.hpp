@@ -106,13 +106,18 @@ class World : private test::Driver::Host {
 
   /// A single operation. `done` gets its error, or null.
   void submit(core::Effect effect, const KeyValue& entry, Duration timeout, std::function<void(const Error*)> done) {
-    core::Request single = request(effect, entry, false);
-    single.submitted = now;
-    single.deadline = now + timeout;
-    if (!flow.submitter().admit(single)) FAIL("the client is full");
     const auto tell = [done = std::move(done)](const auto& result) { done(result ? nullptr : &result.error()); };
-    flow.submitter().submit(std::move(single),
-                            effect == core::Effect::read ? core::Callback{GetCallback{tell}} : PutCallback{tell}, now);
+    submit(request(effect, entry, false), timeout,
+           effect == core::Effect::read ? core::Callback{GetCallback{tell}} : PutCallback{tell});
+  }
+
+  /// A write that depends on what its first read finds.
+  void submit(core::Conditional conditional) {
+    core::Request single = request(core::Effect::write, {conditional.key, "value"}, false);
+    single.conditional = std::move(conditional);
+    const auto ignore = [](const auto&) {};
+    core::Callback callback = single.is_update() ? core::Callback{UpdateCallback{ignore}} : PutCallback{ignore};
+    submit(std::move(single), options.timeout, std::move(callback));
   }
 
   /// The node sends a view every second, which lists shard 0.
@@ -150,6 +155,12 @@ class World : private test::Driver::Host {
     request.payload = std::make_shared<const std::string>(
         writes ? wire::encode(wire::PutRequest{entry.first, entry.second, 0, {}, {}}) : wire::encode_get(entry.first));
     return request;
+  }
+  void submit(core::Request single, Duration timeout, core::Callback callback) {
+    single.submitted = now;
+    single.deadline = now + timeout;
+    if (!flow.submitter().admit(single)) FAIL("the client is full");
+    flow.submitter().submit(std::move(single), std::move(callback), now);
   }
 
   void turn() {

@@ -124,7 +124,7 @@ class WritePipeline {
     return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
   }
   void sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard = {});
-  /// Call it for each write request, but not for a read that has used a send interval.
+  /// Call it for each write request and for each write that ends at its first read, but not for other reads.
   void measure_interval(std::uint32_t lane, TimePoint now);
   /// The total of the time that does not count towards send intervals, up to the given moment. It is the time in
   /// repeated turns. The transport `h2` sends nothing during those, so writes before and after them leave together.
@@ -203,7 +203,7 @@ class WritePipeline {
     Duration excluded_at_send{0};  // the total at `last_send`
     LateTimers timers{};
     std::optional<Delayed> oldest_delayed{};
-    std::optional<TimePoint> last_write{};  // unlike `last_send`, always a write request of this lane
+    std::optional<TimePoint> last_write{};  // the time of the last `measure_interval` for this lane
     bool has_backlog = false;               // another write has been waiting since `last_write`
   };
   struct Wake {
@@ -255,7 +255,7 @@ class WritePipeline {
   TimerQueue& timers_;
   Capacity& capacity_;
   WritePace pace_;
-  AchievedInterval lane_interval_;   // between two write requests of a lane
+  AchievedInterval lane_interval_;   // between two writes of a lane, whether or not they store anything
   AchievedInterval place_interval_;  // from the start of a write to its end, when the next one of its place can start
   TimePoint fast_start_ended_{};
   TimePoint last_loss_{};
