@@ -179,6 +179,8 @@ void RawConnection::read_to_end() {
 
 void RawConnection::end_writing() { shutdown(fd_, SHUT_WR); }
 
+void RawConnection::end_reading() { shutdown(fd_, SHUT_RD); }
+
 bool RawConnection::wait_for_reset(std::chrono::milliseconds limit) const {
   pollfd socket{fd_, 0, 0};
   return ::poll(&socket, 1, static_cast<int>(limit.count())) == 1 && (socket.revents & POLLERR) != 0;

@@ -47,6 +47,8 @@ class RawConnection {
   [[nodiscard]] unsigned stream() const noexcept { return stream_; }
   /// Half-closes the connection; reading remains possible.
   void end_writing();
+  /// On a Unix socket of Linux, the client's next write then fails, but its reads show nothing.
+  void end_reading();
   /// Reads until the client closes.
   void read_to_end();
   /// Whether a read has failed with ECONNRESET.

@@ -535,6 +535,66 @@ TEST_CASE("h2: the answer to a PING that came while the loop was blocked counts"
   CHECK(client.reply_of(later).status != 0);
 }
 
+TEST_CASE("h2: a PING is sent before a callback can block the loop") {
+  std::atomic<int> requests{0};
+  std::atomic<bool> was_blocked{false};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    connection.write_frame(settings, 0, 0);
+    while (const auto frame = connection.read_frame()) {
+      if (*frame == data) ++requests;
+      if (*frame != ping) continue;
+      connection.write_frame(ping, ack, 0, connection.payload());
+      if (was_blocked.exchange(false)) answer_ok(connection, 1);
+    }
+  });
+  constexpr Duration keepalive = 100ms, keepalive_timeout = 500ms;
+  TestClient client(h2, {peer.address()}, {.keepalive = keepalive, .keepalive_timeout = keepalive_timeout});
+  const core::CallId call = client.start(peer.address());
+  REQUIRE(client.run_until([&] { return requests == 1; }));
+
+  // The PING and the timeout of a second call become due in the same turn, and that call's callback blocks.
+  const core::CallId blocking = client.start(peer.address(), {.timeout = keepalive});
+  client.turn();
+  client.on_anything = [&] {
+    if (client.replied(call)) return;
+    std::this_thread::sleep_for(keepalive_timeout);
+    was_blocked = true;
+  };
+  std::this_thread::sleep_for(2 * keepalive);
+  const core::Reply reply = client.reply_of(call);
+  INFO(reply.message);
+  CHECK(reply.status == 0);
+  CHECK(client.replied(blocking));
+}
+
+#ifdef __linux__
+TEST_CASE("h2: a connection that fails while a PING is written ends its call, and is replaced") {
+  const bool is_draining = GENERATE(false, true);
+  CAPTURE(is_draining);
+  std::atomic<int> connections{0};
+  RawPeer peer(Form::unix_path, [&](RawConnection& connection) {
+    if (++connections > 1) return answer_all(connection);
+    connection.write_frame(settings, 0, 0);
+    // On a busy machine, a PING can come before the request.
+    for (auto frame = connection.read_frame(); frame && *frame != data; frame = connection.read_frame()) {
+      if (*frame == ping) connection.write_frame(ping, ack, 0, connection.payload());
+    }
+    if (!connection.read_until_frame(ping)) return;
+    // After this PING the client has nothing to write but the next one.
+    connection.end_reading();
+    connection.write_frame(ping, ack, 0, connection.payload());
+    if (is_draining) connection.write_frame(goaway, 0, 0, last_stream(1));
+    static_cast<void>(connection.wait_for_reset(10s));
+  });
+  TestClient client(h2, {peer.address()}, {.keepalive = 20ms});
+  const core::Reply reply = client.call(peer.address());
+  CHECK(reply.status == unavailable);
+  CHECK(reply.sent == Sent::unknown);
+  CHECK(reply.message.find("reset") != std::string::npos);
+  CHECK(client.call(peer.address()).status == 0);
+}
+#endif
+
 TEST_CASE("h2: in the pause after a failed attempt calls fail at once, with its reason, and nothing is dialled") {
   RawPeer peer(Form::ipv4, [](RawConnection&) {});
   TestClient client(h2, {peer.address()}, {.reconnect = {.base = 60s, .cap = 60s}});
