@@ -204,7 +204,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return this.#calls.stats();
   }
 
-  /** Yields the `topology` events until the client closes. Keeps the process alive. */
+  /** Yields the `topology` events from the first `next()` until the client closes. Keeps the process alive. */
   watch(options?: WatchOptions): AsyncGenerator<TopologyEvent, void, undefined>;
   watch(options: WatchOptions = {}, ...more: unknown[]): Loop<TopologyEvent> {
     checkNoCallback('watch', isBytes(options) ? 'watchKey(key)' : 'watch()', [options, ...more]);
@@ -267,7 +267,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
 
   override removeAllListeners(...name: [name?: string | symbol]): this {
     super.removeAllListeners(...name);  // an explicit undefined would be treated as an event name
-    if (name.length === 0) this.#events.followListeners();
+    this.#events.followListeners();
     return this;
   }
 

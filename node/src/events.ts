@@ -7,8 +7,8 @@ import { aborted, invalid, NorikvError, unsent } from './errors';
 import type { NativeClient } from './native';
 import type { WatchOptions } from './options';
 import { onAbort } from './signals';
-import { setImmediate } from './timers';
-import { processWarnings } from './warnings';
+import { microtask, setImmediate } from './timers';
+import { Warnings } from './warnings';
 
 type Subscribe = (native: NativeClient, id: string, listener: (event: unknown) => void) => void;
 
@@ -21,7 +21,9 @@ const maxUnread = 10_000;
  * has overhead and prevents garbage collection of the client. Warnings without a listener become process warnings.
  */
 export class Events {
-  readonly #warnProcess = processWarnings();
+  readonly #warnings = new Warnings();
+  /** The names of the events that are passed to the emitter. */
+  readonly #forwarded = new Set<string>();
   /** The function that stops each iterator. */
   readonly #iterators = new Set<() => void>();
   #lastIterator = 0;
@@ -29,23 +31,33 @@ export class Events {
   #closed = false;
 
   constructor(private readonly native: NativeClient, private readonly emitter: EventEmitter) {
+    native.subscribe('warning', 'warning', this.#warnings.deliver, false);
     this.followListeners();
   }
 
-  /** To be called again after the emitter has lost all its listeners. */
+  /** To be called again after `removeAllListeners`, which can remove these two listeners as well. */
   followListeners(): void {
-    const { native, emitter } = this;
-    const unheard = (name: string) => names.includes(name) && emitter.listenerCount(name) === 0;
-    native.subscribe('warning', 'warning', this.#warnProcess, false);
-    emitter.on('newListener', (name: string) => {
-      if (unheard(name)) native.subscribe(name, name, (event) => emitter.emit(name, event), false);
-    });
-    emitter.on('removeListener', (name: string) => {
-      if (!unheard(name)) return;
-      if (name === 'warning') native.subscribe(name, name, this.#warnProcess, false);
-      else native.unsubscribe(name);
-    });
+    for (const [name, listener] of Object.entries({ newListener: this.#onNewListener, removeListener: this.#onRemoveListener })) {
+      if (!this.emitter.listeners(name).includes(listener)) this.emitter.on(name, listener);
+    }
   }
+
+  readonly #onNewListener = (name: string): void => {
+    if (!names.includes(name) || this.#forwarded.has(name)) return;
+    this.#forwarded.add(name);
+    if (name === 'warning') this.#warnings.emitter = this.emitter;
+    else this.native.subscribe(name, name, (event) => this.emitter.emit(name, event), false);
+  };
+
+  readonly #onRemoveListener = (name: string): void => {
+    // The caller may be about to add another listener, and a new subscription would miss the events that are queued.
+    microtask(() => {
+      if (!this.#forwarded.has(name) || this.emitter.listenerCount(name) > 0) return;
+      this.#forwarded.delete(name);
+      if (name === 'warning') this.#warnings.emitter = undefined;
+      else this.native.unsubscribe(name);
+    });
+  };
 
   /** The iterator of the client's method `call`. */
   iterate<Event>(call: 'watch' | 'members', options: WatchOptions): Loop<Event> {

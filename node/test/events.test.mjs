@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 
 import { Client } from 'norikv';
 
@@ -46,6 +47,82 @@ test('events go on after removeAllListeners', async (t) => {
   client.removeAllListeners();
   await once(client.ref(), 'connection');
 });
+
+/** An emitter with a fake add-on. As in the real one, a subscription gets no event that was queued before it began. */
+function emitterWithQueue() {
+  const subscriptions = new Map();
+  const emitter = new EventEmitter();
+  const subscribe = (id, _name, listener) => subscriptions.set(id, { listener });
+  new Events({ subscribe, unsubscribe: (id) => subscriptions.delete(id) }, emitter);
+  const publish = async (name, ...batches) => {
+    const subscription = subscriptions.get(name);
+    for (const batch of batches) {
+      for (const event of batch) if (subscriptions.get(name) === subscription) subscription?.listener(event);
+      await nextIteration();
+    }
+  };
+  return { emitter, publish };
+}
+
+for (const name of ['topology', 'member', 'connection', 'warning']) {
+  test(`each ${name} event arrives once while the only listener is replaced`, async () => {
+    const replacements = [
+      (emitter, listener) => emitter.once(name, listener),
+      (emitter, listener) => emitter.off(name, listener).on(name, listener),
+      (emitter, listener) => emitter.removeAllListeners(name).prependListener(name, listener),
+    ];
+    for (const replace of replacements) {
+      const { emitter, publish } = emitterWithQueue();
+      const heard = [];
+      const listener = (event) => {
+        heard.push(event);
+        replace(emitter, listener);
+      };
+      replace(emitter, listener);
+      await publish(name, [1, 2], [3]);
+      emitter.off(name, listener);
+      await nextIteration();
+      replace(emitter, listener);
+      await publish(name, [4]);
+      assert.deepEqual(heard, [1, 2, 3, 4], `${replace}`);
+    }
+  });
+}
+
+test('a queued warning is printed if the last listener has just been removed', async (t) => {
+  const printed = t.mock.method(process, 'emitWarning', () => {});
+  const { emitter, publish } = emitterWithQueue();
+  emitter.once('warning', () => {});
+  const warning = (kind) => ({ kind, message: kind });
+  await publish('warning', [warning('first'), warning('second')], [warning('third')]);
+  assert.deepEqual(printed.mock.calls.map((call) => call.arguments[0]), ['second', 'third']);
+});
+
+const clearings = {
+  'all at once': (client) => client.removeAllListeners(),
+  'name by name': (client) => {
+    for (const name of client.eventNames()) client.removeAllListeners(name);
+  },
+};
+for (const [how, clear] of Object.entries(clearings)) {
+  test(`a listener gets each member once if all listeners are removed ${how} before it is added`, async (t) => {
+    const client = support.client(t, options);
+    const heard = [];
+    const listen = () => {
+      clear(client);
+      client.once('member', ({ id }) => {
+        heard.push(id);
+        listen();
+      });
+    };
+    listen();
+    await client.ready({ allNodes: true });
+    await client.get('key');
+    assert.deepEqual(heard.sort(), client.cluster().members.map(({ id }) => id).sort());
+    assert.equal(heard.length, options.nodes.length);
+    assert.deepEqual([client.listenerCount('newListener'), client.listenerCount('removeListener')], [1, 1]);
+  });
+}
 
 test('removeAllListeners without a name removes those of every event', (t) => {
   const client = support.client(t, options);

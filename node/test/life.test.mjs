@@ -69,6 +69,28 @@ test('a forgotten client is collected, but not while somebody listens or waits',
     await waits;`, options, ['--expose-gc']);
 });
 
+test('a client is collected after its last listener has been removed', async () => {
+  await succeeds(`
+    import { setTimeout as sleep } from 'node:timers/promises';
+    let alive = 0;
+    const registry = new FinalizationRegistry(() => { alive -= 1; });
+    const listener = () => {};
+    const removals = [
+      (client, name) => client.off(name, listener),
+      (client) => client.removeAllListeners(),
+      (client) => client.eventNames().forEach((name) => client.removeAllListeners(name)),
+    ];
+    for (const name of ['topology', 'member', 'connection', 'warning']) {
+      removals.forEach((remove) => {
+        const client = new Client(options).on(name, listener);
+        alive += 1;
+        registry.register(client);
+        remove(client, name);
+      });
+    }
+    while (alive > 0) { await sleep(5); gc(); }`, options, ['--expose-gc']);
+});
+
 test('clients and ended calls are collected, whatever their functions capture', async () => {
   await succeeds(`
     import { setTimeout as sleep } from 'node:timers/promises';
