@@ -16,6 +16,11 @@ if meson.is_subproject()
   # Its -Werror may be a flag too.
   subproject_args += werror ? [] : cpp.get_supported_arguments('-Wno-error')
 endif
+# The shard of a key depends on exact arithmetic (util/jump.hpp), so a parent's -ffast-math or -Ofast is undone.
+if meson.is_subproject() or meson.has_external_property('norikv_cmake_parent')
+  # Clang warns about the override, and the name of that warning depends on its version.
+  subproject_args += cpp.get_supported_arguments('-fno-fast-math', '-Wno-overriding-option', '-Wno-overriding-t-option')
+endif
 layer_args += subproject_args
 # gRPC's headers put whatever status code a server sends into an enum.
 foreign_enum_args = cpp.get_supported_arguments('-fno-sanitize=enum')

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""In a CMake project, norikv uses the parent's libraries and settings, or says what conflicts. Only `Conda` compiles it."""
+"""In a CMake project, norikv uses the parent's libraries and settings, or says what conflicts. Only `Conda` compiles all of it."""
 
+import itertools
 import json
 import re
 import shutil
 import unittest
 from pathlib import Path
 
-from parent_project import ROOT, ParentProject, compile_command, run, variable
+from parent_project import COMPILERS, ROOT, ParentProject, compile_command, run, variable
 from without_grpc import report
 
 LEAN = ("-DNORIKV_GRPC=OFF", "-DNORIKV_MESON_OPTIONS=-Dtesting=disabled")
@@ -207,6 +208,13 @@ class Settings(Project):
         for configuration in ("Debug", "Release"):
             self.meson = self.meson.with_name(f"meson-{configuration}")
             self.assertIn(f"-DIN_{configuration}", self.library_command())
+
+    def test_fast_math(self) -> None:
+        """a parent's fast math causes no warning, and changes no key's shard"""
+        for compiler, flags in itertools.product(COMPILERS, ("-O2 -ffast-math", "-Ofast")):
+            self.configure(*LEAN, f"-DCMAKE_CXX_COMPILER={compiler}", f"-DCMAKE_CXX_FLAGS={flags}")
+            self.check_rounding(self.meson)
+            shutil.rmtree(self.build)
 
     def test_windows(self) -> None:
         """on Windows it says how else to build"""

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Ordinary settings of a parent or of this project, with the installed Meson and the newest one. Only one unit is compiled."""
+"""Ordinary settings of a parent or of this project, with the installed Meson and the newest one. Few units are compiled."""
 
 import configparser
+import itertools
 import json
 import os
 import re
@@ -9,7 +10,7 @@ import shutil
 from pathlib import Path
 from unittest import mock
 
-from parent_project import ROOT, MesonParent, NewestMeson, compile_command, compile_commands, run
+from parent_project import COMPILERS, ROOT, MesonParent, NewestMeson, compile_command, compile_commands, run
 from without_grpc import report, wrap_of
 
 
@@ -190,6 +191,15 @@ class Compiled(MesonParent):
         """a release build of the TLS layer has no warning; g++ 12 can take a literal plus a temporary string for an overlap"""
         self.configure(defaults="buildtype=release")
         self.assertNotIn("warning:", run("ninja", "-C", self.build, "subprojects/norikv/src/transport/tls/libnorikv_tls.a"))
+
+    def test_fast_math(self) -> None:
+        """a parent's fast math causes no warning, and changes no key's shard"""
+        for compiler, flag in itertools.product(COMPILERS, ("-ffast-math", "-Ofast")):
+            self.build = self.folder / f"build-{compiler}{flag}"
+            os.environ["CXX"] = compiler
+            self.configure(defaults="buildtype=release", before=f"add_global_arguments('{flag}', language: 'cpp')")
+            self.check_rounding(self.build)
+            self.assertNotIn("-fno-fast-math", compile_command(self.build, PARENTS_UNIT))
 
     def test_release_of_command(self) -> None:
         """a release build of the command's libraries has no warning; g++ 12 can see an overflow in fmt::join of fmt 9"""

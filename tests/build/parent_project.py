@@ -13,6 +13,13 @@ from unittest import mock
 
 from without_grpc import ROOT, run
 
+COMPILERS = [name for name in ("g++", "clang++") if shutil.which(name)]
+JUMP = """#include <cstdio>
+#include <string>
+#include <norikv/routing.hpp>
+int main(int, char** words) { std::printf("%u", norikv::jump_hash(std::stoull(words[1]), std::stoul(words[2]))); }
+"""
+
 
 def variable(module: str, name: str) -> Path:
     return Path(run("pkg-config", f"--variable={name}", module).strip())
@@ -100,6 +107,19 @@ class ParentProject(unittest.TestCase):
 
     def link_command(self, target: str = "program") -> str:
         return run("ninja", "-C", self.build, "-t", "commands", target).splitlines()[-1]
+
+    def check_rounding(self, build: Path) -> None:
+        """Compiles only the routing of a Meson build, and checks the keys whose shard depends on exact arithmetic."""
+        unit = next(output for output in compile_commands(build) if "libnorikv_public" in output)
+        self.assertNotIn("warning:", run("ninja", "-C", build, unit))
+        source = self.write("jump.cpp", JUMP)
+        # The unit's other functions need the rest of the library, but the program does not call them.
+        run("c++", "-std=c++20", f"-I{ROOT / 'include'}", source, build / unit, "-static", "-Wl,--unresolved-symbols=ignore-all",
+            "-o", self.folder / "jump")
+        vectors = re.findall(r"^\w+ (\d+) (\d+) (\d+)", (ROOT / "tests" / "data" / "rounding_vectors.txt").read_text(), re.MULTILINE)
+        self.assertEqual(len(vectors), 6)
+        for key_hash, shards, shard in vectors:
+            self.assertEqual(run(self.folder / "jump", key_hash, shards), shard)
 
     def check_grpc_links(self) -> None:
         """Links a program that starts gRPC with the libraries of `program`, without compiling norikv."""
