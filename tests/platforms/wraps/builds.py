@@ -57,7 +57,7 @@ class Configured(Parent):
         for part in ("libabsl", "libre2", "libgrpc++"):
             self.assertIn("-std=c++17", next(unit["command"] for unit in units if f"/{part}." in unit["output"]))
         installed = json.loads(self.meson("introspect", "--installed", self.out)).values()
-        self.assertEqual([path for path in installed if "/bin/" in path], [])
+        self.assertEqual([Path(path).name for path in installed if "/bin/" in path], ["client"])  # the parent's own
         self.assertEqual({Path(path).name.partition(".")[0] for path in installed if ".so" in path},
                          {"libnorikv", "libuv", "libprotobuf", "libprotobuf-lite", "libgrpc", "libgrpc++", "libabsl"})
 
@@ -91,8 +91,8 @@ class Wraps(Parent):
             yield program.stdout.readline().strip()
         self.assertEqual(program.returncode, 0)
 
-    def check_client(self, url: str) -> None:
-        self.assertRegex(run(self.out / "client", url, timeout=LIMIT), r"^got value\nmember \S+\n$", url)
+    def check_client(self, url: str, folder: Path | None = None) -> None:
+        self.assertRegex(run((folder or self.out) / "client", url, timeout=LIMIT), r"^got value\nmember \S+\n$", url)
 
     def check_exits(self, url: str) -> None:
         """A program may exit during a TLS handshake, although gRPC and the client each have their own copy of OpenSSL."""
@@ -127,8 +127,8 @@ class Wraps(Parent):
         self.check_transports()
         self.check_conformance()
 
-    def check_without_grpc(self, meson: str, compiler: str) -> None:
-        self.assertNotIn("abseil", self.build(meson, compiler, "-Dnorikv:grpc=disabled"))
+    def check_without_grpc(self, meson: str, compiler: str, *options: str) -> None:
+        self.assertNotIn("abseil", self.build(meson, compiler, "-Dnorikv:grpc=disabled", *options))
         self.check_client(f"norikv://{OUTSIDE_NODE}")
 
     def test_default(self) -> None:
@@ -140,8 +140,12 @@ class Wraps(Parent):
         self.check_with_grpc("newest", "newest")
 
     def test_without_grpc(self) -> None:
-        """the newest Meson builds the parent without gRPC"""
-        self.check_without_grpc("newest", "system")
+        """the newest Meson builds the parent without gRPC, and its installed program runs without the build folder"""
+        prefix = FOLDER / "private-prefix"
+        self.check_without_grpc("newest", "system", f"--prefix={prefix}")
+        self.meson("install", "-C", self.out)
+        self.out.rename(self.project / "moved")
+        self.check_client(f"norikv://{OUTSIDE_NODE}", prefix / "bin")
 
     def test_oldest_tools(self) -> None:
         """the oldest supported Meson and compiler build the parent without gRPC, and then with all wraps"""
