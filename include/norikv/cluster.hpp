@@ -66,7 +66,7 @@ enum class LeaderSource : std::uint8_t {
   view,     ///< From a node's topology view.
   hint,     ///< From the leader hint in a rejection.
   answer,   ///< The node served a request that only a leader can serve.
-  refusal,  ///< The known leader answered NOT_LEADER, or did not answer in time.
+  refusal,  ///< The known leader answered NOT_LEADER or did not answer in time, or the connection to it failed.
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(LeaderSource source) noexcept;
