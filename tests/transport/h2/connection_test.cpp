@@ -553,13 +553,13 @@ TEST_CASE("h2: a PING is sent before a callback can block the loop") {
   REQUIRE(client.run_until([&] { return requests == 1; }));
 
   // The PING and the timeout of a second call become due in the same turn, and that call's callback blocks.
-  const core::CallId blocking = client.start(peer.address(), {.timeout = keepalive});
-  client.turn();
   client.on_anything = [&] {
     if (client.replied(call)) return;
     std::this_thread::sleep_for(keepalive_timeout);
     was_blocked = true;
   };
+  const core::CallId blocking = client.start(peer.address(), {.timeout = keepalive});
+  client.turn();
   std::this_thread::sleep_for(2 * keepalive);
   const core::Reply reply = client.reply_of(call);
   INFO(reply.message);
