@@ -18,8 +18,9 @@ if meson.is_subproject()
 endif
 # The shard of a key depends on exact arithmetic (util/jump.hpp), so a parent's -ffast-math or -Ofast is undone.
 if meson.is_subproject() or meson.has_external_property('norikv_cmake_parent')
-  # Clang warns about the override, and the name of that warning depends on its version.
-  subproject_args += cpp.get_supported_arguments('-fno-fast-math', '-Wno-overriding-option', '-Wno-overriding-t-option')
+  # Clang warns about the override, under a name that depends on its version. Since version 19 it also warns about -Ofast.
+  subproject_args += cpp.get_supported_arguments('-fno-fast-math', '-Wno-overriding-option', '-Wno-overriding-t-option',
+    '-Wno-deprecated-ofast')
 endif
 layer_args += subproject_args
 # gRPC's headers put whatever status code a server sends into an enum.
