@@ -169,6 +169,17 @@ TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
   CHECK(paced.of_shard == 33);
 }
 
+TEST_CASE("A slow write without a queue lowers the depth to that of a new client, and no further") {
+  Writes writes;
+  const std::size_t initial = writes.pipeline.depth(4500ms).of_key;
+  static_cast<void>(writes.enter(1, start));
+  // On a slow loop, the time for which a reply may have waited does not count, so the server can seem this fast.
+  writes.measure(1ms);
+  REQUIRE(writes.pipeline.depth(4500ms).of_key > initial);
+  writes.leave(1, start + GENERATE(300ms, 1200ms));
+  CHECK(writes.pipeline.depth(4500ms).of_key == initial);
+}
+
 TEST_CASE("A write that gave up is not waited for") {
   Writes writes;
   for (std::uint64_t i = 1; i <= 4; ++i) static_cast<void>(writes.enter(i, start));
