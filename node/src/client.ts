@@ -265,6 +265,11 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return this.close();
   }
 
+  /** @internal The client restores its own listeners, so a loop that removes all listed events would otherwise not end. */
+  override eventNames(): (string | symbol)[] {
+    return super.eventNames().filter((name) => this.#events.hasUserListener(name));
+  }
+
   override removeAllListeners(...name: [name?: string | symbol]): this {
     super.removeAllListeners(...name);  // an explicit undefined would be treated as an event name
     this.#events.followListeners();

@@ -42,6 +42,11 @@ export class Events {
     }
   }
 
+  /** Whether an event has a listener other than the two of `followListeners`. */
+  hasUserListener(name: string | symbol): boolean {
+    return this.emitter.listeners(name).some((listener) => listener !== this.#onNewListener && listener !== this.#onRemoveListener);
+  }
+
   readonly #onNewListener = (name: string): void => {
     if (!names.includes(name) || this.#forwarded.has(name)) return;
     this.#forwarded.add(name);

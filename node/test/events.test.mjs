@@ -103,6 +103,10 @@ const clearings = {
   'name by name': (client) => {
     for (const name of client.eventNames()) client.removeAllListeners(name);
   },
+  'one by one': (client) => {
+    for (const name of client.eventNames()) for (const listener of client.listeners(name)) client.off(name, listener);
+  },
+  "with those of the emitter's own events": (client) => client.removeAllListeners('newListener').removeAllListeners('removeListener'),
 };
 for (const [how, clear] of Object.entries(clearings)) {
   test(`a listener gets each member once if all listeners are removed ${how} before it is added`, async (t) => {
@@ -123,6 +127,13 @@ for (const [how, clear] of Object.entries(clearings)) {
     assert.deepEqual([client.listenerCount('newListener'), client.listenerCount('removeListener')], [1, 1]);
   });
 }
+
+test("eventNames lists only the events of the user's listeners, so a loop can remove them until none is left", (t) => {
+  const client = support.client(t, options).on('newListener', () => {}).on('member', () => {});
+  assert.deepEqual(client.eventNames(), ['newListener', 'member']);
+  client.removeAllListeners('newListener').removeAllListeners('member');
+  assert.deepEqual(client.eventNames(), []);
+});
 
 test('removeAllListeners without a name removes those of every event', (t) => {
   const client = support.client(t, options);
