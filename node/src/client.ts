@@ -9,7 +9,7 @@ import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
 import { endingAtOnce, type Loop } from './ending';
 import { type BulkResult, invalid, toError } from './errors';
-import { Events } from './events';
+import { Events, hasUserListener } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
 import { asText, withVersion } from './native';
 import type {
@@ -267,7 +267,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
 
   /** @internal The client restores its own listeners, so a loop that removes all listed events would otherwise not end. */
   override eventNames(): (string | symbol)[] {
-    return super.eventNames().filter((name) => this.#events.hasUserListener(name));
+    return super.eventNames().filter((name) => hasUserListener(this, name));
   }
 
   override removeAllListeners(...name: [name?: string | symbol]): this {

@@ -15,6 +15,12 @@ type Subscribe = (native: NativeClient, id: string, listener: (event: unknown) =
 const names = ['topology', 'member', 'connection', 'warning'];
 /** Far more events than a change of a whole cluster causes. */
 const maxUnread = 10_000;
+const ownListeners = new WeakSet<object>();
+
+/** Whether an event has a listener other than those of `Events.followListeners`. */
+export function hasUserListener(emitter: EventEmitter, name: string | symbol): boolean {
+  return emitter.listeners(name).some((listener) => !ownListeners.has(listener));
+}
 
 /**
  * Passes the add-on's events to listeners and iterators. It subscribes only while there are any, because a subscription
@@ -32,6 +38,7 @@ export class Events {
 
   constructor(private readonly native: NativeClient, private readonly emitter: EventEmitter) {
     native.subscribe('warning', 'warning', this.#warnings.deliver, false);
+    ownListeners.add(this.#onNewListener).add(this.#onRemoveListener);
     this.followListeners();
   }
 
@@ -40,11 +47,6 @@ export class Events {
     for (const [name, listener] of Object.entries({ newListener: this.#onNewListener, removeListener: this.#onRemoveListener })) {
       if (!this.emitter.listeners(name).includes(listener)) this.emitter.on(name, listener);
     }
-  }
-
-  /** Whether an event has a listener other than the two of `followListeners`. */
-  hasUserListener(name: string | symbol): boolean {
-    return this.emitter.listeners(name).some((listener) => listener !== this.#onNewListener && listener !== this.#onRemoveListener);
   }
 
   readonly #onNewListener = (name: string): void => {

@@ -135,6 +135,16 @@ test("eventNames lists only the events of the user's listeners, so a loop can re
   assert.deepEqual(client.eventNames(), []);
 });
 
+test('a subclass may call eventNames while the constructor adds listeners', async () => {
+  class Logging extends Client {
+    on(...given) {
+      assert.deepEqual(this.eventNames(), []);
+      return super.on(...given);
+    }
+  }
+  await new Logging(options).close();
+});
+
 test('removeAllListeners without a name removes those of every event', (t) => {
   const client = support.client(t, options);
   client.on('topology', () => {}).on('close', () => {}).removeAllListeners();
