@@ -586,7 +586,7 @@ TEST_CASE("h2: a connection that fails while a PING is written ends its call, an
     if (is_draining) connection.write_frame(goaway, 0, 0, last_stream(1));
     static_cast<void>(connection.wait_for_reset(10s));
   });
-  TestClient client(h2, {peer.address()}, {.keepalive = 20ms});
+  TestClient client(h2, {peer.address()}, {.keepalive = 20ms, .keepalive_timeout = 1s});
   const core::Reply reply = client.call(peer.address());
   CHECK(reply.status == unavailable);
   CHECK(reply.sent == Sent::unknown);
