@@ -37,6 +37,9 @@ struct Producer {
     is_producing = false;
     world.run_until([this] { return stored + failed == next; });
   }
+  void freeze_server_for(Duration time) {
+    store.round_trip = [this, end = world.now + time] { return std::max<Duration>(end - world.now, 2ms); };
+  }
 
   World world;
   Store store{world};
@@ -88,8 +91,7 @@ TEST_CASE("A producer on a fast loop is soon as fast as before a disturbance") {
     producer.world.run_for(1min);
   }
   SECTION("a frozen server") {
-    const TimePoint end = producer.world.now + 3s;
-    producer.store.round_trip = [&producer, end] { return std::max<Duration>(end - producer.world.now, 2ms); };
+    producer.freeze_server_for(3s);
     producer.run_for(3s);
   }
   producer.run_for(1s);
@@ -127,8 +129,7 @@ TEST_CASE("A slow write for which no other write has waited does not limit the n
     Producer producer{with_writes({}, 1)};
     World& world = producer.world;
     world.orders_by_key = false;
-    const TimePoint end = world.now + pause;
-    producer.store.round_trip = [&world, end] { return std::max<Duration>(end - world.now, 2ms); };
+    producer.freeze_server_for(pause);
     world.submit(core::Effect::write, {"1000", "value"}, 5s, [](const Error* error) { CHECK(error == nullptr); });
     world.run_for(10s);
     producer.run_for(0s);
