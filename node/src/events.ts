@@ -24,7 +24,8 @@ export function hasUserListener(emitter: EventEmitter, name: string | symbol): b
 
 /**
  * Passes the add-on's events to listeners and iterators. It subscribes only while there are any, because a subscription
- * has overhead and prevents garbage collection of the client. Warnings without a listener become process warnings.
+ * has overhead and prevents garbage collection of the client. Only warnings have a permanent subscription, because those
+ * without a listener become process warnings.
  */
 export class Events {
   readonly #warnings = new Warnings();
