@@ -1,4 +1,4 @@
-import type { EventEmitter } from 'node:events';
+import { EventEmitter } from 'node:events';
 
 import { checkOptions, isBytes } from './checks';
 import { detached } from './context';
@@ -46,7 +46,8 @@ export class Events {
   /** To be called again after `removeAllListeners`, which can remove these two listeners as well. */
   followListeners(): void {
     for (const [name, listener] of Object.entries({ newListener: this.#onNewListener, removeListener: this.#onRemoveListener })) {
-      if (!this.emitter.listeners(name).includes(listener)) this.emitter.on(name, listener);
+      // The `on` of a subclass or of a tracing library may wrap the listener, which would then not be recognised.
+      if (!this.emitter.listeners(name).includes(listener)) EventEmitter.prototype.on.call(this.emitter, name, listener);
     }
   }
 

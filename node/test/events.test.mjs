@@ -136,14 +136,40 @@ test("eventNames lists only the events of the user's listeners, so a loop can re
 });
 
 test('a subclass may call eventNames while the constructor adds listeners', async () => {
+  const seen = [];
   class Logging extends Client {
-    on(...given) {
-      assert.deepEqual(this.eventNames(), []);
-      return super.on(...given);
+    emit(name, ...given) {
+      if (name === 'newListener') seen.push(this.eventNames());
+      return super.emit(name, ...given);
     }
   }
   await new Logging(options).close();
+  assert.deepEqual(seen, [[]]);
 });
+
+const subclasses = {
+  'wraps the listener': class extends Client {
+    on(name, listener) {
+      return super.on(name, (...given) => listener(...given));
+    }
+  },
+  'removes the previous listeners': class extends Client {
+    on(name, listener) {
+      this.removeAllListeners(name);
+      return super.on(name, listener);
+    }
+  },
+};
+for (const [what, Subclass] of Object.entries(subclasses)) {
+  test(`a subclass whose on() ${what} gets events, and leaks no listeners`, async (t) => {
+    const client = new Subclass(options);
+    t.after(() => client.close());
+    client.removeAllListeners().removeAllListeners('member');
+    assert.deepEqual(client.eventNames(), []);
+    assert.equal(client.listenerCount('newListener'), 1);
+    await once(client.ref(), 'connection');
+  });
+}
 
 test('removeAllListeners without a name removes those of every event', (t) => {
   const client = support.client(t, options);
