@@ -272,7 +272,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
 
   override removeAllListeners(...name: [name?: string | symbol]): this {
     super.removeAllListeners(...name);  // an explicit undefined would be treated as an event name
-    this.#events.followListeners();
+    // A proxy of the client cannot read private fields, so the other names must not need them.
+    if (name.length === 0 || name[0] === 'newListener' || name[0] === 'removeListener') this.#events.followListeners();
     return this;
   }
 

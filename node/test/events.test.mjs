@@ -171,6 +171,12 @@ for (const [what, Subclass] of Object.entries(subclasses)) {
   });
 }
 
+test('the listeners of an event can be removed through a proxy of the client', (t) => {
+  const client = support.client(t, options).on('member', () => {});
+  new Proxy(client, {}).removeAllListeners('member');
+  assert.equal(client.listenerCount('member'), 0);
+});
+
 test('removeAllListeners without a name removes those of every event', (t) => {
   const client = support.client(t, options);
   client.on('topology', () => {}).on('close', () => {}).removeAllListeners();
