@@ -259,6 +259,30 @@ TEST_CASE("Only whole option names are replaced") {
     CHECK(with_option_names(text, node) == text);
 }
 
+TEST_CASE("Every row of the table of option names is found") {
+  using enum detail::FrontEnd;
+  for (const detail::OptionName& row : detail::option_names) {
+    CAPTURE(row.cpp);
+    const auto message = [&](std::string_view name) {
+      return fmt::format("{0} or ({0}).", name.empty() ? row.cpp : name);
+    };
+    CHECK(detail::option_at(row.cpp) == &row);
+    CHECK(with_option_names(message(row.cpp), url) == message(row.url));
+    CHECK(with_option_names(message(row.cpp), command) == message(row.command));
+    CHECK(with_option_names(message(row.cpp), node) == message(row.node));
+  }
+}
+
+TEST_CASE("Bytes above 127 stay unchanged when option names are replaced") {
+  for (int code = 128; code < 256; ++code) {
+    CAPTURE(code);
+    const auto message = [&](std::string_view name) {
+      return fmt::format("{0} {0}{1}{0} {0}", static_cast<char>(code), name);
+    };
+    CHECK(with_option_names(message("TlsOptions::key"), detail::FrontEnd::node) == message("tls.key"));
+  }
+}
+
 TEST_CASE("Errors, results, values and enumerators print to a stream") {
   const Error error = make(ErrorCode::closed, "gone");
   CHECK(streamed(error) == "closed: gone");

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -113,9 +114,25 @@ inline constexpr OptionName option_names[] = {
          text.substr(at).starts_with("::");
 }
 
+/// For each byte, whether a name begins with it.
+inline constexpr std::array<bool, 256> option_initials = [] {
+  std::array<bool, 256> initials{};
+  for (const OptionName& row : option_names) initials[static_cast<unsigned char>(row.cpp.front())] = true;
+  return initials;
+}();
+
+/// Rules out most positions without a search of the table. In an outage, one iteration of the user's loop can scan the
+/// messages of thousands of errors.
+[[nodiscard]] constexpr bool may_begin_name(std::string_view text, std::size_t at) noexcept {
+  if (!option_initials[static_cast<unsigned char>(text[at])]) return false;
+  const bool is_inside_word = at > 0 && (continues_name(text, at - 1) || text[at - 1] == '/');
+  return !is_inside_word;
+}
+
 /// The row of the whole name with which `text` begins; null if there is none.
 [[nodiscard]] constexpr const OptionName* option_at(std::string_view text) noexcept {
   for (const OptionName& row : option_names) {
+    if (!text.starts_with(row.cpp.front())) continue;  // This is much cheaper than comparing the strings.
     if (text.starts_with(row.cpp) && !continues_name(text, row.cpp.size())) return &row;
   }
   return nullptr;
@@ -131,25 +148,27 @@ inline constexpr OptionName option_names[] = {
 [[nodiscard]] inline std::string with_option_names(std::string_view message, FrontEnd front_end,
                                                    std::string_view url = {}) {
   std::string text;
+  std::size_t copied_to = 0;
   for (std::size_t at = 0; at < message.size();) {
     const std::size_t closing_quote = message[at] == '"' ? message.find('"', at + 1) : message.npos;
     if (closing_quote != message.npos) {
-      text += message.substr(at, closing_quote + 1 - at);
       at = closing_quote + 1;
       continue;
     }
-    const bool is_inside_word = at > 0 && (continues_name(message, at - 1) || message[at - 1] == '/');
-    const OptionName* const row = is_inside_word ? nullptr : option_at(message.substr(at));
+    const OptionName* const row = may_begin_name(message, at) ? option_at(message.substr(at)) : nullptr;
     if (row == nullptr) {
-      text += message[at++];
+      ++at;
       continue;
     }
     const std::string_view name = front_end == FrontEnd::url || has_parameter(url, row->parameter) ? row->url
                                   : front_end == FrontEnd::command                                 ? row->command
                                                                                                    : row->node;
+    text += message.substr(copied_to, at - copied_to);
     text += name.empty() ? row->cpp : name;
     at += row->cpp.size();
+    copied_to = at;
   }
+  text += message.substr(copied_to);
   return text;
 }
 
