@@ -65,7 +65,6 @@ class Receiver final : public SessionListener {
  private:
   void on_greeting() override {}
   void on_goaway() override {}
-  void on_pong() override {}
   void on_buffered(Exchange& exchange) override {
     require(!exchange.ended && exchange.kind == Exchange::Kind::watch);
     while (auto message = exchange.next_buffered_message()) {

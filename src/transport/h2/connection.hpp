@@ -49,7 +49,8 @@ class ConnectionOwner {
   virtual void on_silent(Connection& connection) = 0;
   /// The peer responds again, so the replacement is not needed.
   virtual void on_responsive(Connection& connection) = 0;
-  /// The connection has output. The owner must call `flush` in this loop iteration.
+  /// The connection has output, or an earlier deadline. The owner must call `flush` and `next_deadline` in this loop
+  /// iteration.
   virtual void on_output(Connection& connection) = 0;
   virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has left the connection.
@@ -132,7 +133,6 @@ class Connection final : private SocketOwner, private SessionListener {
   // SessionListener
   void on_greeting() override;
   void on_goaway() override;
-  void on_pong() override;
   void on_buffered(Exchange& exchange) override;
   void on_end(Exchange& exchange, Outcome&& outcome) override;
 

@@ -29,7 +29,8 @@ Line::Line(Shared& shared, LineOwner& owner, std::string name)
       name_(std::move(name)),
       address_(parsed(name_)),
       proxy_(shared.options.use_http_proxy ? proxy_of_environment(address_) : std::nullopt),
-      keepalive_(shared.options.keepalive),
+      // The grpc transport also rounds up. With a tiny interval, the loop would do nothing but exchange PINGs.
+      keepalive_(std::chrono::ceil<std::chrono::milliseconds>(shared.options.keepalive)),
       random_(util::system_seed()) {}
 
 // --- exchanges ---

@@ -144,9 +144,6 @@ struct Session::Callbacks {
         }
         if (!std::exchange(self.going_away_, true)) self.listener_.on_goaway();
         break;
-      case NGHTTP2_PING:
-        if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) self.listener_.on_pong();
-        break;
       case NGHTTP2_HEADERS:
       case NGHTTP2_DATA:
         if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) on_peer_end(session, frame->hd.stream_id, self);

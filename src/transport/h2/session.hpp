@@ -22,8 +22,6 @@ class SessionListener {
   virtual void on_greeting() = 0;
   /// The peer accepts no more streams on this connection.
   virtual void on_goaway() = 0;
-  /// The peer has acknowledged a PING.
-  virtual void on_pong() = 0;
   /// Bytes of a topology stream have arrived and are buffered in the exchange.
   virtual void on_buffered(Exchange& exchange) = 0;
   /// The exchange has ended, and the session no longer refers to it.

@@ -504,6 +504,35 @@ TEST_CASE("h2: a PING that stays unanswered ends the connection, and one that is
   if (!answers) CHECK(reply.sent == Sent::unknown);
 }
 
+TEST_CASE("h2: an idle connection sends the next PING one interval after any answer to the last one") {
+  const bool acknowledges = GENERATE(true, false);
+  const Duration keepalive = GENERATE(as<Duration>{}, 5ms, 1ns);
+  CAPTURE(acknowledges, keepalive);
+  std::atomic<int> pings{0};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    connection.write_frame(settings, 0, 0);
+    while (const auto frame = connection.read_frame()) {
+      if (*frame == data) answer_ok(connection, connection.stream());
+      if (*frame != ping) continue;
+      ++pings;
+      // Neither frame gives the client anything to write or to deliver, which would set its timer again.
+      if (acknowledges) {
+        connection.write_frame(ping, ack, 0, connection.payload());
+      } else {
+        connection.write_frame(window_update, 0, 0, number(1));
+      }
+    }
+  });
+  constexpr int expected_pings = 50;
+  const TimePoint start = std::chrono::steady_clock::now();
+  TestClient client(h2, {peer.address()}, {.keepalive = keepalive, .keepalive_timeout = 10min});
+  REQUIRE(client.call(peer.address()).status == 0);
+  REQUIRE(client.run_until([&] { return pings >= expected_pings; }));
+  const Duration interval = std::max<Duration>(keepalive, 1ms);
+  CHECK(std::chrono::steady_clock::now() - start >= expected_pings * interval);
+  CHECK(peer.accepted() == 1);
+}
+
 TEST_CASE("h2: the answer to a PING that came while the loop was blocked counts") {
   std::atomic<int> requests{0};
   std::atomic<int> pings{0};

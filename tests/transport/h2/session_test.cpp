@@ -51,6 +51,7 @@ class Peer {
     std::uint32_t code = 0;
   };
   std::map<std::int32_t, Request> requests;
+  int pings = 0;
   std::size_t padding = 0;
 
   void take(const std::string& bytes) {
@@ -117,6 +118,7 @@ class Peer {
     if ((frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS) &&
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
       of(self).requests[frame->hd.stream_id].whole = true;
+    if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) ++of(self).pings;
     return 0;
   }
   static int on_close(nghttp2_session*, std::int32_t stream, std::uint32_t code, void* self) {
@@ -200,12 +202,10 @@ class Wire final : public SessionListener {
   bool takes = true;  ///< Whether stream messages are consumed on arrival.
   int greetings = 0;
   int goaways = 0;
-  int pongs = 0;
 
  private:
   void on_greeting() override { ++greetings; }
   void on_goaway() override { ++goaways; }
-  void on_pong() override { ++pongs; }
   void on_buffered(Exchange& exchange) override {
     if (takes) take_messages(exchange);
   }
@@ -557,12 +557,12 @@ TEST_CASE("An answer of a proxy keeps the meaning of its HTTP status") {
   CHECK(wire.end_of(exchange).sent == core::Sent::unknown);
 }
 
-TEST_CASE("A PING is answered") {
+TEST_CASE("A PING reaches the peer") {
   Wire wire;
   wire.settle();
   wire.session.ping();
   wire.settle();
-  CHECK(wire.pongs == 1);
+  CHECK(wire.peer.pings == 1);
 }
 
 TEST_CASE("Bytes that are no HTTP/2 end the session") {
