@@ -62,13 +62,18 @@ if install_prometheus
     requires: [norikv_library, 'prometheus-cpp-core >= 1.0'])
 endif
 
-# The CMake package. Its paths are relative, so an installation may be moved. Meson chooses lib64 on a Debian without
-# dpkg-dev, where CMake does not look; CMake always searches lib.
+# The CMake package. Meson chooses lib64 on a Debian without dpkg-dev, where CMake does not look; CMake always searches lib.
 cmake_dir = (get_option('libdir') == 'lib64' ? 'lib' : get_option('libdir')) / 'cmake' / 'norikv'
-prefix_from_config = []
-foreach part : cmake_dir.split('/')
-  prefix_from_config += part == '' ? [] : ['..']
-endforeach
+# Meson gives a folder as an absolute path only if it is outside the prefix. A package inside the prefix finds that by a
+# relative path, so that the installation can be moved.
+if fs.is_absolute(cmake_dir)
+  cmake_prefix = get_option('prefix')
+else
+  cmake_prefix = '${CMAKE_CURRENT_LIST_DIR}'
+  foreach part : cmake_dir.split('/')
+    cmake_prefix += part == '' ? '' : '/..'
+  endforeach
+endif
 grpc_link_args = private_link_args.get('grpc', [])
 # The arguments of norikv_record_copy for each library of which a program must not have two versions.
 copies = ['"protobuf;USER;norikv::norikv;VERSION;@0@"'.format(protobuf_dep.version())]
@@ -76,7 +81,7 @@ if grpc_dep.found()
   copies += '"grpc;USER;norikv::@0@;VERSION;@1@"'.format(grpc_enabled ? 'norikv' : 'testing', grpc_dep.version())
 endif
 cmake_values = {
-  'PREFIX_FROM_CONFIG': '/'.join(prefix_from_config),
+  'PREFIX': cmake_prefix,
   'INCLUDEDIR': get_option('includedir'),
   'LIBDIR': get_option('libdir'),
   'BUNDLED_INCLUDE': expected_bundled ? bundled_include : '',

@@ -18,6 +18,7 @@ if grpc_enabled and h2_enabled
   test('cmake parents', python, args: files('cmake_parents.py'), suite: ['build', 'long'], timeout: 1200, is_parallel: false)
   test('meson parents', python, args: files('meson_parents.py'), suite: ['build', 'long'], timeout: 600, is_parallel: false)
   test('meson settings', python, args: files('meson_settings.py'), suite: ['build', 'long'], timeout: 600, is_parallel: false)
+  test('install folders', python, args: files('install_folders.py'), suite: ['build', 'long'], timeout: 600, is_parallel: false)
 endif
 if cli_enabled and testing_enabled
   # It compiles the library once more.

@@ -66,10 +66,8 @@ meson.override_dependency('{name}', declare_dependency(include_directories: 'par
     def test_own_wrap(self) -> None:
         """our wrap of tl-expected comes last, and its header is installed"""
         self.hide_expected()
-        wraps = self.folder / "subprojects" / "norikv" / "subprojects"
-        for unpacked in (wraps / "expected-1.1.0", self.folder / "subprojects" / "expected-1.1.0"):
-            shutil.copytree(wraps / "packagefiles" / "tl-expected", unpacked)
-            shutil.copytree("/usr/include/tl", unpacked / "include" / "tl")
+        self.unpack_expected(self.folder / "subprojects")
+        self.unpack_expected(self.folder / "subprojects" / "norikv" / "subprojects")
         self.configure()
         self.check_all_include("expected-1.1.0/include")
         self.assertIn("norikv-bundled/tl/expected.hpp", run(self.meson, "introspect", "--installed", self.build))

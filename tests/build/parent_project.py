@@ -93,6 +93,12 @@ class ParentProject(unittest.TestCase):
         flags = " ".join(f"-idirafter {place}" for place in places)
         os.environ["CXX"] = str(self.write("compiler", f'#!/bin/sh\nexec c++ -nostdinc {flags} "$@"\n'))
 
+    def unpack_expected(self, subprojects: Path) -> None:
+        """Provides our wrap of tl-expected without a download, by using the system's header."""
+        unpacked = subprojects / "expected-1.1.0"
+        shutil.copytree(ROOT / "subprojects" / "packagefiles" / "tl-expected", unpacked)
+        shutil.copytree("/usr/include/tl", unpacked / "include" / "tl")
+
     def install_expected(self) -> None:
         for name in ("include/tl", "share/cmake/tl-expected"):
             shutil.copytree(Path("/usr", name), self.prefix / name)

@@ -1,0 +1,65 @@
+#!/usr/bin/env python3
+"""Programs build and run against installations with the folders that packagers choose, and with the bundled tl-expected."""
+
+import os
+import shutil
+from pathlib import Path
+
+from parent_project import ROOT, ParentProject, run
+from without_grpc import report
+
+PROGRAM = ROOT / "tests" / "build" / "consumers" / "uses_norikv.cpp"
+OUTPUT = "version 1, routing 1, refusal 1, loop 1\n"
+CMAKE_PROJECT = f"""cmake_minimum_required(VERSION 3.16)
+project(user CXX)
+find_package(norikv REQUIRED)
+add_executable(program "{PROGRAM}")
+target_link_libraries(program PRIVATE norikv::norikv)
+"""
+
+
+class InstallFolders(ParentProject):
+    def setUp(self) -> None:
+        super().setUp()
+        self.add_norikv()
+        self.hide_expected()
+        self.source = self.folder / "subprojects" / "norikv"
+        self.unpack_expected(self.source / "subprojects")
+        self.write("CMakeLists.txt", CMAKE_PROJECT)
+
+    def install(self, prefix: Path, libdir: Path, includedir: Path, *options: str) -> None:
+        again = ["--reconfigure"] if self.build.exists() else []
+        run("meson", "setup", *again, self.build, self.source, "--buildtype=plain", "--auto-features=disabled", "-Dgrpc=disabled",
+            "-Dh2=enabled", f"--prefix={prefix}", f"--libdir={libdir}", f"--includedir={includedir}", *options)
+        run("meson", "install", "-C", self.build)
+        self.assertTrue((includedir / "norikv-bundled" / "tl" / "expected.hpp").is_file())
+
+    def check_consumers(self, libdir: Path) -> None:
+        out = libdir.parent / "consumers"
+        run("cmake", "-GNinja", "-S", self.folder, "-B", out, f"-DCMAKE_PREFIX_PATH={libdir.parent}")
+        run("cmake", "--build", out)
+        self.assertEqual(run(out / "program"), OUTPUT)
+
+        flags = run("pkg-config", "--cflags", "--libs", libdir / "pkgconfig" / "norikv.pc").split()
+        run(os.environ["CXX"], "-std=c++20", PROGRAM, *flags, f"-Wl,-rpath,{libdir}", "-o", out / "by_hand")
+        self.assertEqual(run(out / "by_hand"), OUTPUT)
+
+    def test_layouts(self) -> None:
+        """CMake and pkg-config find a moved installation, and headers or libraries outside the prefix"""
+        # The layouts are one case, so that the library is compiled only once.
+        with self.subTest("moved"):
+            self.install(self.prefix, self.prefix / "lib", self.prefix / "include")
+            self.check_consumers(self.prefix.rename(self.folder / "moved") / "lib")
+
+        trees = self.folder / "trees"
+        for libdir, includedir, options in (("main/lib", "dev/include", []),
+                                            ("libs/lib", "main/include", ["-Dpkgconfig.relocatable=false"]),
+                                            ("libs/lib", "dev/include", ["-Dpkgconfig.relocatable=false"])):
+            with self.subTest(libdir=libdir, includedir=includedir):
+                shutil.rmtree(trees, ignore_errors=True)
+                self.install(trees / "main", trees / libdir, trees / includedir, *options)
+                self.check_consumers(trees / libdir)
+
+
+if __name__ == "__main__":
+    report.main()
