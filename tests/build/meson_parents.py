@@ -2,7 +2,6 @@
 """As a subproject, norikv uses the libraries and settings of its parent, with the installed Meson and the newest one."""
 
 import re
-import shutil
 
 from parent_project import MesonParent, NewestMeson, compile_command, run, variable
 from without_grpc import report
