@@ -611,11 +611,13 @@ TEST_CASE("h2: a connection that fails while a PING is written ends its call, an
     if (!connection.read_until_frame(ping)) return;
     // After this PING the client has nothing to write but the next one.
     connection.end_reading();
-    connection.write_frame(ping, ack, 0, connection.payload());
-    if (is_draining) connection.write_frame(goaway, 0, 0, last_stream(1));
+    connection.write_together([&] {
+      connection.write_frame(ping, ack, 0, connection.payload());
+      if (is_draining) connection.write_frame(goaway, 0, 0, last_stream(1));
+    });
     static_cast<void>(connection.wait_for_reset(10s));
   });
-  TestClient client(h2, {peer.address()}, {.keepalive = 20ms, .keepalive_timeout = 1s});
+  TestClient client(h2, {peer.address()}, {.keepalive = 20ms});
   const core::Reply reply = client.call(peer.address());
   CHECK(reply.status == unavailable);
   CHECK(reply.sent == Sent::unknown);
