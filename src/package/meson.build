@@ -64,16 +64,17 @@ endif
 
 # The CMake package. Meson chooses lib64 on a Debian without dpkg-dev, where CMake does not look; CMake always searches lib.
 cmake_dir = (get_option('libdir') == 'lib64' ? 'lib' : get_option('libdir')) / 'cmake' / 'norikv'
-# Meson gives a folder as an absolute path only if it is outside the prefix. A package inside the prefix finds that by a
-# relative path, so that the installation can be moved.
-if fs.is_absolute(cmake_dir)
-  cmake_prefix = get_option('prefix')
-else
-  cmake_prefix = '${CMAKE_CURRENT_LIST_DIR}'
-  foreach part : cmake_dir.split('/')
-    cmake_prefix += part == '' ? '' : '/..'
-  endforeach
-endif
+# The package finds its base folder by a relative path, so an installation can be moved, or staged with DESTDIR. The base is
+# the prefix, or the root if the package is outside the prefix. Meson gives only folders outside the prefix as absolute paths.
+base_is_root = fs.is_absolute(cmake_dir)
+base_from_config = []
+foreach part : cmake_dir.split('/')
+  base_from_config += part == '' ? [] : ['..']
+endforeach
+from_base = {}
+foreach name : ['includedir', 'libdir']
+  from_base += {name: base_is_root ? '.' + (get_option('prefix') / get_option(name)) : get_option(name)}
+endforeach
 grpc_link_args = private_link_args.get('grpc', [])
 # The arguments of norikv_record_copy for each library of which a program must not have two versions.
 copies = ['"protobuf;USER;norikv::norikv;VERSION;@0@"'.format(protobuf_dep.version())]
@@ -81,9 +82,10 @@ if grpc_dep.found()
   copies += '"grpc;USER;norikv::@0@;VERSION;@1@"'.format(grpc_enabled ? 'norikv' : 'testing', grpc_dep.version())
 endif
 cmake_values = {
-  'PREFIX': cmake_prefix,
-  'INCLUDEDIR': get_option('includedir'),
-  'LIBDIR': get_option('libdir'),
+  'BASE': base_is_root ? '/' : get_option('prefix'),
+  'BASE_FROM_CONFIG': '/'.join(base_from_config),
+  'INCLUDEDIR': from_base['includedir'],
+  'LIBDIR': from_base['libdir'],
   'BUNDLED_INCLUDE': expected_bundled ? bundled_include : '',
   'KIND': get_option('default_library') == 'static' ? 'STATIC' : 'SHARED',
   'NORIKV_FILE': fs.name(norikv_library.full_path()),

@@ -34,15 +34,18 @@ class InstallFolders(ParentProject):
         run("meson", "install", "-C", self.build)
         self.assertTrue((includedir / "norikv-bundled" / "tl" / "expected.hpp").is_file())
 
-    def check_consumers(self, libdir: Path) -> None:
-        out = libdir.parent / "consumers"
-        run("cmake", "-GNinja", "-S", self.folder, "-B", out, f"-DCMAKE_PREFIX_PATH={libdir.parent}")
+    def check_cmake(self, tree: Path) -> None:
+        out = self.folder / "consumer"
+        shutil.rmtree(out, ignore_errors=True)
+        run("cmake", "-GNinja", "-S", self.folder, "-B", out, f"-DCMAKE_PREFIX_PATH={tree}")
         run("cmake", "--build", out)
         self.assertEqual(run(out / "program"), OUTPUT)
 
+    def check_consumers(self, libdir: Path) -> None:
+        self.check_cmake(libdir.parent)
         flags = run("pkg-config", "--cflags", "--libs", libdir / "pkgconfig" / "norikv.pc").split()
-        run(os.environ["CXX"], "-std=c++20", PROGRAM, *flags, f"-Wl,-rpath,{libdir}", "-o", out / "by_hand")
-        self.assertEqual(run(out / "by_hand"), OUTPUT)
+        run(os.environ["CXX"], "-std=c++20", PROGRAM, *flags, f"-Wl,-rpath,{libdir}", "-o", self.folder / "by_hand")
+        self.assertEqual(run(self.folder / "by_hand"), OUTPUT)
 
     def test_layouts(self) -> None:
         """CMake and pkg-config find a moved installation, and headers or libraries outside the prefix"""
@@ -59,6 +62,16 @@ class InstallFolders(ParentProject):
                 shutil.rmtree(trees, ignore_errors=True)
                 self.install(trees / "main", trees / libdir, trees / includedir, *options)
                 self.check_consumers(trees / libdir)
+
+        with self.subTest("the last layout, behind a symbolic link"):
+            (self.folder / "profile").symlink_to(trees / "libs")
+            self.check_cmake(self.folder / "profile")
+
+        with self.subTest("the last layout, staged"):
+            shutil.rmtree(trees)
+            stage = self.folder / "stage"
+            run("meson", "install", "-C", self.build, "--destdir", stage)
+            self.check_cmake(stage / trees.relative_to("/") / "libs")
 
 
 if __name__ == "__main__":
