@@ -64,8 +64,9 @@ endif
 
 # The CMake package. Meson chooses lib64 on a Debian without dpkg-dev, where CMake does not look; CMake always searches lib.
 cmake_dir = (get_option('libdir') == 'lib64' ? 'lib' : get_option('libdir')) / 'cmake' / 'norikv'
-# The package finds its base folder by a relative path, so an installation can be moved, or staged with DESTDIR. The base is
-# the prefix, or the root if the package is outside the prefix. Meson gives only folders outside the prefix as absolute paths.
+# The package finds its base folder by a relative path, so that folder can be moved, or staged with DESTDIR. The base is the
+# prefix, or the root if the package is outside the prefix. An includedir outside the base stays an absolute path. Meson has
+# already made the folders inside the prefix relative.
 base_is_root = fs.is_absolute(cmake_dir)
 base_from_config = []
 foreach part : cmake_dir.split('/')
