@@ -90,6 +90,11 @@ class Trial {
     proxy_.cut();
     hold_.reset();
   }
+  /// Attempts first time out and are then refused, so the errors of the operations list many of them.
+  void stay_down() {
+    iterate_for(norikv::RetryOptions{}.attempt_timeout);
+    break_connection();
+  }
   void restart() { restart_with(4); }
   void restart_with_more_shards() { restart_with(8); }
   void stay_frozen() {}
@@ -123,13 +128,14 @@ class Trial {
 
  private:
   norikv::Client make_client(const std::string& query, bool has_tokens) {
-    norikv::ClientOptions options = norikv::options_from_url(proxy_.address() + query).value();
+    const std::string url = proxy_.address() + query;
+    // Only a client from `from_url` has the additional work of renaming the options in its errors.
+    if (!has_tokens) return norikv::Client::from_url(runner_.loop(), url).value();
+    norikv::ClientOptions options = norikv::options_from_url(url).value();
     options.tokens.allow_plaintext = true;
-    if (has_tokens) {
-      options.tokens.source = [](norikv::TokenReason reason, const norikv::TokenReply& reply) {
-        reply.succeed({reason == norikv::TokenReason::refused ? "second" : "first"});
-      };
-    }
+    options.tokens.source = [](norikv::TokenReason reason, const norikv::TokenReply& reply) {
+      reply.succeed({reason == norikv::TokenReason::refused ? "second" : "first"});
+    };
     return norikv::Client::create(runner_.loop(), std::move(options)).value();
   }
   void restart_with(std::uint32_t shards) {
@@ -183,6 +189,7 @@ constexpr std::array loads{Named{"gets", &Trial::start_gets}, Named{"puts", &Tri
                            Named{"bulk calls", &Trial::start_bulk_calls}, Named{"watches", &Trial::start_watches}};
 constexpr std::array events{Named{"broken connection", &Trial::break_connection},
                             Named{"broken connection, `shards=4`", &Trial::break_connection, "&shards=4"},
+                            Named{"frozen, then down, `shards=4`", &Trial::stay_down, "&shards=4"},
                             Named{"restart", &Trial::restart},
                             Named{"restart with more shards", &Trial::restart_with_more_shards},
                             Named{"timeouts", &Trial::stay_frozen},
