@@ -64,8 +64,11 @@ class InstallFolders(ParentProject):
                 self.check_consumers(trees / libdir)
 
         with self.subTest("the last layout, behind a symbolic link"):
-            (self.folder / "profile").symlink_to(trees / "libs")
-            self.check_cmake(self.folder / "profile")
+            # The link is deeper than its target, so the package's relative path does not reach the root.
+            link = self.folder / "home" / "user" / "profile"
+            link.parent.mkdir(parents=True)
+            link.symlink_to(trees / "libs")
+            self.check_cmake(link)
 
         with self.subTest("the last layout, staged"):
             shutil.rmtree(trees)
