@@ -32,6 +32,10 @@ LIMIT = 20
 
 TIMEOUT_FACTOR = int(os.environ.get("NORIKV_TEST_TIMEOUT_FACTOR", "1"))
 
+# In a slow build, a healthy node can miss the 2 s that `status` waits by default. The command uses its whole timeout if
+# the cluster is unhealthy, so that timeout must stay below LIMIT.
+STATUS_TIMEOUT = ("--timeout", f"{LIMIT // 2}s") if TIMEOUT_FACTOR > 1 else ()
+
 # The build says whether it has h2, because a command that refuses h2 may be broken.
 TRANSPORTS = ("grpc",) if os.environ.get("NORIKV_TEST_WITHOUT_H2") else ("grpc", "h2")
 
@@ -516,7 +520,7 @@ class CountShards(Case):
         with serving("--profile", "replicated", "--token", "sesame", shards=7) as server:
             options = ["--nodes", server.addresses[0], "--token-in-plaintext", "--token-file", "/dev/stdin"]
             self.assertEqual(run("count-shards", *options, stdin=b"sesame"), (0, b"7\n", ""))
-            code, stdout, _ = run("status", "--json", "--shards", "auto", *options, stdin=b"sesame")
+            code, stdout, _ = run("status", "--json", *STATUS_TIMEOUT, "--shards", "auto", *options, stdin=b"sesame")
             self.assertEqual((code, json.loads(stdout)["unused"]), (0, 0))
 
     def test_no_server(self):
@@ -595,7 +599,7 @@ class Watch(Case):
 class Status(Case):
     def status(self, code, *arguments, **variables):
         """The object that a run prints before it ends with this exit code."""
-        actual, stdout, stderr = run("status", "--json", *arguments, **variables)
+        actual, stdout, stderr = run("status", "--json", *STATUS_TIMEOUT, *arguments, **variables)
         self.assertEqual((actual, stderr, stdout.count(b"\n")), (code, "", 1), stdout)
         found = json.loads(stdout)
         self.assertEqual((found["well"], found["problems"] == []), (code == 0, code == 0))
@@ -604,7 +608,7 @@ class Status(Case):
     def test_one_node(self):
         """status prints a table, and ends with 0 if the cluster is healthy"""
         with serving() as server:
-            code, stdout, stderr = run("status", *server.options)
+            code, stdout, stderr = run("status", *STATUS_TIMEOUT, *server.options)
             self.assertEqual((code, stderr), (0, ""))
             self.assertRegex(stdout.decode(), r"\Anode +health +round trip +shards\n"
                              rf"{server.addresses[0]} +up +[\d.]+ [mu]s +1\nnot open +3\n\n"
@@ -623,7 +627,7 @@ class Status(Case):
             with self.subTest(profile=profile), serving("--profile", profile) as server:
                 found = self.status(0, "--nodes", server.addresses[0])
                 self.assertEqual((found["unused"], found["least_shards"], found["shards_unconfirmed"]), (0, least, True))
-                text = run("status", "--url", server.addresses[0])[1].decode()
+                text = run("status", *STATUS_TIMEOUT, "--url", server.addresses[0])[1].decode()
                 self.assertIn(f"at least {least} shard", text)
                 self.assertNotRegex(text, "not open|1024")
 
@@ -641,7 +645,7 @@ class Status(Case):
             missing = f"127.0.0.1:{free_port()}"
             found = self.status(1, "--nodes", ",".join([*server.addresses, missing]), "--shards", "4")
             self.assertEqual([node["health"] for node in found["nodes"]], ["up", "up", "down"])
-            self.assertEqual(len(found["problems"]), 1)
+            self.assertEqual(len(found["problems"]), 1, found["problems"])
             self.assertIn(f"{missing}: Connection refused", found["problems"][0])
 
     def test_no_leader(self):
@@ -689,7 +693,7 @@ class Status(Case):
 
     def test_watch_through_pipe(self):
         """status --watch without a terminal prints the status again after a change"""
-        with serving() as server, Running("status", "--watch", "--json", *server.options) as watch:
+        with serving() as server, Running("status", "--watch", "--json", *STATUS_TIMEOUT, *server.options) as watch:
             self.assertTrue(json.loads(watch.line())["well"])
             self.assertEqual(run("put", *server.options, "hello", "v")[0], 0)
             self.assertEqual(json.loads(watch.line())["unused"], 2)
