@@ -136,10 +136,10 @@ TEST_CASE("No callback runs after its scope ended inside one of them") {
   Callbacks callbacks;
   Scope scope;
   for (int i = 0; i < 16; ++i) guest->get("key", {.scope = scope}, callbacks.make([&] { scope.end(); }));
-  // One turn sends them all; the next one finds all the answers.
-  REQUIRE(guest.loop().run_until([&] { return guest->stats().attempts == before + 16; }));
+  // Usually all gets are sent first, and one turn finds all the answers. On a busy machine, an early answer can end the
+  // scope before the other gets are sent or served.
+  REQUIRE(guest.loop().run_until([&] { return guest->stats().attempts >= before + 16 || callbacks.called() > 0; }));
   if (chosen_transport() == TransportKind::h2) uv_run(guest.loop().loop(), UV_RUN_NOWAIT);  // writes when it turns
-  // (The first answer may have come in that turn already: then the others may not have been served any more.)
   while (cluster.counters().gets < 16 && callbacks.called() == 0) std::this_thread::yield();
   REQUIRE(wait_for_all_destroyed(guest, callbacks));
   CHECK(callbacks.called() == 1);
