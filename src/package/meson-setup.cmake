@@ -170,6 +170,9 @@ function(norikv_meson_setup folder configuration)
     endif()
     norikv_fail("Meson could not configure it (${folder}/meson-logs/meson-log.txt).\n  ${error}")
   endif()
+  if(output MATCHES "WARNING: (protoc [^\n]*)")
+    message(WARNING "norikv: ${CMAKE_MATCH_1} With CMake, the variable NORIKV_PROTOC takes the place of a native file.")
+  endif()
 endfunction()
 
 # Sets `result` to the flags that Meson has found for the dependencies in the other arguments. `field` is compile_args or

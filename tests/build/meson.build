@@ -13,6 +13,9 @@ test('headers alone', nice, args: [python.full_path(), files('headers.py'), 'Alo
 test('without h2', python, args: [files('without_h2.py'), meson.project_build_root()], suite: ['build', 'long'], timeout: 180)
 if grpc_enabled and h2_enabled
   test('cmake', nice, args: [python.full_path(), files('fetch_content.py'), 'Configured'], suite: 'build', timeout: 120)
+  test('generators', nice, args: [python.full_path(), files('generators.py'), 'Meson.test_system', 'Meson.test_no_match'],
+    suite: 'build', timeout: 120)
+  test('generators of parents', python, args: files('generators.py'), suite: ['build', 'long'], timeout: 600, is_parallel: false)
   # It compiles the libraries twice more.
   test('cmake builds', python, args: [files('fetch_content.py'), 'Built'], suite: ['build', 'long'], timeout: 900, is_parallel: false)
   test('cmake parents', python, args: files('cmake_parents.py'), suite: ['build', 'long'], timeout: 1200, is_parallel: false)

@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""The build uses the protoc and the gRPC plugin that match its libraries, although others come first in the PATH."""
+
+import os
+import re
+from pathlib import Path
+
+from cmake_parents import LEAN, Project
+from parent_project import MesonParent, NewestMeson, ParentProject, run, variable
+from without_grpc import report
+
+SYSTEM_PROTOC = "/usr/bin/protoc"
+
+
+class OtherGenerators(ParentProject):
+    def setUp(self) -> None:
+        super().setUp()
+        if variable("protobuf", "prefix") != Path("/usr") or not Path(SYSTEM_PROTOC).exists():
+            self.skipTest("protobuf and its protoc are not installed in /usr")
+        self.other = self.add_protoc("other", "99.1")
+        self.write("other/grpc_cpp_plugin", "#!/bin/sh\nexit 1\n")
+        os.environ["PATH"] = f"{self.folder}/other:{os.environ['PATH']}"
+
+    def add_protoc(self, folder: str, version: str) -> str:
+        return str(self.write(f"{folder}/protoc", f"#!/bin/sh\necho libprotoc {version}\n"))
+
+    def set_library_version(self, version: str) -> None:
+        """Makes pkg-config report this version of protobuf in /usr, as it does for a sysroot."""
+        for name in ("protobuf", "protobuf-lite"):
+            module = (variable(name, "pcfiledir") / f"{name}.pc").read_text()
+            self.write(f"modules/{name}.pc", re.sub(r"Version: .*", f"Version: {version}", module))
+        os.environ["PKG_CONFIG_PATH"] = str(self.folder / "modules")
+
+
+class Meson(OtherGenerators, MesonParent):
+    def generator(self, output: str = "norikv.pb.h") -> list[str]:
+        return self.link_command(f"subprojects/norikv/proto/{output}").split()
+
+    def test_system(self) -> None:
+        """the libraries in /usr get the generators in /usr"""
+        self.assertNotIn("does not match", self.configure(grpc="enabled"))
+        self.assertIn(SYSTEM_PROTOC, self.generator())
+        self.assertIn("/usr/bin/grpc_cpp_plugin", self.generator("norikv.grpc.pb.h"))
+
+    def test_native_file(self) -> None:
+        """the generators of a native file are used, with a warning if protoc does not match"""
+        protoc, plugin = self.add_protoc("named", "98.0"), self.write("named/plugin", "#!/bin/sh\n")
+        file = self.write("native.ini", f"[binaries]\nprotoc = '{protoc}'\ngrpc_cpp_plugin = '{plugin}'\n")
+        self.assertIn("WARNING: protoc 98.0", self.configure(f"--native-file={file}", grpc="enabled"))
+        self.assertLessEqual({protoc, str(plugin)}, set(self.generator("norikv.grpc.pb.h")))
+
+    def test_built_by_parent(self) -> None:
+        """a protoc that the parent compiles is used"""
+        self.configure(before="meson.override_find_program('protoc', executable('own_protoc', 'main.cpp'))")
+        self.assertIn("own_protoc", self.generator()[0])
+
+    def test_sysroot_of_pkg_config(self) -> None:
+        """the generators in the PATH stay if they match a library whose prefix is /usr"""
+        self.set_library_version("99.1.0")
+        self.assertNotIn("does not match", self.configure(grpc="enabled"))
+        self.assertLessEqual({self.other, f"{self.folder}/other/grpc_cpp_plugin"}, set(self.generator("norikv.grpc.pb.h")))
+
+    def test_sysroot_of_compiler(self) -> None:
+        """the protoc in the PATH stays if the compiler sees other headers than pkg-config describes"""
+        self.write("sysroot/google/protobuf/stubs/common.h", "#define GOOGLE_PROTOBUF_VERSION 9099001\n")
+        self.configure(f"-Dcpp_args=-isystem{self.folder}/sysroot")
+        self.assertIn(self.other, self.generator())
+
+    def test_cross_build(self) -> None:
+        """a cross build gets the system's protoc if only that one matches"""
+        file = self.write("cross.ini", "[binaries]\ncpp = 'c++'\nar = 'ar'\npkgconfig = 'pkg-config'\n")
+        self.configure(f"--cross-file={file}")
+        self.assertIn(SYSTEM_PROTOC, self.generator())
+
+    def test_no_match(self) -> None:
+        """without a matching protoc, the setup warns with both versions and a remedy"""
+        self.set_library_version("99.2.0")
+        self.assertRegex(self.configure(), r"WARNING: protoc 99\.1 .* library 99\.2\.0, .*protobuf-compiler")
+
+
+class Newest(NewestMeson, Meson):
+    pass
+
+
+class CMake(OtherGenerators, Project):
+    def test_system(self) -> None:
+        """a CMake parent gets the protoc of the library too"""
+        self.assertNotIn("does not match", self.configure(*LEAN))
+        self.assertIn(SYSTEM_PROTOC, run("ninja", "-C", self.meson, "-t", "commands", "proto/norikv.pb.h"))
+
+    def test_no_match(self) -> None:
+        """CMake shows the warning"""
+        self.set_library_version("99.2.0")
+        self.assertRegex(self.configure(*LEAN), r"CMake Warning .* protoc 99\.1 .* library 99\.2\.0, .*NORIKV_PROTOC")
+
+
+if __name__ == "__main__":
+    report.main()
