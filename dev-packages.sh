@@ -51,6 +51,8 @@ libllhttp-dev|module:libllhttp
 libhttp-parser-dev|header:http_parser.h
 libnode-dev|node:node_api.h
 opentelemetry-cpp-dev|module:opentelemetry_trace
+protobuf-compiler|file:/usr/bin/protoc
+protobuf-compiler-grpc|file:/usr/bin/grpc_cpp_plugin
 '
 source_needs='
 dpkg-dev|command:dpkg-source|unpacks source packages, and brings make and perl for OpenSSL
@@ -104,14 +106,17 @@ if [[ $(uname) == Darwin ]] && command -v brew >/dev/null; then
   PATH=$PATH:$(brew --prefix)/opt/llvm@14/bin
 fi
 
+# Without a limit, pkgconf 1.8 takes up to minutes to visit all that gRPC requires.
+shallow() { PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH=1 "$@"; }
+
 probe() {
   case $1 in
     command:*) command -v "${1#command:}" >/dev/null ;;
     sbin:*) PATH=$PATH:/usr/sbin command -v "${1#sbin:}" >/dev/null ;;
     file:*) [[ -f ${1#file:} ]] ;;
     python:*) python3 -c "import ${1#python:}" 2>/dev/null ;;
-    # Without a limit, pkgconf 1.8 takes up to minutes to visit all that gRPC requires.
-    module:*) command -v pkg-config >/dev/null && PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH=1 pkg-config --exists "${1#module:}" ;;
+    package:*) dpkg --status "${1#package:}" >/dev/null 2>&1 ;;
+    module:*) command -v pkg-config >/dev/null && shallow pkg-config --exists "${1#module:}" ;;
     node:*) [[ -f $(node -p 'path.resolve(fs.realpathSync(process.execPath), "../../include/node")' 2>/dev/null)/${1#node:} ]] ;;
     header:*) command -v c++ >/dev/null &&
       c++ -E -x c++ - <<<"#if !__has_include(<${1#header:}>)"$'\n#error\n#endif' >/dev/null 2>&1 ;;
@@ -191,17 +196,51 @@ try_http_parser() {
     note "dev: the example http_service is left out, because llhttp is not installed"
 }
 
+# try_generator PROGRAM MODULE PACKAGE: Debian's library needs Debian's generator, and the one in the PATH may be conda's.
+# The build goes on if the package can't be installed, because the other program may work.
+try_generator() {
+  local found version
+  if ! present command:apt-get || present "package:$3"; then return 0; fi
+  [[ $(shallow pkg-config --variable=prefix "$2") == /usr ]] || return 0
+  found=$(command -v "$1")
+  # The plugin does not report a version, so the protoc beside it is asked.
+  version=$("${found%/*}/protoc" --version 2>/dev/null) || true
+  [[ $version != "libprotoc $(shallow pkg-config --modversion protobuf)" ]] || return 0
+  try_to_install "$3" ||
+    note "dev: warning: $found may not match the system's libraries. If the build fails, install the package $3."
+}
+
+# Exits if a needed library is installed, but only a later pkg-config in the PATH finds it. Conda's pkg-config searches only
+# its own environment. If the system's comes first, installing the library is the remedy.
+check_pkg_config() {
+  local detection other
+  [[ ! $(command -v pkg-config) -ef /usr/bin/pkg-config ]] || return 0
+  while IFS='|' read -r _ detection _; do
+    if [[ $detection != module:* ]] || present "$detection"; then continue; fi
+    while read -r other; do
+      shallow "$other" --exists "${detection#module:}" || continue
+      fail "$(command -v pkg-config) comes first in the PATH and does not find ${detection#module:}, but $other does." \
+        "Leave the environment of the first one (for conda: conda deactivate), or repeat the command as" \
+        "PATH=\"${other%/*}:\$PATH\" ./dev ..."
+    done < <(type -ap pkg-config | tail -n +2)
+  done <<<"$needs"
+}
+
 # Installs what the variable `needs` lists. Where it can't, it names the missing packages and exits.
 ensure_packages() {
   local missing package purpose formula names=Debian
   mkdir -p build/dev-logs
   find_missing "$needs"
   [[ ${#missing[@]} -gt 0 ]] || return 0
+  check_pkg_config
   if can_install; then
     note "installing ${missing[*]}"
     install_packages "${missing[@]}"
     find_missing "$needs"
     [[ ${#missing[@]} -gt 0 ]] || return 0
+    # The pkg-config in the PATH may be the only one, and not search the system's folders.
+    present file:/usr/bin/pkg-config || install_packages pkg-config
+    check_pkg_config
   fi
   [[ $(uname) != Darwin ]] || names=Homebrew
   note "dev: install these missing packages ($names names):"

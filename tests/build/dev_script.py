@@ -14,7 +14,10 @@ LOGGED_TEST = json.dumps({"name": "norikv:library / unit", "result": "OK", "stdo
 MESON = f"""#!/bin/sh
 case $1 in
   --version) echo "${{MESON_VERSION:-1.0.0}}" ;;
-  setup) echo "$@" >>configured; mkdir -p build-node build-address build-undefined build-thread; touch build/build.ninja ;;
+  setup)
+    echo "$@" >>configured
+    echo "$MESON_OUTPUT"
+    mkdir -p build-node build-address build-undefined build-thread; touch build/build.ninja ;;
   test)
     case "$*" in *--list*) [ "$8" != unit ] || echo 'norikv:library / unit'; exit ;; esac
     echo "$@" >>tested
@@ -37,7 +40,7 @@ class Dev(ParentProject):
         self.hide_programs("apt-get", "h2load", "grpc_cpp_plugin", "dpkg-source")
         self.write("programs/meson", MESON)
         self.write("programs/pkg-config", '#!/bin/sh\ncase " $MISSING " in *" $2 "*) exit 1 ;; esac\n')
-        for name in ("c++", "cmake", "ninja", "node", "npm", "openssl", "protoc"):
+        for name in ("c++", "cmake", "dpkg", "ninja", "node", "npm", "openssl", "protoc"):
             self.write(f"programs/{name}", "#!/bin/sh\n")
         os.environ.pop("CXX", None)
         self.write("build/examples/norikv-demo", "#!/bin/sh\necho demonstration\n")
@@ -82,6 +85,47 @@ class Dev(ParentProject):
         self.assertIn("installing catch2", run(self.dev, "setup"))
         probed = Counter((self.folder / "probed").read_text().split())
         self.assertEqual({module: times for module, times in probed.items() if times > 1}, {"catch2": 2})
+
+    def add_other_generators(self) -> None:
+        """The system has the libraries without their generators, and others are in the PATH."""
+        self.install_all()
+        self.write("programs/pkg-config", "#!/bin/sh\ncase $1 in --variable=prefix) echo /usr ;; --modversion) echo 3.21.12 ;; esac\n")
+        self.write("programs/dpkg", '#!/bin/sh\ngrep -qx "$2" installed\n')
+        self.write("programs/protoc", "#!/bin/sh\necho libprotoc 35.1\n")
+        self.add_apt('[ "$1" != install ] || echo "$4" >>installed')
+
+    def test_other_generators(self) -> None:
+        """a command installs the generators that it uses, although others are in the PATH"""
+        self.add_other_generators()
+        installed = self.write("installed", "")
+        run(self.dev, "demo")
+        self.assertEqual(installed.read_text().split(), ["protobuf-compiler"])
+        run(self.dev, "test")
+        self.assertEqual(installed.read_text().split(), ["protobuf-compiler", "protobuf-compiler-grpc"])
+
+    def test_matching_generators(self) -> None:
+        """the user's own generators are enough if they have the library's version"""
+        self.add_other_generators()
+        self.write("programs/protoc", "#!/bin/sh\necho libprotoc 3.21.12\n")
+        self.assertNotIn("protobuf-compiler", run(self.dev, "test"))
+
+    def test_generators_not_installable(self) -> None:
+        """if a generator can't be installed, the command shows Meson's warning and goes on"""
+        self.add_other_generators()
+        self.add_apt("exit 1")
+        os.environ["MESON_OUTPUT"] = "meson.build:1: WARNING: protoc 35.1 does not match"
+        self.assertRegex(run(self.dev, "demo"), "(?s)install the package protobuf-compiler.*protoc 35.1 does not match.*demonstration")
+
+    def test_other_pkg_config(self) -> None:
+        """a pkg-config that hides installed libraries is named with a remedy, and one that finds them is accepted"""
+        other = self.write("other/pkg-config", "#!/bin/sh\nexit 1\n")
+        os.environ["PATH"] = f"{other.parent}:{os.environ['PATH']}"
+        self.add_apt("")
+        said = run(self.dev, "demo", fails=True)
+        self.assertRegex(said, f'{other} comes first in the PATH .* PATH="{self.folder}/programs:')
+        self.assertNotIn("libuv1-dev", said)
+        self.write("other/pkg-config", "#!/bin/sh\n")
+        self.assertIn("demonstration", run(self.dev, "demo"))
 
     def test_failed_step(self) -> None:
         """the package for Node is not made if its licences are refused"""
