@@ -10,6 +10,7 @@ from without_grpc import report
 
 PROGRAM = ROOT / "tests" / "build" / "consumers" / "uses_norikv.cpp"
 OUTPUT = "version 1, routing 1, refusal 1, loop 1\n"
+FALLBACK = "so the configured folders"
 CMAKE_PROJECT = f"""cmake_minimum_required(VERSION 3.16)
 project(user CXX)
 find_package(norikv REQUIRED)
@@ -34,15 +35,17 @@ class InstallFolders(ParentProject):
         run("meson", "install", "-C", self.build)
         self.assertTrue((includedir / "norikv-bundled" / "tl" / "expected.hpp").is_file())
 
-    def check_cmake(self, tree: Path) -> None:
+    def check_cmake(self, tree: Path) -> str:
+        """Returns the output of the configuration."""
         out = self.folder / "consumer"
         shutil.rmtree(out, ignore_errors=True)
-        run("cmake", "-GNinja", "-S", self.folder, "-B", out, f"-DCMAKE_PREFIX_PATH={tree}")
+        said = run("cmake", "-GNinja", "-S", self.folder, "-B", out, f"-DCMAKE_PREFIX_PATH={tree}")
         run("cmake", "--build", out)
         self.assertEqual(run(out / "program"), OUTPUT)
+        return said
 
     def check_consumers(self, libdir: Path) -> None:
-        self.check_cmake(libdir.parent)
+        self.assertNotIn(FALLBACK, self.check_cmake(libdir.parent))
         flags = run("pkg-config", "--cflags", "--libs", libdir / "pkgconfig" / "norikv.pc").split()
         run(os.environ["CXX"], "-std=c++20", PROGRAM, *flags, f"-Wl,-rpath,{libdir}", "-o", self.folder / "by_hand")
         self.assertEqual(run(self.folder / "by_hand"), OUTPUT)
@@ -53,6 +56,13 @@ class InstallFolders(ParentProject):
         with self.subTest("moved"):
             self.install(self.prefix, self.prefix / "lib", self.prefix / "include")
             self.check_consumers(self.prefix.rename(self.folder / "moved") / "lib")
+
+        system = self.folder / "system"
+        (system / "usr" / "lib").mkdir(parents=True)
+        (system / "lib").symlink_to("usr/lib")
+        with self.subTest("lib is a link to usr/lib"):
+            self.install(system / "usr", system / "usr" / "lib", system / "usr" / "include")
+            self.assertIn(FALLBACK, self.check_cmake(system))
 
         trees = self.folder / "trees"
         for libdir, includedir, options in (("main/lib", "dev/include", []),
