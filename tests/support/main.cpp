@@ -5,6 +5,7 @@
 //   NORIKV_TEST_PART=I/N    only the I-th of N parts, so that several processes can share cases that mostly wait
 #define CATCH_CONFIG_RUNNER
 #include "support/catch.hpp"
+#include "support/variables.hpp"
 
 #include <cstdio>
 #include <cstdlib>
@@ -101,11 +102,7 @@ class CountsCases : public Listener {
 std::string take_variable(const char* name) {
   const char* const found = std::getenv(name);
   std::string value = found == nullptr ? "" : found;
-#ifdef _WIN32
-  _putenv_s(name, "");
-#else
-  ::unsetenv(name);
-#endif
+  norikv::test::remove_variable(name);
   return value;
 }
 
@@ -158,6 +155,7 @@ void norikv::test::skip(const std::string& reason) {
 }
 
 int main(int count, char** arguments) {
+  norikv::test::remove_proxy_variables();
   Catch::Session session;
   if (session.applyCommandLine(count, arguments) != 0) return EXIT_FAILURE;
   if (!narrow(session)) {

@@ -11,6 +11,11 @@ transport_tests = executable('transport_tests',
 foreach part : test_parts
   test('transport', transport_tests, args: '~[slow]~[.]', suite: 'library', timeout: 180, priority: 1, env: part)
 endforeach
+# The user's proxy variables must not reach the cases that set their own (support/variables.hpp).
+closed_port = 'http://127.0.0.1:1'
+test('transport with proxy variables', transport_tests, args: 'a proxy *', timeout: 180,
+  env: {'grpc_proxy': closed_port, 'https_proxy': closed_port, 'http_proxy': closed_port,
+        'no_grpc_proxy': '127.0.0.1', 'no_proxy': '127.0.0.1'})
 test('transport at length', transport_tests, args: '[slow]', timeout: 180, suite: 'long')
 
 # A program of its own, because its cases occupy all resolver threads of the process.

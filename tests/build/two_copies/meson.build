@@ -4,7 +4,7 @@ if is_variable('norikv_testing_library')
     command: [protoc_with_grpc, '--proto_path=' + meson.project_source_root() / 'proto', '--cpp_out=@OUTDIR@',
               '--grpc_out=@OUTDIR@', meson.project_source_root() / 'proto' / 'norikv.proto'])
 
-  two_copies = executable('two_copies', 'two_copies.cpp', full_generated, build_by_default: false,
+  two_copies = executable('two_copies', 'two_copies.cpp', full_generated, include_directories: tests_include, build_by_default: false,
     override_options: target_options + ['warning_level=0', 'werror=false'],
     dependencies: [norikv_testing_package_dep, norikv_dep, grpc_dep, protobuf_full_dep, threads_dep])
   test('two copies of the proto', two_copies, suite: ['build', 'long'])

@@ -10,6 +10,7 @@
 #include <norikv/testing/cluster.hpp>
 
 #include "norikv.grpc.pb.h"
+#include "support/variables.hpp"
 
 namespace {
 
@@ -46,6 +47,7 @@ norikv::v1::GetResponse get(const std::string& address, const std::string& key) 
 }  // namespace
 
 int main() {
+  norikv::test::remove_proxy_variables();
   require(norikv::v1::GetResponse::descriptor()->full_name() == "norikv.v1.GetResponse", "no descriptor");
 
   const auto cluster = norikv::testing::Cluster::start();
