@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
+import { copy, SourceLengths } from './buffers';
 import type { Calls } from './calls';
 import { checkKey, typeError, wrongType } from './checks';
 import type { Codec } from './codec';
@@ -14,13 +15,14 @@ import { setImmediate } from './timers';
 const batchEntries = 256;
 const batchBytes = 1024 * 1024;
 
-// Passed in place of an entry of a wrong type. It exceeds the limit of 1,024 bytes, so the add-on fails it unsent and
+// Passed in place of an invalid entry. It exceeds the limit of 1,024 bytes, so the add-on fails it unsent and
 // keeps the indexes, the progress and `maxFailures` right.
 const invalidKey = ' '.repeat(1025);
 
 /** One `putMany` or `removeMany`: feeds the add-on, which does the pacing, and converts its result. */
 export class Bulk {
   readonly #source: OpenSource;
+  readonly #lengths: SourceLengths;
   #first: Promise<Bytes[]> | undefined;
   #exhausted = false;
   #ended = false;
@@ -34,6 +36,7 @@ export class Bulk {
   constructor(private readonly method: 'putMany' | 'removeMany', source: Source<unknown>,
               private readonly codec: Codec, private readonly options: Omit<PutManyOptions, 'encoding'>) {
     this.#source = open(method === 'putMany' ? 'entries' : 'keys', source);
+    this.#lengths = new SourceLengths(source);
     // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
     if (this.#source.waits) this.#first = this.#read();
   }
@@ -99,9 +102,12 @@ export class Bulk {
       if (puts && !Array.isArray(entry)) throw wrongType('an entry', 'an array of key and value', entry);
       if (puts && (entry as unknown[]).length > 2)
         throw typeError('an entry must have only a key and a value; options apply to the whole call');
-      const key = checkKey(given);
-      const value = puts ? this.codec.encode('value', (entry as unknown[])[1]) : '';
-      batch.push(copy(key), copy(value));
+      const givenValue = puts ? (entry as unknown[])[1] : undefined;
+      this.#lengths.check(index, given, givenValue);
+      // A generator may reuse its buffer for the next entry of the batch.
+      const key = copy(checkKey(given));
+      const value = puts ? copy(this.codec.encode('value', givenValue)) : '';
+      batch.push(key, value);
       return key.length + value.length;
     } catch (cause) {
       this.#invalid.set(index, { key: given, error: new NorikvError(unsent('INVALID_ARGUMENT', messageOf(cause)), { cause }) });
@@ -139,9 +145,4 @@ export class Bulk {
       taken: this.#taken,
     };
   }
-}
-
-/** A generator may reuse its buffer for the next entry of the batch. */
-function copy(bytes: Bytes): Bytes {
-  return typeof bytes === 'string' ? bytes : Buffer.from(bytes);
 }

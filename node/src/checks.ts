@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
+import { warnIfDetached } from './buffers';
 import { invalid, type NorikvError } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
@@ -183,6 +184,7 @@ export function checkBytes(name: string, value: unknown, advice = 'toWellFormed(
   if (!isBytes(value)) throw wrongType(name, 'a string or a Uint8Array', value);
   if (typeof value === 'string' && loneSurrogate.test(value))
     throw typeError(`${name} must not contain half of a surrogate pair; ${advice}`);
+  warnIfDetached(name, value);
   return value;
 }
 

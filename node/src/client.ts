@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 
+import { checkLength } from './buffers';
 import { Bulk } from './bulk';
 import { Calls } from './calls';
 import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, isBytes } from './checks';
@@ -62,7 +63,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
     const native = connectOptions(options);
     checkOptions('connect', how);
-    return new Client({ ...options, totalShards: await findTotalShards(native, how) });
+    return new Client({ ...options, keyPrefix: native.keyPrefix, totalShards: await findTotalShards(native, how) });
   }
 
   /** The key's value; null if it is missing. */
@@ -75,7 +76,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async get(key: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     checkSingleKey(key, 'getMany');
     checkOptions('get', options);
-    return await traced(this, 'get', key, () => this.#get(key, options, 0));
+    const keyLength = key.length;
+    return await traced(this, 'get', key, () => this.#get(key, keyLength, options, 0));
   }
 
   /** The key's value with its version; null if it is missing. */
@@ -87,8 +89,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   getEntry(key: Bytes, options?: GetOptions): Promise<Entry<ValueOf<Default> | string> | null>;
   async getEntry(key: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('getEntry', options);
-    checkKey(key);
-    return await traced(this, 'getEntry', key, () => this.#get(key, options, withVersion));
+    const keyLength = checkKey(key).length;
+    return await traced(this, 'getEntry', key, () => this.#get(key, keyLength, options, withVersion));
   }
 
   /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
@@ -101,8 +103,10 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async getMany(keys: KeyList, options: WithEncoding<GetOptions> = {}): Promise<unknown[]> {
     checkIterable('keys', keys);
     checkOptions('getMany', options);
-    const list = Array.from(keys, checkKey);
-    return await traced(this, 'getMany', undefined, () => Promise.all(list.map((key) => this.#get(key, options, 0))));
+    // A generator can detach one key while it makes the next, so each length is taken at once.
+    const list = Array.from(keys, (key) => ({ key, length: checkKey(key).length }));
+    return await traced(this, 'getMany', undefined, () =>
+      Promise.all(list.map(({ key, length }) => this.#get(key, length, options, 0))));
   }
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
@@ -115,10 +119,15 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkOptions('put', options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
+    const keyLength = key.length;
     const bytes = this.#codec.forCall(options).encode('value', value);
+    const valueLength = bytes.length;
     const calls = this.#calls;
-    return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
-      calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
+    return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) => {
+      checkLength('key', key, keyLength);
+      checkLength('value', bytes, valueLength, key);
+      return calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable);
+    }, key));
   }
 
   /** Removes a key, if it exists. */
@@ -126,9 +135,12 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkSingleKey(key, 'removeMany');
     checkOptions('remove', options);
     const { idempotencyKey, repeatable } = options;
+    const keyLength = key.length;
     const calls = this.#calls;
-    await traced(this, 'remove', key, () => calls.run(calls.writes, key, 0, options, (timeout, id) =>
-      calls.native.remove(key, timeout, id, idempotencyKey, repeatable), key));
+    await traced(this, 'remove', key, () => calls.run(calls.writes, key, 0, options, (timeout, id) => {
+      checkLength('key', key, keyLength);
+      return calls.native.remove(key, timeout, id, idempotencyKey, repeatable);
+    }, key));
   }
 
   /**
@@ -175,8 +187,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async update(key: Bytes, change: (value: never) => unknown,
                options: WithEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
-    checkKey(key);
-    return await traced(this, 'update', key, () => update(this.#calls, this.#codec.forCall(options), key, change, options));
+    const keyLength = checkKey(key).length;
+    return await traced(this, 'update', key, () => update(this.#calls, this.#codec.forCall(options), key, keyLength, change, options));
   }
 
   /** Resolves once a node has answered or, with `allNodes`, every node. */
@@ -224,7 +236,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<ValueOf<Default> | string>, void, undefined>;
   watchKey(key: Bytes, options: WithEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
     checkNoCallback('watchKey', 'watchKey(key)', [options, ...more]);
-    return endingAtOnce((ended) => watchKey(this.#events, this.#codec, key, options, ended));
+    const keyLength = isBytes(key) ? key.length : 0;  // the iterator reports a key of a wrong type
+    return endingAtOnce((ended) => watchKey(this.#events, this.#codec, key, keyLength, options, ended));
   }
 
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
@@ -277,11 +290,13 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return this;
   }
 
-  #get(key: Bytes, options: WithEncoding<GetOptions>, form: number): Promise<unknown> {
+  #get(key: Bytes, keyLength: number, options: WithEncoding<GetOptions>, form: number): Promise<unknown> {
     const { consistency, encoding = this.#codec.encoding } = options;
     const calls = this.#calls;
-    const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
-      calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency), key);
+    const found = calls.run(calls.reads, key, 0, options, (timeout, id) => {
+      checkLength('key', key, keyLength);
+      return calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency);
+    }, key);
     return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>) : found;
   }
 }

@@ -80,7 +80,7 @@ function isOldEnough(call: Call, outage: Outage): boolean {
 export class Gate {
   /** Calls that have neither started nor ended. */
   queued = 0;
-  /** Calls that have ended in the queue. */
+  /** Calls that have ended in the queue, or could not start. */
   failedUnsent = 0;
   readonly #arrived = new Queue<Call>();
   readonly #waiting = new Queue<Call>();
@@ -263,6 +263,7 @@ export class Gate {
         call.reject(error);
       });
     } catch (error) {
+      this.failedUnsent += 1;
       this.account?.onEnd(call, false);
       call.reject(error);
       return;

@@ -1,4 +1,5 @@
-import { checkKey, checkOptions } from './checks';
+import { checkLength } from './buffers';
+import { checkKey, checkOptions, isBytes } from './checks';
 import type { Codec, WithEncoding } from './codec';
 import type { Loop } from './ending';
 import { type NativeError, type NorikvError, toError } from './errors';
@@ -31,10 +32,11 @@ interface NativeKeyEvent {
 /** undefined before the first valid state. */
 type State = Entry | null | undefined;
 
-/** `Client.watchKey`. */
-export async function* watchKey(events: Events, clientCodec: Codec, key: Bytes, options: WithEncoding<WatchKeyOptions>,
-                                ended: AbortSignal): Loop<KeyEvent<unknown>> {
+/** `Client.watchKey`. It starts at the first `next()`, and `keyLength` is the key's length at the call. */
+export async function* watchKey(events: Events, clientCodec: Codec, key: Bytes, keyLength: number,
+                                options: WithEncoding<WatchKeyOptions>, ended: AbortSignal): Loop<KeyEvent<unknown>> {
   checkOptions('watchKey', options);
+  if (isBytes(key)) checkLength('key', key, keyLength);
   checkKey(key);
   const { interval, signal } = options;
   const codec = clientCodec.forCall(options);

@@ -1,4 +1,5 @@
 import { defaultAuthorities } from './authorities';
+import { copy, warnIfDetached } from './buffers';
 import { checkOptions, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
 import { invalid, messageOf } from './errors';
@@ -51,6 +52,7 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
   const { retry, repeatable, combineWrites, failFast, maxQueuedCalls, maxQueuedBytes, encoding } = options;
+  if (keyPrefix !== undefined) warnIfDetached('keyPrefix', keyPrefix);
   return {
     url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,
@@ -58,7 +60,7 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
     pinShards,
     timeout,
     maxEntrySize,
-    keyPrefix,
+    keyPrefix: keyPrefix && copy(keyPrefix),  // `Client.connect` uses it only after its search
     tls: options.tls && nativeTls(options.tls === true ? {} : options.tls),
     defaultAuthorities,
     token: nativeToken(options.token),

@@ -1,11 +1,12 @@
+import { checkLength, copy } from './buffers';
 import type { Calls } from './calls';
 import { wrongType } from './checks';
 import type { Codec, WithEncoding } from './codec';
 import { bound } from './context';
 import type { Bytes, Entry, UpdateOptions } from './options';
 
-/** `Client.update`. */
-export async function update(calls: Calls, codec: Codec, key: Bytes, change: (value: never) => unknown,
+/** `Client.update`. `keyLength` is the key's length at the call. */
+export async function update(calls: Calls, codec: Codec, key: Bytes, keyLength: number, change: (value: never) => unknown,
                              options: WithEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
   if (typeof change !== 'function') throw wrongType('change', 'a function', change);
   const { ttl, idempotencyKey } = options;
@@ -18,15 +19,18 @@ export async function update(calls: Calls, codec: Codec, key: Bytes, change: (va
     try {
       const value = change((latest === null ? null : codec.decode(key, latest)) as never);
       if (value === undefined) return undefined;
-      latest = codec.encode('what `change` returned', value);
+      // The result is made from these bytes after the write, when the program's buffer may be detached.
+      latest = copy(codec.encode('what `change` returned', value));
       return latest;
     } catch (error) {
       failure = { error };
       return undefined;
     }
   });
-  const version = await calls.run(calls.writes, key, 0, options, (timeout, id) =>
-    calls.native.update(key, step, timeout, id, ttl, idempotencyKey), key);
+  const version = await calls.run(calls.writes, key, 0, options, (timeout, id) => {
+    checkLength('key', key, keyLength);
+    return calls.native.update(key, step, timeout, id, ttl, idempotencyKey);
+  }, key);
   if (failure !== undefined) throw failure.error;
   return version === null || latest === null ? null : { value: codec.decode(key, latest), version };
 }
