@@ -26,9 +26,16 @@ case $1 in
     echo '{LOGGED_TEST}' >"$3/meson-logs/testlog.json" ;;
 esac
 """
+# ThreadSanitizer can miss two writes at the same instant. A relaxed flag separates them without synchronising the threads.
+DATA_RACE = """static long shared;
+static std::atomic<bool> written;
+std::thread other([] { ++shared; written.store(true, std::memory_order_relaxed); });
+while (!written.load(std::memory_order_relaxed)) {}
+++shared;
+other.join();"""
 # Each has the fault of one sanitizer, and then exits as the command does when it has found no key.
 FAULTS = {"address": "int* p = new int; delete p; *p = 1;", "undefined": "volatile int most = 2147483647; most = most + 1;",
-          "thread": "static int shared; std::thread other([] { ++shared; }); ++shared; other.join();"}
+          "thread": DATA_RACE}
 
 
 class Dev(ParentProject):
@@ -183,7 +190,7 @@ class Dev(ParentProject):
                 compiler = ["c++", f"-fsanitize={kind}", "-pthread", source, "-o", self.folder / "fault"]
                 if subprocess.run(compiler, check=False, capture_output=True, env={"PATH": os.defpath}).returncode != 0:
                     self.skipTest(f"the compiler has no sanitizer {kind}")
-                self.write("fault.cpp", f"#include <thread>\nint main() {{ {fault} return 1; }}\n")
+                self.write("fault.cpp", f"#include <atomic>\n#include <thread>\nint main() {{ {fault} return 1; }}\n")
                 subprocess.run(compiler, check=True, env={"PATH": os.defpath})
                 ended = subprocess.run([self.folder / "fault"], check=False, capture_output=True, text=True, env=variables)
                 if "unexpected memory mapping" in ended.stderr:
