@@ -32,5 +32,7 @@ export async function update(calls: Calls, codec: Codec, key: Bytes, keyLength: 
     return calls.native.update(key, step, timeout, id, ttl, idempotencyKey);
   }, key);
   if (failure !== undefined) throw failure.error;
-  return version === null || latest === null ? null : { value: codec.decode(key, latest), version };
+  if (version === null || latest === null) return null;
+  const needsDecoding = codec.encoding !== 'buffer' || typeof latest === 'string';  // a buffer is already a copy
+  return { value: needsDecoding ? codec.decode(key, latest) : latest, version };
 }
