@@ -203,9 +203,9 @@ try_generator() {
   if ! present command:apt-get || present "package:$3"; then return 0; fi
   [[ $(shallow pkg-config --variable=prefix "$2") == /usr ]] || return 0
   found=$(command -v "$1")
-  # The plugin does not report a version, so the protoc beside it is asked.
+  # The plugin does not report a version, so the protoc beside it is asked. Its last number may differ.
   version=$("${found%/*}/protoc" --version 2>/dev/null) || true
-  [[ $version != "libprotoc $(shallow pkg-config --modversion protobuf)" ]] || return 0
+  [[ "libprotoc $(shallow pkg-config --modversion protobuf)" != "${version%.*}".* ]] || return 0
   try_to_install "$3" ||
     note "dev: warning: $found may not match the system's libraries. If the build fails, install the package $3."
 }

@@ -19,16 +19,24 @@ if grpc_enabled
   stubs_enabled = grpc_cpp_plugin.found()
 endif
 
-# A protoc that this build or a CMake parent compiles can't be asked for its version yet.
-if ('protobuf' in cmake_libraries or protoc.full_path().startswith(meson.global_build_root() + '/')
-    or not fs.is_file(protoc.full_path()))
+# A parent's own protobuf may not state its true version. An installed archive only looks like such a dependency.
+if protobuf_dep.type_name() == 'internal' and 'protobuf' not in private_link_args
+  subdir_done()
+endif
+# A protoc that has yet to be compiled can't be asked for its version.
+if protoc.full_path().startswith(meson.global_build_root() + '/') or not fs.is_file(protoc.full_path())
   subdir_done()
 endif
 
 # Protobuf writes a release such as 25.2 also as 25.2.0 and 4.25.2. Before 26, only its first number has to match.
 numbers = protobuf_dep.version().replace('-', '.').split('.') + ['0', '0']
 release = numbers[0].version_compare('<21') ? [numbers[1], numbers[2]] : [numbers[0], numbers[1]]
-wanted = '.@0@.'.format(release[0].version_compare('<26') ? release[0] : '.'.join(release))
+wanted = release[0].version_compare('<26') ? release[0] : '.'.join(release)
+
+# A compiler with a sysroot may see another protobuf than pkg-config does. Then a protoc may match either, and none is replaced.
+headers_have = '#include <google/protobuf/stubs/common.h>\nstatic_assert(GOOGLE_PROTOBUF_VERSION / 1000 % 1000 == @0@);'
+with_protobuf = {'args': '-std=c++20', 'dependencies': protobuf_dep}
+may_replace = cpp.compiles(headers_have.format(release[0]), kwargs: with_protobuf)
 
 candidates = {'found': protoc}
 foreach folder : [own_folders.get('protobuf', system_folder), system_folder]
@@ -40,18 +48,17 @@ versions = {}
 matching = []
 foreach place, program : candidates
   said = program.found() ? run_command(program, '--version', check: false).stdout().split() : []
-  if said.length() == 2 and said[0] == 'libprotoc'
-    versions += {place: said[1]}
-    if '.@0@.'.format(said[1].replace('-', '.')).contains(wanted)
-      matching += place
-    endif
+  if said.length() != 2 or said[0] != 'libprotoc'
+    continue
+  endif
+  versions += {place: said[1]}
+  its_release = said[1].substring(said[1].startswith('3.') ? 2 : 0).split('-')[0]
+  if (its_release + '.').startswith(wanted + '.')
+    matching += place
+  elif not may_replace and cpp.compiles(headers_have.format(its_release.split('.')[0]), kwargs: with_protobuf)
+    matching += place
   endif
 endforeach
-
-# A compiler with a sysroot may see another protobuf than pkg-config does. Then the version above is no reason for a change.
-may_replace = protobuf_dep.type_name() == 'internal' or cpp.compiles('''#include <google/protobuf/stubs/common.h>
-  static_assert(GOOGLE_PROTOBUF_VERSION / 1000 % 1000 == @0@);'''.format(release[0]),
-  args: '-std=c++20', dependencies: protobuf_dep, name: 'headers of protobuf ' + protobuf_dep.version())
 
 # A parent's override and a machine file must come before a folder. Older versions of Meson search `dirs` only after the PATH,
 # and newer ones take an absolute path before they read the machine file.

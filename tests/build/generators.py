@@ -54,6 +54,20 @@ class Meson(OtherGenerators, MesonParent):
         self.configure(before="meson.override_find_program('protoc', executable('own_protoc', 'main.cpp'))")
         self.assertIn("own_protoc", self.generator()[0])
 
+    def test_parents_protobuf(self) -> None:
+        """a parent's own protobuf keeps the protoc in the PATH, whichever version it states"""
+        said = self.configure(before="meson.override_dependency('protobuf-lite', declare_dependency(version: '3.21'))")
+        self.assertNotIn("does not match", said)
+        self.assertIn(self.other, self.generator())
+
+    def test_archive(self) -> None:
+        """a protobuf that is installed only as an archive gets the matching protoc too"""
+        module = (variable("protobuf-lite", "pcfiledir") / "protobuf-lite.pc").read_text()
+        self.write("prefix/protobuf-lite.pc", re.sub(r"libdir=.*", f"libdir={self.prefix}", module))
+        (self.prefix / "libprotobuf-lite.a").symlink_to(variable("protobuf-lite", "libdir") / "libprotobuf-lite.a")
+        self.configure(f"--pkg-config-path={self.prefix}")
+        self.assertIn(SYSTEM_PROTOC, self.generator())
+
     def test_sysroot_of_pkg_config(self) -> None:
         """the generators in the PATH stay if they match a library whose prefix is /usr"""
         self.set_library_version("99.1.0")
@@ -63,7 +77,7 @@ class Meson(OtherGenerators, MesonParent):
     def test_sysroot_of_compiler(self) -> None:
         """the protoc in the PATH stays if the compiler sees other headers than pkg-config describes"""
         self.write("sysroot/google/protobuf/stubs/common.h", "#define GOOGLE_PROTOBUF_VERSION 9099001\n")
-        self.configure(f"-Dcpp_args=-isystem{self.folder}/sysroot")
+        self.assertNotIn("does not match", self.configure(f"-Dcpp_args=-isystem{self.folder}/sysroot"))
         self.assertIn(self.other, self.generator())
 
     def test_cross_build(self) -> None:
