@@ -49,6 +49,10 @@ matching = []
 foreach place, program : candidates
   said = program.found() ? run_command(program, '--version', check: false).stdout().split() : []
   if said.length() != 2 or said[0] != 'libprotoc'
+    # The protoc in the library's own prefix is kept unless it reports another version.
+    if place == 'found' and fs.parent(program.full_path()) == own_folders.get('protobuf', '')
+      matching += place
+    endif
     continue
   endif
   versions += {place: said[1]}
