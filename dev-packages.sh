@@ -238,8 +238,6 @@ ensure_packages() {
     install_packages "${missing[@]}"
     find_missing "$needs"
     [[ ${#missing[@]} -gt 0 ]] || return 0
-    # The pkg-config in the PATH may be the only one, and not search the system's folders.
-    present file:/usr/bin/pkg-config || install_packages pkg-config
     check_pkg_config
   fi
   [[ $(uname) != Darwin ]] || names=Homebrew
