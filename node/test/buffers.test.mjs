@@ -6,7 +6,6 @@ import { Client } from 'norikv';
 import * as support from './support.mjs';
 
 const { options } = await support.cluster();
-const failure = (call) => call.then(() => assert.fail('the call has succeeded'), (error) => error);
 const bytesOf = (text) => new TextEncoder().encode(text);
 const detach = ({ buffer }) => structuredClone(buffer, { transfer: [buffer] });
 const refusal = (name) => ({ code: 'INVALID_ARGUMENT', maybeApplied: false, message: new RegExp(`of the ${name} .*detached.*copy`) });
@@ -88,7 +87,7 @@ test('a bulk call fails only the entries of an array or a Map that have lost the
     const call = client.putMany(collect(entries));
     detach(entries[1][1]);
     detach(entries[299][1]);
-    const { result } = await failure(call);
+    const { result } = await support.failure(call);
     assert.deepEqual([result.succeeded, ...result.failed.map(({ key }) => key)], [298, '1', '299']);
     assert.match(result.failed[1].error.message, refusal('value').message);
     assert.deepEqual(await client.getMany(['0', '1', '299']), ['new', null, null]);

@@ -8,7 +8,6 @@ import { BulkError } from 'norikv';
 import * as support from './support.mjs';
 
 const { options } = await support.cluster();
-const failure = (call) => call.then(() => assert.fail('the call has succeeded'), (error) => error);
 
 test('putMany and removeMany take iterables and async iterables, and keep the order of a key', async (t) => {
   const client = support.client(t, { ...options, keyPrefix: 'bulk/' });
@@ -45,7 +44,7 @@ test('a source may reuse its buffer', async (t) => {
 test('an invalid entry fails alone', async (t) => {
   const client = support.client(t, { ...options, keyPrefix: 'invalid/', maxEntrySize: 2000 });
   const binary = Buffer.from([255]);
-  const error = await failure(client.putMany([['a', '1'], ['b', 5], 'cd', [binary, 'x'.repeat(2000)], ['e', '2']]));
+  const error = await support.failure(client.putMany([['a', '1'], ['b', 5], 'cd', [binary, 'x'.repeat(2000)], ['e', '2']]));
   assert.ok(error instanceof BulkError);
   assert.deepEqual([error.code, error.stopped, error.result.succeeded], ['INVALID_ARGUMENT', false, 2]);
   assert.match(error.message, /^putMany ended with 2 succeeded, 3 failed, 0 not tried: value must be a string/);
@@ -55,7 +54,7 @@ test('an invalid entry fails alone', async (t) => {
 test('what a source or progress throws is the cause, and the entries before it are written', async (t) => {
   const client = support.client(t, options);
   const mine = new Error('mine');
-  const error = await failure(client.putMany((function* () { yield ['before', 'x']; throw mine; })()));
+  const error = await support.failure(client.putMany((function* () { yield ['before', 'x']; throw mine; })()));
   assert.deepEqual([error.cause, error.stopped, error.result.succeeded], [mine, true, 1]);
   await assert.rejects(client.removeMany(['before'], { progress: () => { throw mine; } }), { cause: mine });
 });
@@ -64,7 +63,7 @@ test('a signal and close end a bulk call whose source waits', async (t) => {
   const client = support.client(t, options);
   const waits = async function* () { yield 'key'; await new Promise((resolve) => t.after(resolve)); };
   const controller = new AbortController();
-  const error = await failure(client.removeMany(waits(), { signal: controller.signal, progress: () => controller.abort('why') }));
+  const error = await support.failure(client.removeMany(waits(), { signal: controller.signal, progress: () => controller.abort('why') }));
   assert.deepEqual([error.code, error.cause, error.result.succeeded], ['CANCELLED', 'why', 1]);
   await assert.rejects(client.removeMany(['key'], { signal: controller.signal }), { name: 'BulkError', cause: 'why' });
   await assert.rejects(client.removeMany(waits(), { progress: () => client.close({ grace: 0 }) }), { name: 'BulkError', code: 'CLOSED' });
@@ -73,7 +72,7 @@ test('a signal and close end a bulk call whose source waits', async (t) => {
 test('a dead cluster stops a bulk call, which closes its endless source', async (t) => {
   const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1 });
   const source = (function* () { for (let index = 0; ; index += 1) yield [`${index}`, '']; })();
-  const { stopped, result } = await failure(client.putMany(source, { timeout: 50 }));
+  const { stopped, result } = await support.failure(client.putMany(source, { timeout: 50 }));
   assert.deepEqual([stopped, result.failed.length + result.notTried.length], [true, result.taken]);
   assert.equal(source.next().done, true);
 });

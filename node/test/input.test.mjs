@@ -11,7 +11,6 @@ import { serve } from 'norikv/testing';
 import * as support from './support.mjs';
 
 const { options } = await support.cluster();
-const failure = (call) => call.then(() => assert.fail('the call has succeeded'), (error) => error);
 const json = { encoding: 'json' };
 
 test('a message about options quotes neither a URL that is used as a name nor a token of the wrong type', () => {
@@ -40,7 +39,7 @@ test('a chunk of a web stream that holds lines stops the call, and the stream is
   const client = support.client(t, options);
   for (const highWaterMark of [64, 65_536]) {
     const file = createReadStream(new URL(import.meta.url), { highWaterMark });
-    const error = await failure(client.removeMany(Readable.toWeb(file)));
+    const error = await support.failure(client.removeMany(Readable.toWeb(file)));
     assert.match(error.message, /stream of bytes.*readline.*Readable\.fromWeb/);
     assert.deepEqual([error.cause.name, error.result.taken, file.destroyed], ['TypeError', 0, true]);
   }
@@ -51,7 +50,7 @@ test('half of a surrogate pair is refused in a value, and kept by JSON', async (
   const refused = { name: 'TypeError', message: /surrogate/ };
   await assert.rejects(client.put('half', 'a\ud83d'), refused);
   await assert.rejects(client.update('half', () => '\udc00'), refused);
-  const { result } = await failure(client.putMany([['half', '\ud83d'], ['whole', '\u{1f600}']]));
+  const { result } = await support.failure(client.putMany([['half', '\ud83d'], ['whole', '\u{1f600}']]));
   assert.deepEqual([result.failed.map(({ key }) => key), await client.get('half')], [['half'], null]);
   await client.put('half', '\ud83d', json);
   assert.equal(await client.get('half', json), '\ud83d');
@@ -74,7 +73,7 @@ test('what JSON would lose is refused, at any depth', async (t) => {
 
 test('a third element of an entry, half of a surrogate pair in a key, and a Map of options are refused', async (t) => {
   const client = support.client(t, options);
-  const { result } = await failure(client.putMany([['third', 'x', { ttl: 5 }], ['\ud83d', 'x'], ['\u{1f600}', 'x']]));
+  const { result } = await support.failure(client.putMany([['third', 'x', { ttl: 5 }], ['\ud83d', 'x'], ['\u{1f600}', 'x']]));
   assert.deepEqual([result.failed.map(({ key }) => key), result.succeeded], [['third', '\ud83d'], 1]);
   assert.equal(await client.get('third'), null);
   await assert.rejects(client.get('\udc00'), { name: 'TypeError', message: /toWellFormed\(\) reaches an existing entry/ });
@@ -89,7 +88,7 @@ test('a stopped bulk call ends a stream that has nothing to give', async (t) => 
   stream.write('a');
   for (const source of [stream, web]) {
     const controller = new AbortController();
-    const error = await failure(client.removeMany(source, { signal: controller.signal, progress: () => controller.abort('why') }));
+    const error = await support.failure(client.removeMany(source, { signal: controller.signal, progress: () => controller.abort('why') }));
     assert.deepEqual([error.cause, error.result.succeeded, error.result.taken], ['why', 1, 1]);
   }
   assert.deepEqual([stream.destroyed, cancelled], [true, true]);
@@ -101,7 +100,7 @@ test('a stopped bulk call closes a readline interface', async (t) => {
     const input = new PassThrough();
     input.write('a\n');
     const controller = new AbortController();
-    await failure(client.removeMany(createInterface({ input }), { signal: controller.signal, progress: () => controller.abort() }));
+    await support.failure(client.removeMany(createInterface({ input }), { signal: controller.signal, progress: () => controller.abort() }));
     assert.deepEqual([input.readableFlowing, input.listenerCount('data')], [false, 0]);
   }
 });
@@ -110,10 +109,10 @@ test('a stopped bulk call lists every entry that it has taken from its source', 
   const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1, keyPrefix: 'p/' });
   let given = 0;
   const endless = (function* () { for (;;) yield [`${given++}`, 'x'.repeat(5000)]; })();
-  const { result } = await failure(client.putMany(endless, { timeout: 50 }));
+  const { result } = await support.failure(client.putMany(endless, { timeout: 50 }));
   const listed = [...result.failed, ...result.notTried].sort((a, b) => a.index - b.index);
   assert.deepEqual([result.taken, listed.map(({ key }) => key)], [given, Array.from({ length: given }, (_, index) => `${index}`)]);
-  const aborted = await failure(client.removeMany(Readable.from(['first', 'second']), { signal: AbortSignal.abort() }));
+  const aborted = await support.failure(client.removeMany(Readable.from(['first', 'second']), { signal: AbortSignal.abort() }));
   assert.deepEqual(aborted.result, { succeeded: 0, failed: [], notTried: [{ index: 0, key: 'first' }], taken: 1 });
 });
 

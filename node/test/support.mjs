@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -34,6 +35,11 @@ export function client(t, target, more) {
   const created = isUrl ? new Client(target, { timeout: 60_000, ...more }) : new Client({ timeout: 60_000, ...target });
   t.after(() => created.close({ grace: 0 }));
   return created;
+}
+
+/** The error of a call that must fail. */
+export function failure(call) {
+  return call.then(() => assert.fail('the call has succeeded'), (error) => error);
 }
 
 /** The address of a node that accepts connections and never responds. */
