@@ -5,6 +5,9 @@ import { isMap, isSet, isUint8Array } from 'node:util/types';
 import { invalid } from './errors';
 import type { Bytes } from './options';
 
+// V8 refuses to add further entries to a Map of this size.
+const maxMapSize = 2 ** 24;
+
 let warnedOfDetached = false;
 
 /** A detached array is not refused, because Node also detaches an add-on's empty buffer if its pointer is null. */
@@ -40,27 +43,34 @@ export function copy(bytes: Bytes): Bytes {
 
 /** The lengths that the keys and values of a bulk call's source had at the call. */
 export class SourceLengths {
-  readonly #keys = new Lengths('key');
-  readonly #values = new Lengths('value');
+  /** The lengths are not kept by position, because the program may add or delete entries during the call. */
+  readonly #maps = [new Map<Uint8Array, number>()];
 
   /** Records an array, a Map or a Set. Reading any other source in advance would consume it. */
   constructor(source: unknown) {
-    let index = 0;
     for (const entry of storedEntries(source)) {
       if (Array.isArray(entry)) {
-        this.#keys.record(index, entry[0]);
-        this.#values.record(index, entry[1]);
+        this.#record(entry[0]);
+        this.#record(entry[1]);
       } else {
-        this.#keys.record(index, entry);
+        this.#record(entry);
       }
-      index += 1;
     }
   }
 
-  /** As `checkLength`, for the entry at a position of the source. */
-  check(index: number, key: unknown, value: unknown): void {
-    this.#keys.check(index, key, key);
-    this.#values.check(index, value, key);
+  /** As `checkLength`, if `given` is a Uint8Array that was in the source at the call. */
+  check(name: 'key' | 'value', given: unknown, key = given): void {
+    if (!isUint8Array(given)) return;
+    for (const lengths of this.#maps) {
+      const length = lengths.get(given);
+      if (length !== undefined) checkLength(name, given, length, key as Bytes);
+    }
+  }
+
+  #record(given: unknown): void {
+    if (typeof given === 'string' || !isUint8Array(given)) return;
+    if (this.#maps[0].size === maxMapSize) this.#maps.unshift(new Map());
+    this.#maps[0].set(given, given.length);
   }
 }
 
@@ -69,26 +79,4 @@ function storedEntries(source: unknown): Iterable<unknown> {
   if (Array.isArray(source)) return Array.prototype.values.call(source);
   if (isMap(source)) return Map.prototype.entries.call(source);
   return isSet(source) ? Set.prototype.values.call(source) : [];
-}
-
-/** Uint8Arrays and their lengths by position. Strings take no room. */
-class Lengths {
-  readonly #arrays: (Uint8Array | undefined)[] = [];
-  readonly #lengths: number[] = [];
-
-  constructor(private readonly name: 'key' | 'value') {}
-
-  record(index: number, given: unknown): void {
-    if (typeof given === 'string' || !isUint8Array(given)) return;
-    this.#arrays[index] = given;
-    this.#lengths[index] = given.length;
-  }
-
-  check(index: number, given: unknown, key: unknown): void {
-    const recorded = this.#arrays[index];
-    if (recorded === undefined) return;
-    this.#arrays[index] = undefined;
-    // The program may have replaced the entry since the call.
-    if (recorded === given) checkLength(this.name, recorded, this.#lengths[index], key as Bytes);
-  }
 }

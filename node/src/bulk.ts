@@ -103,7 +103,8 @@ export class Bulk {
       if (puts && (entry as unknown[]).length > 2)
         throw typeError('an entry must have only a key and a value; options apply to the whole call');
       const givenValue = puts ? (entry as unknown[])[1] : undefined;
-      this.#lengths.check(index, given, givenValue);
+      this.#lengths.check('key', given);
+      this.#lengths.check('value', givenValue, given);
       // A generator may reuse its buffer for the next entry of the batch.
       const key = copy(checkKey(given));
       const value = puts ? copy(this.codec.encode('value', givenValue)) : '';

@@ -94,6 +94,23 @@ test('a bulk call fails only the entries of an array or a Map that have lost the
   }
 });
 
+test('a bulk call fails a detached entry that has moved within its Map or Set', async (t) => {
+  const client = prefixed(t, 'moved:');
+  await client.putMany([['', 'other'], ['key', 'old']]);
+  const bytes = bytesOf('key');
+  const entries = new Map([['deleted', 'new'], ['key', bytes]]);
+  const keys = new Set(['deleted', bytes]);
+  const calls = [
+    assert.rejects(client.putMany(entries), refusal('value')),
+    assert.rejects(client.removeMany(keys), refusal('key')),
+  ];
+  entries.delete('deleted');
+  keys.delete('deleted');
+  detach(bytes);
+  await Promise.all(calls);
+  assert.deepEqual(await client.getMany(['', 'key']), ['other', 'old']);
+});
+
 test('a bulk call accepts an entry that the program has replaced', async (t) => {
   const client = prefixed(t, 'replaced:');
   const entries = new Map([['key', bytesOf('first')]]);
