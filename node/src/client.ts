@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 
-import { checkLength } from './buffers';
+import { checkLength, copy } from './buffers';
 import { Bulk } from './bulk';
 import { Calls } from './calls';
 import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, isBytes } from './checks';
@@ -63,7 +63,10 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
     const native = connectOptions(options);
     checkOptions('connect', how);
-    return new Client({ ...options, keyPrefix: native.keyPrefix, totalShards: await findTotalShards(native, how) });
+    const settings = { ...options };
+    // The program may detach the prefix during the search.
+    settings.keyPrefix &&= copy(settings.keyPrefix);
+    return new Client({ ...settings, totalShards: await findTotalShards(native, how) });
   }
 
   /** The key's value; null if it is missing. */

@@ -1,5 +1,5 @@
 import { defaultAuthorities } from './authorities';
-import { copy, warnIfDetached } from './buffers';
+import { warnIfDetached } from './buffers';
 import { checkOptions, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
 import { invalid, messageOf } from './errors';
@@ -60,7 +60,7 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
     pinShards,
     timeout,
     maxEntrySize,
-    keyPrefix: keyPrefix && copy(keyPrefix),  // `Client.connect` uses it only after its search
+    keyPrefix,
     tls: options.tls && nativeTls(options.tls === true ? {} : options.tls),
     defaultAuthorities,
     token: nativeToken(options.token),

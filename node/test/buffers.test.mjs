@@ -141,6 +141,14 @@ test('connect keeps a key prefix that is detached during its search', async (t) 
   assert.equal(await prefixed(t, 'connect:').get('key'), 'value');
 });
 
+test('connect does not apply an inherited key prefix, so a program finds what it stored with 0.9.3', async (t) => {
+  const settings = Object.assign(Object.create({ keyPrefix: bytesOf('inherited:') }), options, { timeout: 60_000 });
+  const client = await Client.connect(settings, { timeout: 60_000 });
+  t.after(() => client.close());
+  await support.client(t, options).put('without a prefix', 'value');
+  assert.equal(await client.get('without a prefix', { encoding: 'utf8' }), 'value');
+});
+
 test('a buffer that is detached before the call counts as empty, and only such a buffer causes one warning', async () => {
   const { code, output } = await support.run(`
     import { Client } from 'norikv';
