@@ -44,13 +44,19 @@ foreach folder : [own_folders.get('protobuf', system_folder), system_folder]
     candidates += {folder: find_program(folder / 'protoc', native: true, required: false)}
   endif
 endforeach
+# Meson stops if it can't start a program, such as a script without a #! line. Ninja starts programs through a shell too.
+shell = build_machine.system() == 'windows' ? [] : ['/bin/sh', '-c', '"$0" "$@"']
 versions = {}
 matching = []
 foreach place, program : candidates
-  said = program.found() ? run_command(program, '--version', check: false).stdout().split() : []
+  if not program.found()
+    continue
+  endif
+  answer = run_command(shell, program, '--version', check: false)
+  said = answer.stdout().split()
   if said.length() != 2 or said[0] != 'libprotoc'
-    # The protoc in the library's own prefix is kept unless it reports another version.
-    if place == 'found' and fs.parent(program.full_path()) == own_folders.get('protobuf', '')
+    # A protoc that runs may be a wrapper script, so it is kept unless it reports another version.
+    if place == 'found' and answer.returncode() == 0
       matching += place
     endif
     continue

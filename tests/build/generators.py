@@ -49,6 +49,18 @@ class Meson(OtherGenerators, MesonParent):
         self.assertIn("WARNING: protoc 98.0", self.configure(f"--native-file={file}", grpc="enabled"))
         self.assertLessEqual({protoc, str(plugin)}, set(self.generator("norikv.grpc.pb.h")))
 
+    def test_wrapper(self) -> None:
+        """a wrapper script in the PATH stays, although it has no #! line and prints more than its version"""
+        self.write("other/protoc", f'echo running protoc\nexec {SYSTEM_PROTOC} "$@"\n').chmod(0o755)
+        self.assertNotIn("does not match", self.configure())
+        self.assertIn(self.other, self.generator())
+
+    def test_broken(self) -> None:
+        """a protoc in the PATH that can't be started is replaced"""
+        self.write("other/protoc", "#!/missing/interpreter\n")
+        self.configure()
+        self.assertIn(SYSTEM_PROTOC, self.generator())
+
     def test_built_by_parent(self) -> None:
         """a protoc that the parent compiles is used"""
         self.configure(before="meson.override_find_program('protoc', executable('own_protoc', 'main.cpp'))")
