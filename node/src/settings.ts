@@ -1,6 +1,6 @@
 import { defaultAuthorities } from './authorities';
 import { warnIfDetached } from './buffers';
-import { checkOptions, kindOf, wrongType } from './checks';
+import { checkOptions, isBytes, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
 import { invalid, messageOf } from './errors';
 import type { NativeOptions } from './native';
@@ -52,7 +52,7 @@ function nativeOptions(options: WithEncoding<Partial<ClientOptions>>, url?: stri
   if (url !== undefined && options.nodes !== undefined) throw invalid('a client takes a URL or nodes, not both');
   const { nodes = [], totalShards, pinShards, timeout, maxEntrySize, keyPrefix, allowPlaintextToken } = options;
   const { retry, repeatable, combineWrites, failFast, maxQueuedCalls, maxQueuedBytes, encoding } = options;
-  if (keyPrefix !== undefined) warnIfDetached('keyPrefix', keyPrefix);
+  if (isBytes(keyPrefix)) warnIfDetached('keyPrefix', keyPrefix);
   return {
     url,
     nodes: typeof nodes === 'string' ? [nodes] : nodes,

@@ -149,6 +149,18 @@ test('connect does not apply an inherited key prefix, so a program finds what it
   assert.equal(await client.get('without a prefix', { encoding: 'utf8' }), 'value');
 });
 
+test('a getter of a class may return null as the key prefix', async (t) => {
+  class Settings {
+    get keyPrefix() {
+      return null;
+    }
+  }
+  const client = new Client(Object.assign(new Settings(), options, { timeout: 60_000 }));
+  t.after(() => client.close());
+  await support.client(t, options).put('null prefix', 'value');
+  assert.equal(await client.get('null prefix', { encoding: 'utf8' }), 'value');
+});
+
 test('a buffer that is detached before the call counts as empty, and only such a buffer causes one warning', async () => {
   const { code, output } = await support.run(`
     import { Client } from 'norikv';
