@@ -45,6 +45,7 @@ foreach folder : [own_folders.get('protobuf', system_folder), system_folder]
   endif
 endforeach
 # Meson stops if it can't start a program, such as a script without a #! line. Ninja starts programs through a shell too.
+# The shell gets only the program's path, so a command of several words in a machine file may report no version.
 shell = build_machine.system() == 'windows' ? [] : ['/bin/sh', '-c', '"$0" "$@"']
 versions = {}
 matching = []
@@ -55,8 +56,9 @@ foreach place, program : candidates
   answer = run_command(shell, program, '--version', check: false)
   said = answer.stdout().split()
   if said.length() != 2 or said[0] != 'libprotoc'
-    # A protoc that runs may be a wrapper script, so it is kept unless it reports another version.
-    if place == 'found' and answer.returncode() == 0
+    # This may be a wrapper script. It is kept if it runs, or if it is installed with the library.
+    is_own = fs.parent(program.full_path()) == own_folders.get('protobuf', '')
+    if place == 'found' and (answer.returncode() == 0 or is_own)
       matching += place
     endif
     continue

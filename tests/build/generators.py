@@ -61,6 +61,14 @@ class Meson(OtherGenerators, MesonParent):
         self.configure()
         self.assertIn(SYSTEM_PROTOC, self.generator())
 
+    def test_wrapper_in_prefix(self) -> None:
+        """the protoc in the library's own prefix stays, although it refuses --version"""
+        module = (variable("protobuf-lite", "pcfiledir") / "protobuf-lite.pc").read_text()
+        self.write("prefix/protobuf-lite.pc", module.replace("prefix=/usr", f"prefix={self.prefix}"))
+        protoc = self.write("prefix/bin/protoc", "#!/bin/sh\nexit 2\n")
+        self.configure(f"--pkg-config-path={self.prefix}")
+        self.assertIn(str(protoc), self.generator())
+
     def test_built_by_parent(self) -> None:
         """a protoc that the parent compiles is used"""
         self.configure(before="meson.override_find_program('protoc', executable('own_protoc', 'main.cpp'))")
