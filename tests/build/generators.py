@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from cmake_parents import LEAN, Project
-from parent_project import MesonParent, NewestMeson, ParentProject, run, variable
+from parent_project import MesonParent, NewestMeson, ParentProject, read_module, run, variable
 from without_grpc import report
 
 SYSTEM_PROTOC = "/usr/bin/protoc"
@@ -27,7 +27,7 @@ class OtherGenerators(ParentProject):
     def set_library_version(self, version: str) -> None:
         """Makes pkg-config report this version of protobuf in /usr, as it does for a sysroot."""
         for name in ("protobuf", "protobuf-lite"):
-            module = (variable(name, "pcfiledir") / f"{name}.pc").read_text()
+            module = read_module(name)
             self.write(f"modules/{name}.pc", re.sub(r"Version: .*", f"Version: {version}", module))
         os.environ["PKG_CONFIG_PATH"] = str(self.folder / "modules")
 
@@ -63,7 +63,7 @@ class Meson(OtherGenerators, MesonParent):
 
     def test_wrapper_in_prefix(self) -> None:
         """the protoc in the library's own prefix stays, although it refuses --version"""
-        module = (variable("protobuf-lite", "pcfiledir") / "protobuf-lite.pc").read_text()
+        module = read_module("protobuf-lite")
         self.write("prefix/protobuf-lite.pc", module.replace("prefix=/usr", f"prefix={self.prefix}"))
         protoc = self.write("prefix/bin/protoc", "#!/bin/sh\nexit 2\n")
         self.configure(f"--pkg-config-path={self.prefix}")
@@ -82,7 +82,7 @@ class Meson(OtherGenerators, MesonParent):
 
     def test_archive(self) -> None:
         """a protobuf that is installed only as an archive gets the matching protoc too"""
-        module = (variable("protobuf-lite", "pcfiledir") / "protobuf-lite.pc").read_text()
+        module = read_module("protobuf-lite")
         self.write("prefix/protobuf-lite.pc", re.sub(r"libdir=.*", f"libdir={self.prefix}", module))
         (self.prefix / "libprotobuf-lite.a").symlink_to(variable("protobuf-lite", "libdir") / "libprotobuf-lite.a")
         self.configure(f"--pkg-config-path={self.prefix}")

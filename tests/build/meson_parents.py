@@ -3,7 +3,7 @@
 
 import re
 
-from parent_project import MesonParent, NewestMeson, compile_command, run, variable
+from parent_project import MesonParent, NewestMeson, compile_command, read_module, run
 from without_grpc import report
 
 
@@ -87,7 +87,7 @@ meson.override_dependency('{name}', declare_dependency(include_directories: 'par
 
     def test_protoc_in_prefix(self) -> None:
         """protoc comes from the prefix of its library"""
-        module = (variable("protobuf-lite", "pcfiledir") / "protobuf-lite.pc").read_text()
+        module = read_module("protobuf-lite")
         self.write("prefix/lib/pkgconfig/protobuf-lite.pc", module.replace("prefix=/usr", f"prefix={self.prefix}"))
         protoc = self.write("prefix/bin/protoc", "#!/bin/sh\n")
         self.configure(f"--pkg-config-path={self.prefix}/lib/pkgconfig")

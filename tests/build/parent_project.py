@@ -25,6 +25,11 @@ def variable(module: str, name: str) -> Path:
     return Path(run("pkg-config", f"--variable={name}", module).strip())
 
 
+def read_module(module: str) -> str:
+    """The text of an installed pkg-config module."""
+    return (variable(module, "pcfiledir") / f"{module}.pc").read_text()
+
+
 def compile_commands(build: Path) -> dict[str, str]:
     return {unit["output"]: unit["command"] for unit in json.loads((build / "compile_commands.json").read_text())}
 
