@@ -38,6 +38,10 @@ headers_have = '#include <google/protobuf/stubs/common.h>\nstatic_assert(GOOGLE_
 with_protobuf = {'args': '-std=c++20', 'dependencies': protobuf_dep}
 may_replace = cpp.compiles(headers_have.format(release[0]), kwargs: with_protobuf)
 
+# The headers also differ from the stated version after an upgrade, because Meson keeps that version in its cache.
+# Meson caches each check by its text too, so the text names the protoc. An upgraded protoc then gets a new check.
+headers_match = headers_have + '\nstatic_assert(@0@ < 26 || GOOGLE_PROTOBUF_VERSION % 1000 == @1@);  // @2@'
+
 candidates = {'found': protoc}
 foreach folder : [own_folders.get('protobuf', system_folder), system_folder]
   if folder not in candidates and fs.is_file(folder / 'protoc')
@@ -65,9 +69,10 @@ foreach place, program : candidates
   endif
   versions += {place: said[1]}
   its_release = said[1].substring(said[1].startswith('3.') ? 2 : 0).split('-')[0]
+  its_numbers = its_release.split('.') + ['0']
   if (its_release + '.').startswith(wanted + '.')
     matching += place
-  elif not may_replace and cpp.compiles(headers_have.format(its_release.split('.')[0]), kwargs: with_protobuf)
+  elif cpp.compiles(headers_match.format(its_numbers[0], its_numbers[1], program.full_path()), kwargs: with_protobuf)
     matching += place
   endif
 endforeach

@@ -12,6 +12,10 @@ from without_grpc import report
 SYSTEM_PROTOC = "/usr/bin/protoc"
 
 
+def system_release() -> str:
+    return run(SYSTEM_PROTOC, "--version").split()[1].removeprefix("3.")
+
+
 class OtherGenerators(ParentProject):
     def setUp(self) -> None:
         super().setUp()
@@ -35,6 +39,25 @@ class OtherGenerators(ParentProject):
 class Meson(OtherGenerators, MesonParent):
     def generator(self, output: str = "norikv.pb.h") -> list[str]:
         return self.link_command(f"subprojects/norikv/proto/{output}").split()
+
+    def install_protobuf(self, release: str) -> str:
+        """Puts as much of a release such as 28.2 into the prefix as the setup reads, and returns its protoc."""
+        first, last = release.split(".")
+        self.write("prefix/include/google/protobuf/stubs/common.h", f"#define GOOGLE_PROTOBUF_VERSION 5{first:0>3}{last:0>3}\n")
+        self.write("prefix/protobuf-lite.pc",
+                   f"prefix={self.prefix}\nName: protobuf\nDescription: -\nVersion: {release}.0\nCflags: -I{self.prefix}/include\n")
+        os.environ["PKG_CONFIG_PATH"] = str(self.prefix)
+        return self.add_protoc("prefix/bin", release)
+
+    def check_upgrade(self, old: str, new: str) -> None:
+        self.install_protobuf(old)
+        self.configure()
+        protoc = self.install_protobuf(new)
+        # Meson 1.0 would clear its cache of dependencies if it got the options of `configure` again.
+        said = run(self.meson, "setup", "--reconfigure", self.build, self.folder)
+        self.assertIn(f"{old}.0 (cached)", said)
+        self.assertNotIn("does not match", said)
+        self.assertIn(protoc, self.generator())
 
     def test_system(self) -> None:
         """the libraries in /usr get the generators in /usr"""
@@ -99,6 +122,30 @@ class Meson(OtherGenerators, MesonParent):
         self.write("sysroot/google/protobuf/stubs/common.h", "#define GOOGLE_PROTOBUF_VERSION 9099001\n")
         self.assertNotIn("does not match", self.configure(f"-Dcpp_args=-isystem{self.folder}/sysroot"))
         self.assertIn(self.other, self.generator())
+
+    def test_upgrade(self) -> None:
+        """an upgrade of protobuf causes no warning, although the build folder has cached the old version"""
+        self.check_upgrade("28.2", "28.3")
+
+    def test_upgrade_from_systems_version(self) -> None:
+        """an upgraded protobuf keeps its protoc, although the system's matches the cached version"""
+        self.check_upgrade(system_release(), "98.3")
+
+    def test_change_to_systems_version(self) -> None:
+        """a changed protobuf keeps its protoc, although the first setup has rejected the system's protoc of the same version"""
+        self.check_upgrade("98.3", system_release())
+
+    def test_last_number_from_26(self) -> None:
+        """from release 26 on, a protoc must match the last number of the headers too"""
+        self.install_protobuf("26.1")
+        self.add_protoc("prefix/bin", "26.0")
+        self.assertIn("WARNING: protoc 26.0", self.configure())
+
+    def test_last_number_before_26(self) -> None:
+        """before release 26, a protoc may differ from the headers in its last number"""
+        self.write("sysroot/google/protobuf/stubs/common.h", "#define GOOGLE_PROTOBUF_VERSION 4025003\n")
+        self.add_protoc("other", "25.1")
+        self.assertNotIn("does not match", self.configure(f"-Dcpp_args=-isystem{self.folder}/sysroot"))
 
     def test_cross_build(self) -> None:
         """a cross build gets the system's protoc if only that one matches"""
