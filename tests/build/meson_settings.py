@@ -10,7 +10,7 @@ import shutil
 from pathlib import Path
 from unittest import mock
 
-from parent_project import COMPILERS, ROOT, MesonParent, NewestMeson, compile_command, compile_commands, run
+from parent_project import COMPILERS, ROOT, MesonParent, NewestMeson, compile_command, compile_commands, run, variable
 from without_grpc import report, wrap_of
 
 
@@ -151,6 +151,25 @@ class Installed(MesonParent):
         installed = json.loads(run(self.meson, "introspect", "--installed", self.build)).values()
         self.assertEqual({Path(path).name.partition(".")[0] for path in installed if "proto" in Path(path).name},
                          {"libprotobuf", "libprotobuf-lite"})
+
+    def test_xxhash_for_debugging(self) -> None:
+        """the wrap of xxHash compiles with -Og, as an option or as a flag; the system's header replaces the download"""
+        sources = self.unpack("xxhash")
+        shutil.copy(variable("libxxhash", "includedir") / "xxhash.h", sources)
+        (sources / "xxhash.c").write_text('#define XXH_STATIC_LINKING_ONLY\n#define XXH_IMPLEMENTATION\n#include "xxhash.h"\n')
+        for name, option in {"option": "-Doptimization=g", "flag": "-Dc_args=-O2 -Og -g"}.items():
+            self.build = self.folder / f"build-{name}"
+            self.configure(option, wraps=["xxhash"])
+            self.assertIn(" -Og ", compile_command(self.build, "libxxhash.a"))
+            run("ninja", "-C", self.build, f"subprojects/{sources.name}/libxxhash.a")
+
+    def test_xxhash_optimised(self) -> None:
+        """an optimised build keeps xxHash's forced inlining, also if a flag overrides -Og"""
+        self.unpack("xxhash")
+        for name, options in {"option": ["--buildtype=release"], "flag": ["-Doptimization=g", "-Dc_args=-O2"]}.items():
+            self.build = self.folder / f"build-{name}"
+            self.configure(*options, wraps=["xxhash"])
+            self.assertNotIn("XXH_NO_INLINE_HINTS", compile_command(self.build, "libxxhash.a"))
 
     def test_openssl_with_spaces(self) -> None:
         """OpenSSL is configured although there are spaces in a flag, and on the way from the build folder to the sources"""
