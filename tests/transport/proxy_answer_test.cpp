@@ -24,6 +24,17 @@ RawPeer::Script answering(const core::Metadata& headers, const std::string& page
 
 bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
 
+// In rare cases gRPC reports a failed write in place of the proxy's early answer (docs/compatibility.md). Only such a
+// stream is opened again. The attempts are limited, so that the test fails if gRPC always hides the answer.
+core::StreamEnd end_of_stream(TestClient& client, const TransportKind& kind, const std::string& address) {
+  constexpr int max_attempts = 4;
+  for (int attempt = 1;; ++attempt) {
+    core::StreamEnd end = client.end_of(client.watch(address));
+    const bool answer_is_hidden = is_grpc(kind) && holds(end.message, "Pending writes failed");
+    if (!answer_is_hidden || attempt == max_attempts) return end;
+  }
+}
+
 struct Row {
   int http_status;
   int status;
@@ -55,7 +66,7 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
     CHECK(holds(reply.message, "proxy answered with HTTP status " + number));
     CHECK(holds(reply.message, row.cause));
     CHECK(reply.message.size() <= 200);  // what an error quotes
-    const core::StreamEnd end = client.end_of(client.watch(proxy.address()));
+    const core::StreamEnd end = end_of_stream(client, kind, proxy.address());
     CHECK(end.status == row.status);
     CHECK(end.message == reply.message);
   }

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <functional>
 #include <string>
-#include <string_view>
 
 #include "support/catch.hpp"
 #include "transport/raw_peer.hpp"
@@ -31,8 +30,6 @@ const std::string refused_stream{"\0\0\0\x07", 4};
 
 // What gRPC reports about a write that a GOAWAY excludes.
 constexpr Sent excluded_write = GRPC_CPP_VERSION_MINOR >= 81 ? Sent::refused_unprocessed : Sent::unknown;
-
-bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
 // Checks one failure with every form of address, because the form determines gRPC's peer string.
 void check_peer(const RawPeer::Script& script, int status, Sent over_grpc, Sent over_h2, CallSpec spec = {},

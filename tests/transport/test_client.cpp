@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <string_view>
 #include <utility>
 
 #include "support/catch.hpp"
@@ -35,6 +36,8 @@ const std::vector<TransportKind>& transport_kinds() {
 }
 
 TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
+
+bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
 TestClient::TestClient(const TransportKind& kind, std::vector<std::string> addresses, ConnectionOptions options,
                        const std::optional<core::TlsMaterial>& tls) {

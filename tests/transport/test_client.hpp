@@ -26,6 +26,7 @@ struct TransportKind {
 [[nodiscard]] const std::vector<TransportKind>& transport_kinds();
 /// Has the test case run once for each of them.
 [[nodiscard]] TransportKind each_kind();
+[[nodiscard]] bool is_grpc(const TransportKind& kind);
 
 /// The parameters of a test call.
 struct CallSpec {
