@@ -204,6 +204,15 @@ class Newest(NewestMeson, Installed):
         self.configure("-Dcpp_std=c++23")
         self.assertEqual(set(self.standards().values()), {"c++23"})
 
+    def test_xxhash_for_build_machine(self) -> None:
+        """a cross build can use the wrap of xxHash for its own tools, with their flags; Meson 1.0 has no such subprojects"""
+        self.unpack("xxhash")
+        file = self.write("cross.ini", "[binaries]\ncpp = 'c++'\nar = 'ar'\npkg-config = 'pkg-config'\n")
+        shutil.copy(self.folder / "subprojects" / "norikv" / "subprojects" / "xxhash.wrap", self.folder / "subprojects")
+        self.write("meson.build", "project('user', 'cpp')\ndependency('libxxhash', native: true)\n")
+        run(self.meson, "setup", self.build, self.folder, f"--cross-file={file}", "--force-fallback-for=xxhash", "-Dbuild.c_args=-Og")
+        self.assertIn("XXH_NO_INLINE_HINTS", compile_command(self.build, "libxxhash.a"))
+
 
 class Compiled(MesonParent):
     def test_release(self) -> None:
