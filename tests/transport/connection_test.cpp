@@ -221,7 +221,7 @@ TEST_CASE("a call is unavailable if the proxy refuses or closes the connection")
     TestClient client(kind, {far_node}, {.use_http_proxy = true});
     const core::Reply reply = client.call(far_node, {.timeout = 5s});
     CHECK(reply.status == unavailable);
-    if (std::string_view{kind.name} == "h2") {
+    if (!is_grpc(kind)) {
       INFO(reply.message);
       CHECK(reply.message.find("through the proxy " + proxy.address()) != std::string::npos);
       CHECK(reply.message.find(speaks ? "407" : "ended") != std::string::npos);

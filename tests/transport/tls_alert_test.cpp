@@ -21,7 +21,6 @@ using Options = std::vector<std::string>;
 
 constexpr int unavailable = 14;
 
-bool is_h2(const TransportKind& kind) { return std::string_view{kind.name} == "h2"; }
 bool holds(const std::string& text, std::string_view words) { return text.find(words) != std::string::npos; }
 
 TlsMaterial without_certificate() { return {.ca = certificates().ca}; }
@@ -48,7 +47,7 @@ void check_refusal(const Options& options, const TlsMaterial& material, std::str
   CHECK(reply.status == unavailable);
   CHECK(reply.sent == Sent::not_sent);
   CHECK_FALSE(reply.message.starts_with("failed to connect"));
-  if (!is_h2(kind)) return;
+  if (is_grpc(kind)) return;
   CHECK(holds(reply.message, alert));
   CHECK(holds(reply.message, explanation));
 }
