@@ -214,6 +214,18 @@ class Newest(NewestMeson, Installed):
         self.assertIn("XXH_NO_INLINE_HINTS", compile_command(self.build, "libxxhash.a"))
 
 
+class FlagsAsString(NewestMeson):
+    requirement = "meson==1.9.1"
+
+    def test_xxhash(self) -> None:
+        """the wrap of xxHash is configured although this Meson returns a subproject's own c_args as a string"""
+        shutil.copytree(ROOT / "subprojects" / "packagefiles" / "xxhash", self.folder / "subprojects" / "xxhash")
+        self.write("subprojects/xxhash/xxhash.c", "")
+        self.write("meson.build", "project('user', 'cpp')\nsubproject('xxhash')\n")
+        run(self.meson, "setup", self.build, self.folder, "-Doptimization=g", "-Dxxhash:c_args=-DUNUSED")
+        self.assertIn("XXH_NO_INLINE_HINTS", compile_command(self.build, "libxxhash.a"))
+
+
 class Compiled(MesonParent):
     def test_release(self) -> None:
         """a release build of the TLS layer has no warning; g++ 12 can take a literal plus a temporary string for an overlap"""

@@ -161,10 +161,12 @@ executable('program', 'main.cpp', dependencies: dependency('norikv', fallback: '
 
 
 class NewestMeson(MesonParent):
+    requirement = "meson"
+
     @classmethod
     def setUpClass(cls) -> None:
         tools = Path(tempfile.mkdtemp(prefix="norikv-meson-"))
         cls.addClassCleanup(shutil.rmtree, tools)
         run(sys.executable, "-m", "venv", tools)
-        run(tools / "bin" / "pip", "install", "--quiet", "meson")
+        run(tools / "bin" / "pip", "install", "--quiet", cls.requirement)
         cls.meson = tools / "bin" / "meson"

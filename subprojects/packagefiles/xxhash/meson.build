@@ -1,9 +1,10 @@
 project('xxhash', 'c', version: '0.8.1', license: 'BSD-2-Clause', meson_version: '>=1.0.0')
 
-# A parent's cross build may use this wrap for the build machine alone, and then the option c_args does not exist.
-# Older versions of Meson can't do that, and 1.8.0 lacks build.c_args in a native build.
+# Recent versions of Meson can configure this wrap for the build machine of a cross build. Then is_cross_build() is false,
+# and only build.c_args may exist. An ordinary native build has that option too, except with Meson 1.8.0.
 has_c_args = meson.is_cross_build() or meson.version().version_compare('<1.9')
-user_flags = get_option(has_c_args ? 'c_args' : 'build.c_args')
+# Some versions, such as 1.9.1, return a subproject's own flags as a string.
+user_flags = [] + get_option(has_c_args ? 'c_args' : 'build.c_args')
 
 # The compiler uses the last -O flag, and the user's flags come after Meson's own.
 optimization_flag = '-O' + get_option('optimization')
