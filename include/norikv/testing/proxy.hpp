@@ -60,8 +60,9 @@ class Proxy {
   /// Cuts each current and future connection after exactly `bytes` more bytes have been delivered in this direction.
   /// `hits()` counts connections.
   [[nodiscard]] NORIKV_EXPORT Fault cut_after(std::uint64_t bytes, Direction direction, Ending ending = Ending::rst);
-  /// Closes each connection on which the client resets `streams` streams (RST_STREAM) with no server frame in between,
-  /// as some servers do (Rust's HTTP/2 library at the 21st reset). The client first gets GOAWAY with ENHANCE_YOUR_CALM.
+  /// Closes each connection on which the client resets `streams` streams (RST_STREAM) with no server frame in between.
+  /// The client first gets GOAWAY with ENHANCE_YOUR_CALM. NoriKV has another rule: it allows 20 resets of streams that
+  /// it has not accepted yet, whatever it sends meanwhile. So a client that passes here can still exceed that limit.
   /// Plaintext only. `hits()` counts connections.
   [[nodiscard]] NORIKV_EXPORT Fault cut_after_resets(std::uint64_t streams);
   /// Answers requests with an HTTP status and no `grpc-status`, like the error page of a reverse proxy. Plaintext only.
