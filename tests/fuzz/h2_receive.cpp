@@ -55,7 +55,7 @@ class Receiver final : public SessionListener {
   }
   void cancel_all() {
     for (const auto& exchange : exchanges_) {
-      if (!exchange->ended) session_.reset(*exchange);
+      if (!exchange->ended) session_.reset(*exchange, TimePoint{});
       exchange->ended = true;
     }
     Output out;

@@ -2,8 +2,8 @@
 //
 // Each line of input starts an operation: `ID get KEY`, `ID put KEY VALUE`, `ID remove KEY`, `ID append KEY TEXT`,
 // `ID put_many PREFIX COUNT`, `ID remove_many PREFIX COUNT`, `ID count_stored PREFIX COUNT`, `ID breaker_opens`, `ID
-// shards`, `ID warnings`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if a write may have been applied,
-// `ID unknown ERROR`.
+// shards`, `ID warnings`, `ID get_within KEY MILLISECONDS`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if
+// a write may have been applied, `ID unknown ERROR`.
 #include <algorithm>
 #include <iostream>
 #include <map>
@@ -93,6 +93,7 @@ void start(norikv::Client& client, const std::string& line, const std::string& w
   };
   const auto append = [value](const auto& entry) { return norikv::Change::store(value_of(entry) + value); };
   if (verb == "get") client.get(key, on_read);
+  if (verb == "get_within") client.get(key, {.timeout = std::chrono::milliseconds{std::stoi(value)}}, on_read);
   if (verb == "put") client.put(key, value, on_write);
   if (verb == "remove") client.remove(key, on_write);
   if (verb == "append") client.update(key, append, on_write);

@@ -15,7 +15,7 @@ foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
   over = real_env + {'NORIKV_TEST_TRANSPORT': transport}
   test('proxies over ' + transport, python, args: files('proxies_test.py'), env: over + {'NORIKV_TEST_IMITATION': '1'},
     depends: real_programs, suite: ['proxies', 'long'], timeout: 300)
-  foreach part : ['conformance', 'writers', 'restarts', 'proxies']
+  foreach part : ['conformance', 'writers', 'restarts', 'resets', 'proxies']
     test('real @0@ over @1@'.format(part, transport), python, args: files(part + '_test.py'), env: over,
       depends: real_programs + (part == 'conformance' ? [conformance_tests] : []), suite: ['real', 'long'], timeout: 300)
   endforeach

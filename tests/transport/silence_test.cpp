@@ -203,7 +203,7 @@ TEST_CASE("a call that ends right after its start is not reset before its header
   CHECK(early_resets == 0);
 }
 
-// The proxy ends a connection as the HTTP/2 library of Rust does.
+// The peer sends nothing while it hangs. resets_test.cpp has peers that do.
 TEST_CASE("a peer that hangs and then finds many requests reset ends the connection, so few are reset") {
   std::optional<PlainKernel> kernel;
   if (GENERATE(false, true)) kernel.emplace();

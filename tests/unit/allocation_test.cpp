@@ -10,6 +10,7 @@
 #include "core/session.hpp"
 #include "support/allocations.hpp"
 #include "support/catch.hpp"
+#include "transport/tcp/resets.hpp"
 #include "util/histogram.hpp"
 #include "util/recycler.hpp"
 #include "wire/wire.hpp"
@@ -106,6 +107,15 @@ TEST_CASE("In the steady state the session allocates nothing for an operation") 
   CHECK(session.held().operations == 0);
   CHECK(allocations_of([&] {
           for (int i = 0; i < 100; ++i) both();
+        }) == 0);
+}
+
+TEST_CASE("The reset schedule allocates nothing for a request that ends normally") {
+  transport::tcp::ResetSchedule schedule;
+  CHECK(allocations_of([&] {
+          schedule.on_answer(1);
+          schedule.forget(1);
+          use(schedule.next_deadline());
         }) == 0);
 }
 

@@ -100,7 +100,7 @@ if grpc_enabled
 endif
 
 # src/transport, as far as it needs no socket
-unit_test_files += files('../transport/tcp/silence_test.cpp')
+unit_test_files += files('../transport/tcp/resets_test.cpp', '../transport/tcp/silence_test.cpp')
 if h2_enabled
   unit_test_files += files('../transport/h2/dial_plan_test.cpp', '../transport/h2/protocol_test.cpp', '../transport/h2/session_test.cpp', '../transport/h2/tunnel_test.cpp')
 endif
@@ -114,5 +114,5 @@ test('unit', unit_tests, args: '~[slow]~[.]', suite: 'library', timeout: 240, pr
 # A program of its own: it replaces the global operator new.
 allocation_tests = executable('allocation_tests', files('allocation_test.cpp', '../support/allocations.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
-  dependencies: [norikv_core_dep, norikv_wire_dep, norikv_util_dep, catch_dep])
+  dependencies: [norikv_core_dep, norikv_wire_dep, norikv_util_dep, norikv_tcp_dep, catch_dep])
 test('allocations', allocation_tests, suite: 'library')

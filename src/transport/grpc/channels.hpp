@@ -107,7 +107,7 @@ class Link {
   TimePoint looked_up = made;  ///< When its name was last looked up by a new channel.
   tcp::SilenceDetector silence;
   tcp::TrafficEstimate estimate;
-  tcp::ResetAllowance resets;
+  tcp::ResetSchedule resets;
   std::size_t waiting = 0;            ///< Calls in flight, without abandoned ones.
   std::shared_ptr<Link> replacement;  ///< A working link to the same node, while this one is silent.
 

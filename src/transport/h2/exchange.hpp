@@ -45,6 +45,7 @@ struct Exchange {
 
   // The request.
   Kind kind = Kind::call;
+  bool is_write = false;
   std::uint64_t id = 0;
   std::string_view path;
   wire::Payload payload{};

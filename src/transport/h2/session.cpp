@@ -32,6 +32,8 @@ constexpr std::uint32_t largest_frame = 256 * 1024;
 constexpr std::uint32_t largest_headers = 256 * 1024;
 constexpr std::size_t bytes_beside_header = 32;
 constexpr std::size_t longest_goaway_reason = 100;
+// Thousands of postponed resets can become due together. So many take a fraction of a millisecond.
+constexpr int resets_per_turn = 256;
 
 // The loaded nghttp2 need not be that of the headers: all versions have the same SONAME, and Node exports its own.
 int loaded_version() noexcept { return nghttp2_version(0)->version_num; }
@@ -91,7 +93,8 @@ Exchange* exchange_of(nghttp2_session* session, std::int32_t stream) noexcept {
 struct Session::Callbacks {
   static Session& of(void* self) noexcept { return *static_cast<Session*>(self); }
 
-  static int on_begin_headers(nghttp2_session*, const nghttp2_frame*, void* self) {
+  static int on_begin_headers(nghttp2_session*, const nghttp2_frame* frame, void* self) {
+    of(self).resets_.on_answer(frame->hd.stream_id);
     of(self).header_bytes_ = 0;
     return 0;
   }
@@ -167,6 +170,7 @@ struct Session::Callbacks {
   static int on_stream_close(nghttp2_session* session, std::int32_t stream, std::uint32_t error_code, void* data) {
     Session& self = of(data);
     --self.streams_;
+    self.resets_.forget(stream);
     Exchange* const exchange = exchange_of(session, stream);
     if (exchange == nullptr) return 0;
     if (exchange->failure) {
@@ -193,7 +197,8 @@ struct Session::Callbacks {
   static ssize_t measure_body(nghttp2_session* session, std::int32_t stream, std::uint8_t*, std::size_t room,
                               std::uint32_t* flags, nghttp2_data_source*, void* self) {
     const Exchange* const exchange = exchange_of(session, stream);
-    if (exchange == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;  // it was reset
+    // The request was given up. After an error nghttp2 would reset the stream now, although that may be postponed.
+    if (exchange == nullptr) return NGHTTP2_ERR_DEFERRED;
     if (bodies_must_yield() && std::exchange(of(self).last_sender_, 0) == stream) {
       of(self).yielded_.push_back(stream);
       return NGHTTP2_ERR_DEFERRED;
@@ -332,13 +337,22 @@ bool Session::open(Exchange& exchange, std::string_view scheme, std::string_view
   return true;
 }
 
-void Session::reset(Exchange& exchange) {
-  // The rest of a partly sent body is dropped: its stream is reset when flow control would allow the next frame.
-  const bool ends_by_itself = exchange.on_wire && exchange.kind == Exchange::Kind::call;
-  if (ends_by_itself && !resets_.take(received_)) {
+void Session::reset(Exchange& exchange, TimePoint now) {
+  using Urgency = tcp::ResetSchedule::Urgency;
+  const Urgency urgency = exchange.is_write ? Urgency::high : Urgency::low;
+  const bool is_sent_call = exchange.on_wire && exchange.kind == Exchange::Kind::call;
+  if (is_sent_call && resets_.try_postpone(exchange.stream, urgency, now, received_)) {
     nghttp2_session_set_stream_user_data(session_, exchange.stream, nullptr);
   } else {
     reset_now(exchange);
+  }
+}
+
+void Session::send_due_resets(TimePoint now) {
+  for (int i = 0; i < resets_per_turn; ++i) {
+    const auto stream = resets_.take_due(now, received_);
+    if (!stream) return;
+    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, static_cast<std::int32_t>(*stream), NGHTTP2_CANCEL);
   }
 }
 

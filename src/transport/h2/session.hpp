@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,8 +64,11 @@ class Session {
   /// Sends a request. False if no stream can be opened any more; the exchange is untouched then. `scheme`,
   /// `authority` and the exchange's path must outlive the session.
   [[nodiscard]] bool open(Exchange& exchange, std::string_view scheme, std::string_view authority, TimePoint now);
-  /// Detaches an exchange and resets its stream, unless `tcp::ResetAllowance` is exhausted.
-  void reset(Exchange& exchange);
+  /// Detaches an exchange and resets its stream, now or when `tcp::ResetSchedule` allows it.
+  void reset(Exchange& exchange, TimePoint now);
+  /// When to call `send_due_resets`; nullopt = never. `reset` and `receive` can make it earlier.
+  [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept { return resets_.next_deadline(); }
+  void send_due_resets(TimePoint now);
   /// Releases the flow-control window for the consumed bytes of a topology stream.
   void release_window(Exchange& exchange);
   void ping();
@@ -86,7 +90,7 @@ class Session {
   std::string error_;
   std::string goaway_reason_;
   std::uint64_t received_ = 0;  // bytes
-  tcp::ResetAllowance resets_;
+  tcp::ResetSchedule resets_;
   std::size_t header_bytes_ = 0;         // of the block that is being read
   std::size_t streams_ = 0;              // open streams
   std::int32_t last_taken_ = INT32_MAX;  // the last stream that the peer's GOAWAY accepts

@@ -404,7 +404,7 @@ TEST_CASE("A request that is reset before it was sent leaves no trace and takes 
   wire.settle();
   for (int i = 0; i < 3; ++i) {
     Exchange& exchange = wire.open();
-    wire.session.reset(exchange);
+    wire.session.reset(exchange, TimePoint{});
     CHECK_FALSE(exchange.on_wire);
     wire.exchanges.clear();
     wire.settle();
@@ -421,12 +421,42 @@ TEST_CASE("A request that is reset amid its body is forgotten, and the peer is t
   Output out;
   REQUIRE(wire.session.produce(out, std::string::npos));
   wire.peer.take(test::written(out));
-  wire.session.reset(exchange);
+  wire.session.reset(exchange, TimePoint{});
   wire.exchanges.clear();
   wire.settle();
   CHECK(wire.peer.requests.at(1).closed);
   CHECK(wire.peer.requests.at(1).code == NGHTTP2_CANCEL);
   CHECK(wire.session.streams() == 0);
+}
+
+TEST_CASE("Requests that are given up amid their bodies are not all reset when the window opens") {
+  constexpr int count = 300;
+  Wire wire({{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, 100}});
+  const auto closed = [&] {
+    return std::ranges::count_if(wire.peer.requests, [](const auto& request) { return request.second.closed; });
+  };
+  wire.settle();
+  for (int i = 0; i < count; ++i) wire.open(std::string(1000, 'x'));
+  Output out;
+  REQUIRE(wire.session.produce(out, std::string::npos));
+  wire.peer.take(test::written(out));
+  for (const auto& exchange : wire.exchanges) wire.session.reset(*exchange, TimePoint{});
+  wire.exchanges.clear();
+  wire.settle();
+  CHECK(closed() <= 10);
+
+  const Exchange& later = wire.open();
+  wire.settle();
+  wire.peer.answer_message(later.stream, "x");
+  wire.settle();
+  wire.session.send_due_resets(TimePoint{});
+  wire.settle();
+  CHECK(closed() < count);  // One turn sends only a part.
+  wire.session.send_due_resets(TimePoint{});
+  wire.settle();
+  CHECK(closed() == count + 1);
+  CHECK(wire.session.streams() == 0);
+  CHECK_FALSE(wire.session.next_deadline());
 }
 
 TEST_CASE("An answer that comes before the request was read ends it") {
@@ -499,7 +529,7 @@ TEST_CASE("Data for reset requests does not use up the connection's window") {
     // Half arrives before the reset, half after it.
     const std::string in = wire.peer.give();
     wire.give(in.substr(0, answer / 2));
-    wire.session.reset(exchange);
+    wire.session.reset(exchange, TimePoint{});
     wire.give(in.substr(answer / 2));
     wire.settle();
   }
@@ -520,7 +550,7 @@ TEST_CASE("Answers that cross with resets never cost the connection") {
     wire.settle();
     wire.peer.answer_message(stream, "x");
     const std::string late = wire.peer.give();
-    wire.session.reset(exchange);
+    wire.session.reset(exchange, TimePoint{});
     Output lost;  // the peer counts resets too, and has a limit of its own
     REQUIRE(wire.session.produce(lost, std::string::npos));
     wire.give(late);

@@ -1,0 +1,123 @@
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "support/catch.hpp"
+#include "transport/raw_peer.hpp"
+#include "transport/tcp/resets.hpp"
+#include "transport/test_client.hpp"
+
+// When each transport resets the streams of calls that it has given up. tcp/resets_test.cpp tests the rule itself.
+namespace norikv::test::resets_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int data = 0;
+constexpr int rst_stream = 3;
+constexpr int settings = 4;
+constexpr int window_update = 8;
+
+/// A peer that allows 127 streams, and answers only requests with the body "answer". Like nginx, it sends a window
+/// update for each request, and nothing else by itself.
+class SelectivePeer {
+ public:
+  static constexpr char max_streams = 127;
+
+  [[nodiscard]] const std::string& address() const { return peer_.address(); }
+
+  // These count on the first connection. A client may open a second one to check a silent peer.
+  std::atomic<int> unanswered{0};
+  std::atomic<int> resets{0};
+  std::atomic<unsigned> last_unanswered{0};
+  std::atomic<unsigned> highest_reset{0};
+
+ private:
+  void serve(RawConnection& connection) {
+    if (is_connected_.exchange(true)) return;
+    connection.write_frame(settings, 0, 0, std::string{0, 3, 0, 0, 0, max_streams});
+    while (const auto type = connection.read_frame()) {
+      if (type == rst_stream) {
+        highest_reset = std::max(highest_reset.load(), connection.stream());
+        ++resets;
+      }
+      if (type != data) continue;
+      connection.write_frame(window_update, 0, 0, std::string{0, 0, 0, 1});
+      if (connection.payload().ends_with("answer")) answer_ok(connection, connection.stream());
+      if (connection.payload().ends_with("ignore")) {
+        last_unanswered = connection.stream();
+        ++unanswered;
+      }
+    }
+  }
+
+  std::atomic<bool> is_connected_{false};
+  RawPeer peer_{Form::ipv4, [this](RawConnection& connection) { serve(connection); }};
+};
+
+struct Scene {
+  explicit Scene(const TransportKind& kind) : client(kind, {peer.address()}) { REQUIRE(is_answered()); }
+
+  bool is_answered() { return client.call(peer.address(), {.body = "answer"}).status == 0; }
+
+  /// Returns when the peer has read these requests, and so all frames before them.
+  std::vector<core::CallId> send_unanswered(int count, wire::Method method = wire::Method::get) {
+    const int expected = peer.unanswered + count;
+    std::vector<core::CallId> calls(count);
+    for (core::CallId& call : calls)
+      call = client.start(peer.address(), {.body = "ignore", .timeout = 60s, .method = method});
+    REQUIRE(client.run_until([&] { return peer.unanswered == expected; }));
+    return calls;
+  }
+
+  void cancel(const std::vector<core::CallId>& calls) {
+    for (const core::CallId call : calls) client.transport().cancel(call);
+    for (const core::CallId call : calls) CHECK(client.reply_of(call).status == 1);
+  }
+
+  SelectivePeer peer;
+  TestClient client;
+};
+
+TEST_CASE("resets: data that answers no request allows no further resets of reads") {
+  Scene scene(each_kind());
+  const TimePoint began = std::chrono::steady_clock::now();
+  for (int round = 0; round < 4; ++round) scene.cancel(scene.send_unanswered(10));
+  scene.send_unanswered(1);
+  const int resets = scene.peer.resets;
+  // On a busy machine intervals can pass, and each allows one more reset.
+  CHECK(resets <= 10 + (std::chrono::steady_clock::now() - began) / transport::tcp::ResetSchedule::interval);
+}
+
+TEST_CASE("resets: postponed resets are sent when a later request has been answered") {
+  Scene scene(each_kind());
+  scene.cancel(scene.send_unanswered(100));
+  REQUIRE(scene.is_answered());
+  CHECK(scene.client.run_until([&] { return scene.peer.resets == 100; }));
+}
+
+TEST_CASE("resets: a write is reset at once, although the resets of reads are postponed") {
+  Scene scene(each_kind());
+  const std::vector<core::CallId> reads = scene.send_unanswered(30);
+  const std::vector<core::CallId> writes = scene.send_unanswered(1, wire::Method::put);
+  const unsigned write = scene.peer.last_unanswered;
+  scene.cancel(reads);
+  scene.cancel(writes);
+  CHECK(scene.client.run_until([&] { return scene.peer.highest_reset == write; }));
+  CHECK(scene.peer.resets < 30);
+}
+
+// This takes real time, because only that shows that the transport sets its timer.
+TEST_CASE("resets: a proxy whose streams are all taken by cancelled calls gets new calls, and its streams back") {
+  Scene scene(each_kind());
+  scene.cancel(scene.send_unanswered(SelectivePeer::max_streams));
+  // These take the streams that were reset at once, and one more.
+  scene.send_unanswered(transport::tcp::ResetSchedule::max_unaccepted + 1);
+  REQUIRE(scene.is_answered());
+  CHECK(scene.client.run_until([&] { return scene.peer.resets == SelectivePeer::max_streams; }));
+}
+
+}  // namespace
+}  // namespace norikv::test::resets_test

@@ -1,0 +1,198 @@
+#include "transport/tcp/resets.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "support/catch.hpp"
+#include "util/random.hpp"
+
+namespace norikv::transport::tcp::resets_test {
+namespace {
+
+using namespace std::chrono_literals;
+using RequestId = ResetSchedule::RequestId;
+using Urgency = ResetSchedule::Urgency;
+using Ids = std::vector<RequestId>;
+
+/// Uses a schedule as a transport does, and records the resets.
+struct Owner {
+  void give_up(RequestId first, RequestId last, Urgency urgency = Urgency::low) {
+    for (RequestId request = first; request <= last; ++request) {
+      if (!schedule.try_postpone(request, urgency, now, received)) resets.push_back(request);
+    }
+  }
+
+  /// Returns the resets since the last call.
+  Ids wait(Duration time) {
+    const TimePoint end = now + time;
+    for (auto due = schedule.next_deadline(); due && *due <= end; due = schedule.next_deadline()) {
+      now = std::max(now, *due);
+      if (const auto request = schedule.take_due(now, received)) resets.push_back(*request);
+    }
+    now = end;
+    return std::exchange(resets, {});
+  }
+
+  ResetSchedule schedule;
+  TimePoint now{1h};
+  std::uint64_t received = 1;
+  Ids resets;
+};
+
+TEST_CASE_METHOD(Owner, "A frozen peer gets five resets, five urgent ones, and one that frees a stream") {
+  give_up(1, 20);
+  give_up(21, 40, Urgency::high);
+  CHECK(wait(1min) == Ids{1, 2, 3, 4, 5, 21, 22, 23, 24, 25, 6});
+}
+
+TEST_CASE_METHOD(Owner, "Data from the peer allows further urgent resets, but no others") {
+  give_up(1, 20);
+  give_up(21, 25, Urgency::high);
+  REQUIRE(wait(0s).size() == 10);
+  ++received;
+  give_up(26, 30);
+  give_up(31, 50, Urgency::high);
+  CHECK(wait(0s) == Ids{31, 32, 33, 34, 35, 36, 37, 38, 39, 40});
+}
+
+TEST_CASE_METHOD(Owner, "Requests before an answered one are reset without a limit") {
+  schedule.on_answer(101);
+  give_up(1, 100);
+  CHECK(resets.size() == 100);
+}
+
+TEST_CASE_METHOD(Owner, "An answer releases the postponed resets before it, except of ended streams") {
+  give_up(1, 12);
+  REQUIRE(wait(0s).size() == 5);
+  schedule.forget(7);
+  schedule.on_answer(9);
+  CHECK(wait(0s) == Ids{6, 8, 9});
+}
+
+TEST_CASE_METHOD(Owner, "A reset counts against the limit until a later request is answered") {
+  give_up(11, 12);
+  give_up(21, 23);
+  REQUIRE(wait(0s).size() == 5);
+  schedule.on_answer(15);
+  give_up(31, 40);
+  CHECK(wait(0s) == Ids{31, 32});
+}
+
+TEST_CASE_METHOD(Owner, "A peer that sends data but no answers gets one postponed reset in each interval") {
+  give_up(1, 30);
+  REQUIRE(wait(0s).size() == 5);
+  for (RequestId request = 6; request <= 30; ++request) {
+    ++received;
+    REQUIRE(wait(ResetSchedule::interval - 1ms).empty());
+    REQUIRE(wait(1ms) == Ids{request});
+  }
+  CHECK_FALSE(schedule.next_deadline());
+}
+
+TEST_CASE_METHOD(Owner, "The number of postponed resets is bounded") {
+  give_up(1, ResetSchedule::max_postponed + 100);
+  CHECK(resets.size() == 100);
+}
+
+/// NoriKV's accept queue, in the worst case that the server reads each frame at once, but accepts streams much later.
+struct AcceptQueue {
+  static constexpr std::size_t max_resets = 20;
+
+  void on_reset(RequestId request) {
+    open.erase(request);
+    if (request > accepted) reset_in_queue.insert(request);
+    peak = std::max(peak, reset_in_queue.size());
+  }
+
+  void accept(std::uint64_t count) {
+    accepted = std::min(newest, accepted + count);
+    reset_in_queue.erase(reset_in_queue.begin(), reset_in_queue.upper_bound(accepted));
+  }
+
+  RequestId newest = 0;
+  RequestId accepted = 0;
+  std::set<RequestId> open;
+  std::set<RequestId> reset_in_queue;
+  std::size_t peak = 0;
+};
+
+/// A client that gives up requests at random, and a server that answers some in any order.
+struct RandomLoad : Owner {
+  static constexpr Duration step = 20ms;
+
+  explicit RandomLoad(std::uint64_t seed) : random(seed) {}
+
+  /// One of the first few, because old requests are the likeliest to end.
+  RequestId pick(const std::set<RequestId>& requests) {
+    const std::uint64_t index = random.below(std::min<std::size_t>(requests.size(), 30));
+    return *std::next(requests.begin(), static_cast<std::ptrdiff_t>(index));
+  }
+
+  void send_resets() {
+    for (const RequestId request : wait(step)) {
+      if (wanted.contains(request) || !server.open.contains(request)) ++needless_resets;
+      server.on_reset(request);
+    }
+  }
+
+  void run_client(Urgency of_some = Urgency::low) {
+    for (std::uint64_t count = random.below(8); count > 0; --count) {
+      server.open.insert(++server.newest);
+      wanted.insert(server.newest);
+    }
+    for (std::uint64_t count = random.below(7); count > 0 && !wanted.empty(); --count) {
+      const RequestId request = wanted.extract(pick(wanted)).value();
+      give_up(request, request, random.below(4) == 0 ? of_some : Urgency::low);
+    }
+    send_resets();
+  }
+
+  void run_server() {
+    ++received;
+    server.accept(random.below(6));
+    if (server.open.empty() || random.below(2) == 0) return;
+    const RequestId request = pick(server.open);
+    if (request > server.accepted) return;
+    server.open.erase(request);
+    wanted.erase(request);
+    schedule.on_answer(request);
+    schedule.forget(request);
+  }
+
+  /// The server pauses, and then sends data for up to two seconds while its queue is long. Writes are given up only in
+  /// the pause, because urgent resets may exceed the limit of a server that sends data.
+  void run_pause() {
+    for (std::uint64_t steps = random.below(3s / step); steps > 0; --steps) run_client(Urgency::high);
+    for (std::uint64_t steps = random.below(2s / step); steps > 0; --steps) {
+      run_server();
+      run_client();
+    }
+    server.accept(server.newest);
+  }
+
+  util::Random random;
+  AcceptQueue server;
+  std::set<RequestId> wanted;
+  int needless_resets = 0;
+};
+
+TEST_CASE("Random loads stay below the limit of the server's accept queue, and lose no reset") {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    CAPTURE(seed);
+    RandomLoad load(seed);
+    for (int pause = 0; pause < 6; ++pause) load.run_pause();
+    load.schedule.on_answer(load.server.newest + 1);
+    load.send_resets();
+    REQUIRE(load.server.peak <= AcceptQueue::max_resets);
+    REQUIRE(load.server.open == load.wanted);
+    REQUIRE(load.needless_resets == 0);
+    REQUIRE_FALSE(load.schedule.next_deadline());
+  }
+}
+
+}  // namespace
+}  // namespace norikv::transport::tcp::resets_test
