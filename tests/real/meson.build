@@ -15,10 +15,13 @@ foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
   over = real_env + {'NORIKV_TEST_TRANSPORT': transport}
   test('proxies over ' + transport, python, args: files('proxies_test.py'), env: over + {'NORIKV_TEST_IMITATION': '1'},
     depends: real_programs, suite: ['proxies', 'long'], timeout: 300)
-  foreach part : ['conformance', 'writers', 'restarts', 'resets', 'proxies']
+  foreach part : ['conformance', 'writers', 'restarts', 'proxies']
     test('real @0@ over @1@'.format(part, transport), python, args: files(part + '_test.py'), env: over,
       depends: real_programs + (part == 'conformance' ? [conformance_tests] : []), suite: ['real', 'long'], timeout: 300)
   endforeach
+  # Alone, because gRPC can send a reset before its request if its threads are short of CPU time.
+  test('real resets over ' + transport, python, args: files('resets_test.py'), env: over, is_parallel: false,
+    depends: real_programs, suite: ['real', 'long'], timeout: 300)
   test('real histories over ' + transport, python, args: files('histories_test.py'), env: over,
     depends: real_programs + real_recorder, suite: ['real', 'long'], timeout: 300)
 endforeach
