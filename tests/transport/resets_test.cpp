@@ -16,12 +16,14 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int data = 0;
+constexpr int headers = 1;
 constexpr int rst_stream = 3;
 constexpr int settings = 4;
 constexpr int window_update = 8;
+constexpr int end_headers = 4;
 
-/// A peer that allows 127 streams, and answers only requests with the body "answer". Like nginx, it sends a window
-/// update for each request, and nothing else by itself.
+/// A peer that allows 127 streams, and answers only requests with the body "answer". For "begin" it sends only the
+/// headers. Like nginx, it sends a window update for each request, and nothing else by itself.
 class SelectivePeer {
  public:
   static constexpr char max_streams = 127;
@@ -46,6 +48,10 @@ class SelectivePeer {
       if (type != data) continue;
       connection.write_frame(window_update, 0, 0, std::string{0, 0, 0, 1});
       if (connection.payload().ends_with("answer")) answer_ok(connection, connection.stream());
+      if (connection.payload().ends_with("begin")) {
+        connection.write_frame(headers, end_headers, connection.stream(),
+                               header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
+      }
       if (connection.payload().ends_with("ignore")) {
         last_unanswered = connection.stream();
         ++unanswered;
@@ -95,6 +101,15 @@ TEST_CASE("resets: postponed resets are sent when a later request has been answe
   Scene scene(each_kind());
   scene.cancel(scene.send_unanswered(100));
   REQUIRE(scene.is_answered());
+  CHECK(scene.client.run_until([&] { return scene.peer.resets == 100; }));
+}
+
+// Otherwise the large replies to cancelled reads would keep a slow link saturated.
+TEST_CASE("resets: postponed resets are sent when the answers to later reads have only begun") {
+  Scene scene(each_kind());
+  scene.cancel(scene.send_unanswered(100));
+  for (int i = 0; i < 10; ++i)
+    scene.client.start(scene.peer.address(), {.body = "begin", .timeout = 60s, .method = wire::Method::get});
   CHECK(scene.client.run_until([&] { return scene.peer.resets == 100; }));
 }
 

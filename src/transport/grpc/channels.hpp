@@ -108,8 +108,9 @@ class Link {
   tcp::SilenceDetector silence;
   tcp::TrafficEstimate estimate;
   tcp::ResetSchedule resets;
-  std::size_t waiting = 0;            ///< Calls in flight, without abandoned ones.
-  std::shared_ptr<Link> replacement;  ///< A working link to the same node, while this one is silent.
+  std::size_t reads_while_postponing = 0;  ///< Reads that began while resets were postponed.
+  std::size_t waiting = 0;                 ///< Calls in flight, without abandoned ones.
+  std::shared_ptr<Link> replacement;       ///< A working link to the same node, while this one is silent.
 
  private:
   [[nodiscard]] bool try_connect_elsewhere(loop::EventLoop& loop);
