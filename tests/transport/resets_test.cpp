@@ -66,7 +66,10 @@ class SelectivePeer {
 struct Scene {
   explicit Scene(const TransportKind& kind) : client(kind, {peer.address()}) { REQUIRE(is_answered()); }
 
-  bool is_answered() { return client.call(peer.address(), {.body = "answer"}).status == 0; }
+  bool is_answered() {
+    const core::Reply reply = client.call(peer.address(), {.body = "answer", .method = wire::Method::get});
+    return reply.status == 0 && reply.body.has_value();
+  }
 
   /// Returns when the peer has read these requests, and so all frames before them.
   std::vector<core::CallId> send_unanswered(int count, wire::Method method = wire::Method::get) {
@@ -105,11 +108,10 @@ TEST_CASE("resets: postponed resets are sent when a later request has been answe
 }
 
 // Otherwise the large replies to cancelled reads would keep a slow link saturated.
-TEST_CASE("resets: postponed resets are sent when the answers to later reads have only begun") {
+TEST_CASE("resets: postponed resets are sent when the answer to a later read has only begun") {
   Scene scene(each_kind());
   scene.cancel(scene.send_unanswered(100));
-  for (int i = 0; i < 10; ++i)
-    scene.client.start(scene.peer.address(), {.body = "begin", .timeout = 60s, .method = wire::Method::get});
+  scene.client.start(scene.peer.address(), {.body = "begin", .timeout = 60s, .method = wire::Method::get});
   CHECK(scene.client.run_until([&] { return scene.peer.resets == 100; }));
 }
 

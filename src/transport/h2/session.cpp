@@ -32,7 +32,7 @@ constexpr std::uint32_t largest_frame = 256 * 1024;
 constexpr std::uint32_t largest_headers = 256 * 1024;
 constexpr std::size_t bytes_beside_header = 32;
 constexpr std::size_t longest_goaway_reason = 100;
-// Thousands of postponed resets can become due together. So many take a fraction of a millisecond.
+// Thousands of postponed resets can become due together. This many take a fraction of a millisecond.
 constexpr int resets_per_turn = 256;
 
 // The loaded nghttp2 need not be that of the headers: all versions have the same SONAME, and Node exports its own.
