@@ -1,5 +1,6 @@
 project('http_service', 'cpp', default_options: ['cpp_std=c++20'])
 
+subproject('norikv')
 needs = [dependency('norikv'), dependency('libuv')]
 parser = dependency('libllhttp', required: false)
 if parser.found()

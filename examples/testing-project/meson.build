@@ -1,5 +1,5 @@
-# A project of yours: an application that uses norikv, and its test, which uses norikv-testing. The dependencies are found
-# installed, or as a subproject with the wrap file of README.md.
+# A project of yours: an application that uses norikv, and its test, which uses norikv-testing. It uses the installed
+# libraries. To build them from the wrap file of README.md instead, add `subproject('norikv')` after `project()`.
 project('guestbook', 'cpp', meson_version: '>=1.0.0', default_options: ['cpp_std=c++20'])
 
 norikv = dependency('norikv', version: '>=0.1')

@@ -63,8 +63,7 @@ class WithoutGrpc(unittest.TestCase):
         wrap = wrap_of(ROOT / "README.md", f"file://{cls.folder / 'norikv.git'}")
         (project / "subprojects" / "norikv.wrap").write_text(wrap)
         # An unoptimised build keeps this test fast.
-        run("meson", "setup", cls.folder / "build", project, "--buildtype=plain", "--force-fallback-for=norikv",
-            "-Dnorikv:cli=enabled")
+        run("meson", "setup", cls.folder / "build", project, "--buildtype=plain", "-Dnorikv:cli=enabled")
         cls.command = cls.folder / "build" / "subprojects" / "norikv" / "src" / "cli" / "norikv"
         run("ninja", "-C", cls.folder / "build", "over_h2")
 
