@@ -39,7 +39,7 @@ def run_with_node(program):
 def make_repository(folder):
     """A git repository with the files of this project as they are, committed or not."""
     git = ["git", f"--git-dir={folder}", f"--work-tree={ROOT}", "-c", "user.name=tests", "-c", "user.email=tests@localhost"]
-    run("git", "init", "--quiet", "--bare", folder)
+    run("git", "init", "--quiet", "--bare", "--initial-branch=main", folder)
     run(*git, "add", "--all", ROOT)
     run(*git, "commit", "--quiet", "--message=all files")
 
