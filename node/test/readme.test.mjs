@@ -43,6 +43,16 @@ test('the watch of the README begins with the defaults', async () => {
   assert.equal(await outputOf('reload(', before), 'defaults\n');
 });
 
+test('the watch of the README applies the newest value last, even if an earlier reload is slow', async () => {
+  const before = `
+    const client = { watchKey: () => ['old', 'new'].map((value) => ({ change: 'updated', after: { value } })) };
+    async function reload(value) {
+      if (value === 'old') await new Promise(setImmediate);
+      console.log(value);
+    }`;
+  assert.equal(await outputOf('reload(', before), 'old\nnew\n');
+});
+
 test('the loop over members of the README prints a member', async () => {
   const before = `${start} const { log } = console; console.log = (...words) => { log(...words); client.close(); };`;
   assert.equal(await outputOf('.members()', before), 'node0 joined\n');
@@ -114,6 +124,55 @@ test('the recipe of the README for a burst does not act after the client has clo
 test('the recipe of the README for a burst survives an action that fails', async () => {
   const before = `${start} const rebalance = () => { client.close(); return client.put('members', ''); };`;
   assert.equal(await outputOf('rebalance(', before), 'the client was closed\n');
+});
+
+/**
+ * Runs the recipe for a burst, whose timer fires only at `endBurst()`. The first run of `rebalance` begins with the member
+ * `a`, and lasts until `finish()` or `fail()`. `steps` continue the generator `members()`. Each run ends by printing its map.
+ */
+function outputWithSlowRun(steps, after = '') {
+  const before = `
+    const timers = new Set();
+    const setTimeout = (callback) => { timers.add(callback); return callback; };
+    const clearTimeout = (callback) => timers.delete(callback);
+    const idle = () => new Promise(setImmediate);
+    async function endBurst() {
+      for (const callback of timers) callback();
+      timers.clear();
+      await idle();
+    }
+    let finish, fail;
+    async function rebalance(members) {
+      if (!finish) await new Promise((resolve, reject) => { finish = resolve; fail = reject; });
+      console.log([...members.keys()].join(' '));
+    }
+    console.warn = console.log;
+    const alive = (id) => ({ id, state: 'alive' });
+    const client = { async *members() { yield alive('a'); await endBurst(); ${steps} await idle(); } };`;
+  return outputOf('rebalance(', before, after);
+}
+
+test('the recipe of the README for a burst does not change the map of a run', async () => {
+  assert.equal(await outputWithSlowRun("yield alive('b'); finish();"), 'a\n');
+});
+
+test('the recipe of the README for a burst starts a run only after the previous one', async () => {
+  assert.equal(await outputWithSlowRun("yield alive('b'); await endBurst(); finish();"), 'a\na b\n');
+});
+
+test('the recipe of the README for a burst skips a waiting run that is outdated', async () => {
+  const steps = "yield alive('b'); await endBurst(); yield alive('c'); await endBurst(); finish();";
+  assert.equal(await outputWithSlowRun(steps), 'a\na b c\n');
+});
+
+test('the recipe of the README for a burst skips a waiting run after the client has closed', async () => {
+  assert.equal(await outputWithSlowRun("yield alive('b'); await endBurst();", 'finish();'), 'a\n');
+});
+
+test('the recipe of the README for a burst reports a run that fails, and starts the next', async () => {
+  const steps = "yield alive('b'); await endBurst();";
+  assert.equal(await outputWithSlowRun(`${steps} fail(new Error('failed'));`), 'failed\na b\n');
+  assert.equal(await outputWithSlowRun(`${steps} fail();`), 'undefined\na b\n');
 });
 
 test('the worker of the README reports a version, or an error with its code and maybeApplied', support.onHost, async (t) => {
