@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -30,15 +31,19 @@ class SelectivePeer {
 
   [[nodiscard]] const std::string& address() const { return peer_.address(); }
 
+  /// Call this only while the client is connected.
+  void allow_more_streams() { connection_.load()->write_frame(settings, 0, 0, std::string{0, 3, 0, 1, 0, 0}); }
+
   // These count on the first connection. A client may open a second one to check a silent peer.
   std::atomic<int> unanswered{0};
+  std::atomic<int> late{0};  ///< Requests with the body "late".
   std::atomic<int> resets{0};
   std::atomic<unsigned> last_unanswered{0};
   std::atomic<unsigned> highest_reset{0};
 
  private:
   void serve(RawConnection& connection) {
-    if (is_connected_.exchange(true)) return;
+    if (RawConnection* none = nullptr; !connection_.compare_exchange_strong(none, &connection)) return;
     connection.write_frame(settings, 0, 0, std::string{0, 3, 0, 0, 0, max_streams});
     while (const auto type = connection.read_frame()) {
       if (type == rst_stream) {
@@ -52,6 +57,7 @@ class SelectivePeer {
         connection.write_frame(headers, end_headers, connection.stream(),
                                header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
       }
+      if (connection.payload().ends_with("late")) ++late;
       if (connection.payload().ends_with("ignore")) {
         last_unanswered = connection.stream();
         ++unanswered;
@@ -59,7 +65,7 @@ class SelectivePeer {
     }
   }
 
-  std::atomic<bool> is_connected_{false};
+  std::atomic<RawConnection*> connection_{nullptr};  // the first one
   RawPeer peer_{Form::ipv4, [this](RawConnection& connection) { serve(connection); }};
 };
 
@@ -71,12 +77,17 @@ struct Scene {
     return reply.status == 0 && reply.body.has_value();
   }
 
+  std::vector<core::CallId> start(int count, const std::string& body, wire::Method method) {
+    std::vector<core::CallId> calls(count);
+    for (core::CallId& call : calls)
+      call = client.start(peer.address(), {.body = body, .timeout = 60s, .method = method});
+    return calls;
+  }
+
   /// Returns when the peer has read these requests, and so all frames before them.
   std::vector<core::CallId> send_unanswered(int count, wire::Method method = wire::Method::get) {
     const int expected = peer.unanswered + count;
-    std::vector<core::CallId> calls(count);
-    for (core::CallId& call : calls)
-      call = client.start(peer.address(), {.body = "ignore", .timeout = 60s, .method = method});
+    std::vector<core::CallId> calls = start(count, "ignore", method);
     REQUIRE(client.run_until([&] { return peer.unanswered == expected; }));
     return calls;
   }
@@ -90,14 +101,14 @@ struct Scene {
   TestClient client;
 };
 
-TEST_CASE("resets: data that answers no request allows no further resets of reads") {
+TEST_CASE("resets: data that answers no request allows no resets of reads") {
   Scene scene(each_kind());
   const TimePoint began = std::chrono::steady_clock::now();
   for (int round = 0; round < 4; ++round) scene.cancel(scene.send_unanswered(10));
   scene.send_unanswered(1);
   const int resets = scene.peer.resets;
-  // On a busy machine intervals can pass, and each allows one more reset.
-  CHECK(resets <= 10 + (std::chrono::steady_clock::now() - began) / transport::tcp::ResetSchedule::interval);
+  // On a busy machine intervals can pass, and each allows one reset.
+  CHECK(resets <= (std::chrono::steady_clock::now() - began) / transport::tcp::ResetSchedule::interval);
 }
 
 TEST_CASE("resets: postponed resets are sent when a later request has been answered") {
@@ -130,10 +141,31 @@ TEST_CASE("resets: a write is reset at once, although the resets of reads are po
 TEST_CASE("resets: a proxy whose streams are all taken by cancelled calls gets new calls, and its streams back") {
   Scene scene(each_kind());
   scene.cancel(scene.send_unanswered(SelectivePeer::max_streams));
-  // These take the streams that were reset at once, and one more.
-  scene.send_unanswered(transport::tcp::ResetSchedule::max_unaccepted + 1);
+  scene.send_unanswered(1);  // This takes the first stream that is freed.
   REQUIRE(scene.is_answered());
   CHECK(scene.client.run_until([&] { return scene.peer.resets == SelectivePeer::max_streams; }));
+}
+
+TEST_CASE("resets: writes that are cancelled while a hung proxy has no free stream are never sent") {
+  Scene scene(each_kind());
+  std::vector<core::CallId> calls = scene.send_unanswered(SelectivePeer::max_streams);
+  scene.start(1, "ignore", wire::Method::get);  // This takes the first stream that is freed.
+  std::ranges::copy(scene.start(40, "late", wire::Method::put), std::back_inserter(calls));
+  scene.cancel(calls);
+  // Requests are sent in order, so the writes would arrive before this one.
+  CHECK(scene.is_answered());
+  CHECK(scene.peer.late == 0);
+}
+
+// Streams become free before any reset is overdue, as with a backend that is only slow.
+TEST_CASE("resets: writes that are cancelled while they wait behind postponed resets are never sent") {
+  Scene scene(each_kind());
+  scene.cancel(scene.send_unanswered(SelectivePeer::max_streams));
+  scene.start(10, "ignore", wire::Method::get);  // On a busy machine, these take the streams that are freed meanwhile.
+  scene.cancel(scene.start(40, "late", wire::Method::put));
+  scene.peer.allow_more_streams();
+  CHECK(scene.is_answered());
+  CHECK(scene.peer.late == 0);
 }
 
 }  // namespace

@@ -414,10 +414,11 @@ TEST_CASE("A request that is reset before it was sent leaves no trace and takes 
   CHECK(wire.ends.empty());
 }
 
-TEST_CASE("A request that is reset amid its body is forgotten, and the peer is told") {
+TEST_CASE("A write that is reset amid its body is forgotten, and the peer is told") {
   Wire wire({{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, 1000}});
   wire.settle();
   Exchange& exchange = wire.open(std::string(200'000, 'x'));
+  exchange.is_write = true;
   Output out;
   REQUIRE(wire.session.produce(out, std::string::npos));
   wire.peer.take(test::written(out));
@@ -547,6 +548,7 @@ TEST_CASE("Answers that cross with resets never cost the connection") {
   wire.settle();
   for (std::int32_t stream = 1; stream < 2 * 6000; stream += 2) {
     Exchange& exchange = wire.open();
+    exchange.is_write = true;  // The reset of a read would be postponed.
     wire.settle();
     wire.peer.answer_message(stream, "x");
     const std::string late = wire.peer.give();
