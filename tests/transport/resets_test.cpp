@@ -23,7 +23,7 @@ constexpr int settings = 4;
 constexpr int window_update = 8;
 constexpr int end_headers = 4;
 
-/// A peer that allows 127 streams, and answers only requests with the body "answer". For "begin" it sends only the
+/// A peer that allows 127 streams, and answers only bodies that end with "answer". For "begin" it sends only the
 /// headers. Like nginx, it sends a window update for each request, and nothing else by itself.
 class SelectivePeer {
  public:
@@ -36,7 +36,7 @@ class SelectivePeer {
 
   // These count on the first connection. A client may open a second one to check a silent peer.
   std::atomic<int> unanswered{0};
-  std::atomic<int> late{0};  ///< Requests with the body "late".
+  std::atomic<int> late{0};  ///< Requests with the body "late answer".
   std::atomic<int> resets{0};
   std::atomic<unsigned> last_unanswered{0};
   std::atomic<unsigned> highest_reset{0};
@@ -52,12 +52,12 @@ class SelectivePeer {
       }
       if (type != data) continue;
       connection.write_frame(window_update, 0, 0, std::string{0, 0, 0, 1});
+      if (connection.payload().ends_with("late answer")) ++late;
       if (connection.payload().ends_with("answer")) answer_ok(connection, connection.stream());
       if (connection.payload().ends_with("begin")) {
         connection.write_frame(headers, end_headers, connection.stream(),
                                header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
       }
-      if (connection.payload().ends_with("late")) ++late;
       if (connection.payload().ends_with("ignore")) {
         last_unanswered = connection.stream();
         ++unanswered;
@@ -150,7 +150,7 @@ TEST_CASE("resets: writes that are cancelled while a hung proxy has no free stre
   Scene scene(each_kind());
   std::vector<core::CallId> calls = scene.send_unanswered(SelectivePeer::max_streams);
   scene.start(1, "ignore", wire::Method::get);  // This takes the first stream that is freed.
-  std::ranges::copy(scene.start(40, "late", wire::Method::put), std::back_inserter(calls));
+  std::ranges::copy(scene.start(40, "late answer", wire::Method::put), std::back_inserter(calls));
   scene.cancel(calls);
   // Requests are sent in order, so the writes would arrive before this one.
   CHECK(scene.is_answered());
@@ -158,14 +158,53 @@ TEST_CASE("resets: writes that are cancelled while a hung proxy has no free stre
 }
 
 // Streams become free before any reset is overdue, as with a backend that is only slow.
-TEST_CASE("resets: writes that are cancelled while they wait behind postponed resets are never sent") {
+TEST_CASE("resets: writes that are cancelled while they wait for a stream are not sent when streams become free") {
+  const bool are_reads_cancelled = GENERATE(false, true);
+  CAPTURE(are_reads_cancelled);
   Scene scene(each_kind());
-  scene.cancel(scene.send_unanswered(SelectivePeer::max_streams));
+  const std::vector<core::CallId> reads = scene.send_unanswered(SelectivePeer::max_streams);
+  if (are_reads_cancelled) scene.cancel(reads);
   scene.start(10, "ignore", wire::Method::get);  // On a busy machine, these take the streams that are freed meanwhile.
-  scene.cancel(scene.start(40, "late", wire::Method::put));
+  scene.cancel(scene.start(40, "late answer", wire::Method::put));
   scene.peer.allow_more_streams();
   CHECK(scene.is_answered());
   CHECK(scene.peer.late == 0);
+}
+
+// A paused server opens no window, and has the streams of these writes in its accept queue.
+TEST_CASE("resets: writes that wait only for flow control keep to the limit of resets") {
+  constexpr int writes = 60;
+  std::atomic<int> streams{0};
+  std::atomic<int> resets{0};
+  std::atomic<bool> is_connected{false};
+  const RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    if (is_connected.exchange(true)) return;
+    connection.write_frame(settings, 0, 0);
+    while (const auto type = connection.read_frame()) {
+      if (type == headers) ++streams;
+      if (type == rst_stream) ++resets;
+    }
+  });
+  TestClient client(each_kind(), {peer.address()});
+  const auto open_streams = [&](int count, const CallSpec& spec) {
+    const int expected = streams + count;
+    std::vector<core::CallId> calls(count);
+    for (core::CallId& call : calls) call = client.start(peer.address(), spec);
+    REQUIRE(client.run_until([&] { return streams >= expected; }));
+    return calls;
+  };
+  open_streams(100, {.timeout = 60s, .method = wire::Method::get});
+  const auto calls = open_streams(writes, {.body = std::string(30'000, 'x'), .timeout = 60s});
+  // Waiting for the end of a later stream lets gRPC's threads report the headers that they have sent.
+  const core::WatchId later = client.watch(peer.address());
+  REQUIRE(client.run_until([&] { return streams > 100 + writes; }));
+  client.transport().cancel(later);
+  client.end_of(later);
+
+  for (const core::CallId call : calls) client.transport().cancel(call);
+  for (const core::CallId call : calls) CHECK(client.reply_of(call).status == 1);
+  open_streams(1, {});
+  CHECK(resets <= 20);
 }
 
 }  // namespace

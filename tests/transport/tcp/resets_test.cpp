@@ -18,6 +18,9 @@ using RequestId = ResetSchedule::RequestId;
 using Urgency = ResetSchedule::Urgency;
 using Ids = std::vector<RequestId>;
 
+/// How long a server may send data after a pause until it answers, as docs/server.md states it.
+constexpr Duration latest_first_answer = 250ms;
+
 /// Uses a schedule as a transport does, and records the resets.
 struct Owner {
   void give_up(RequestId first, RequestId last, Urgency urgency = Urgency::low) {
@@ -154,7 +157,7 @@ TEST_CASE("The data that a server sends between a pause and its first answer rel
     owner.give_up(1, 100, Urgency::high);
     std::size_t resets = owner.wait(pause).size();
     ++owner.received;
-    resets += owner.wait(ResetSchedule::time_to_answer - 1ms).size();
+    resets += owner.wait(latest_first_answer - 1ms).size();
     REQUIRE(resets <= ResetSchedule::max_in_silence + 1);
   }
 }
@@ -234,7 +237,7 @@ struct RandomLoad : Owner {
 
   /// The server sends data, and then answers one request in time. Without an answer, it would look like a hung proxy.
   void run_until_first_answer() {
-    for (std::uint64_t steps = random.below(ResetSchedule::time_to_answer / step); steps > 0; --steps) {
+    for (std::uint64_t steps = random.below(latest_first_answer / step); steps > 0; --steps) {
       ++received;
       run_client();
     }
