@@ -69,6 +69,17 @@ class SelectivePeer {
   RawPeer peer_{Form::ipv4, [this](RawConnection& connection) { serve(connection); }};
 };
 
+std::vector<core::CallId> start_calls(TestClient& client, const std::string& address, int count, const CallSpec& spec) {
+  std::vector<core::CallId> calls(count);
+  for (core::CallId& call : calls) call = client.start(address, spec);
+  return calls;
+}
+
+void cancel_calls(TestClient& client, const std::vector<core::CallId>& calls) {
+  for (const core::CallId call : calls) client.transport().cancel(call);
+  for (const core::CallId call : calls) CHECK(client.reply_of(call).status == 1);
+}
+
 struct Scene {
   explicit Scene(const TransportKind& kind) : client(kind, {peer.address()}) { REQUIRE(is_answered()); }
 
@@ -78,10 +89,7 @@ struct Scene {
   }
 
   std::vector<core::CallId> start(int count, const std::string& body, wire::Method method) {
-    std::vector<core::CallId> calls(count);
-    for (core::CallId& call : calls)
-      call = client.start(peer.address(), {.body = body, .timeout = 60s, .method = method});
-    return calls;
+    return start_calls(client, peer.address(), count, {.body = body, .timeout = 60s, .method = method});
   }
 
   /// Returns when the peer has read these requests, and so all frames before them.
@@ -92,10 +100,7 @@ struct Scene {
     return calls;
   }
 
-  void cancel(const std::vector<core::CallId>& calls) {
-    for (const core::CallId call : calls) client.transport().cancel(call);
-    for (const core::CallId call : calls) CHECK(client.reply_of(call).status == 1);
-  }
+  void cancel(const std::vector<core::CallId>& calls) { cancel_calls(client, calls); }
 
   SelectivePeer peer;
   TestClient client;
@@ -188,8 +193,7 @@ TEST_CASE("resets: writes that wait only for flow control keep to the limit of r
   TestClient client(each_kind(), {peer.address()});
   const auto open_streams = [&](int count, const CallSpec& spec) {
     const int expected = streams + count;
-    std::vector<core::CallId> calls(count);
-    for (core::CallId& call : calls) call = client.start(peer.address(), spec);
+    std::vector<core::CallId> calls = start_calls(client, peer.address(), count, spec);
     REQUIRE(client.run_until([&] { return streams >= expected; }));
     return calls;
   };
@@ -201,8 +205,7 @@ TEST_CASE("resets: writes that wait only for flow control keep to the limit of r
   client.transport().cancel(later);
   client.end_of(later);
 
-  for (const core::CallId call : calls) client.transport().cancel(call);
-  for (const core::CallId call : calls) CHECK(client.reply_of(call).status == 1);
+  cancel_calls(client, calls);
   open_streams(1, {});
   CHECK(resets <= 20);
 }
