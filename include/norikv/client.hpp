@@ -149,6 +149,8 @@ class Client {
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutCallback callback);
 
   /// Reads `key`. A missing key succeeds with `std::nullopt`; an empty value is a normal entry.
+  /// A read does not wait for an earlier write of its key. To read your own write, call `get` from that write's
+  /// callback.
   NORIKV_EXPORT Operation get(std::string_view key, GetOptions options, GetCallback callback);
   NORIKV_EXPORT Operation get(std::string_view key, GetCallback callback);
 

@@ -69,7 +69,10 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return new Client({ ...settings, totalShards: await findTotalShards(native, how) });
   }
 
-  /** The key's value; null if it is missing. */
+  /**
+   * The key's value; null if it is missing. A read does not wait for an earlier write of its key. To read your own
+   * write, await that write first.
+   */
   get<T extends JsonOf<Default> = JsonOf<Default>>(
     key: Bytes, options?: BufferOptions<GetOptions>): Promise<ValueOf<Default, T> | null>;
   get(key: Bytes, options: RawOptions<GetOptions, Default>): Promise<Buffer | null>;
