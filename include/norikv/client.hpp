@@ -76,7 +76,7 @@ class Operation {
 ///
 /// Order: operations submitted by one thread, or by threads that synchronise with each other, start in submission
 /// order. Only writes to the same shard also take effect in that order (with more than one write in flight per shard,
-/// only writes to the same key). A get does not wait for a put that is still queued.
+/// only writes to the same key). A get does not wait for an earlier write.
 ///
 /// Lifetime: create the client after `fork`; on a client inherited by a child every operation fails with `closed`. If
 /// the parent has ever had a gRPC client, the child can only use `TransportKind::h2`. A moved-from client behaves like
@@ -149,7 +149,7 @@ class Client {
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutCallback callback);
 
   /// Reads `key`. A missing key succeeds with `std::nullopt`; an empty value is a normal entry.
-  /// A read does not wait for an earlier write of its key. To read your own write, call `get` from that write's
+  /// A read does not wait for earlier writes to the same key. To read your own write, call `get` from that write's
   /// callback.
   NORIKV_EXPORT Operation get(std::string_view key, GetOptions options, GetCallback callback);
   NORIKV_EXPORT Operation get(std::string_view key, GetCallback callback);

@@ -70,7 +70,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   }
 
   /**
-   * The key's value; null if it is missing. A read does not wait for an earlier write of its key. To read your own
+   * The key's value; null if it is missing. A read does not wait for earlier writes to the same key. To read your own
    * write, await that write first.
    */
   get<T extends JsonOf<Default> = JsonOf<Default>>(
