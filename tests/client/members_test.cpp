@@ -39,4 +39,18 @@ TEST_CASE("members() begins with the current state, and follows nodes that the c
   CHECK(guest->cluster()->nodes.size() == 1);
 }
 
+// gRPC can report a broken answer as such a message.
+TEST_CASE("An empty topology message is no view") {
+  Cluster cluster = start();
+  const auto fault = cluster.reply_with({14, "the server is gone", ""}, {.method = testing::Method::watch});
+  ClientOptions options = cluster.client_options();
+  options.connection.reconnect = {1ms, 2ms};
+  std::vector<NodeHealth> healths;
+  Guest guest{options};
+  const auto subscription =
+      guest->topology().subscribe([&](const TopologyEvent& event) { healths.push_back(event.after->nodes[0].health); });
+  REQUIRE(guest.loop().run_until([&] { return fault.hits() > 3; }));
+  CHECK(healths == std::vector{NodeHealth::unknown, NodeHealth::suspect, NodeHealth::down});
+}
+
 }  // namespace norikv::client_members_test

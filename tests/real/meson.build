@@ -34,6 +34,9 @@ if h2_enabled and host_machine.system() == 'linux'
   test('real start script', python, args: files('start_script_test.py'), env: real_env, depends: real_programs,
     suite: ['real', 'long'], timeout: 600)
 endif
+test('real subscribers', python, args: files('subscribers_test.py'),
+  env: real_env + {'NORIKV_TEST_TRANSPORTS': h2_enabled ? 'grpc h2' : 'grpc'}, depends: real_programs,
+  suite: ['real', 'long'], timeout: 300)
 # Alone: the nodes suspect a peer that needs half a second for an answer.
 test('real members', python, args: files('members_test.py'), is_parallel: false,
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : '',
