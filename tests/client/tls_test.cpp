@@ -8,6 +8,7 @@
 
 #include "client/connections/tls.hpp"
 #include "client/connections/tls_files.hpp"
+#include "client/connections/tls_renewal.hpp"
 #include "client/guest.hpp"
 #include "support/certificates.hpp"
 #include "support/folder.hpp"
@@ -249,6 +250,22 @@ TEST_CASE("New connections use renewed files") {
   secret.write(certificates().client);
   CHECK(ended(guest.ready({.timeout = 20s, .need = Need::all_nodes})) == "ok");
   CHECK(ended(guest.get("key", {.timeout = 20s})) == "ok");
+}
+
+// tests/real/proxies_test.py checks the effect behind nginx.
+TEST_CASE("A stream's status 400 may refuse a certificate, and 403 only if all nodes have sent views") {
+  const auto refuses = [](int http_status, std::uint64_t streams_of_second_node) {
+    NodeView first, second;
+    first.incarnation = 1;
+    second.incarnation = streams_of_second_node;
+    ClusterView cluster;
+    cluster.nodes = {first, second};
+    return client::may_refuse_certificate({.message = "status 400", .http_status = http_status}, cluster);
+  };
+  CHECK(refuses(400, 0));
+  CHECK(refuses(403, 1));
+  CHECK_FALSE(refuses(403, 0));
+  for (const int other : {0, 401, 502}) CHECK_FALSE(refuses(other, 1));
 }
 
 TEST_CASE("Renewed files are taken once, when two reads agree") {

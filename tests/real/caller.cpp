@@ -2,8 +2,8 @@
 //
 // Each line of input starts an operation: `ID get KEY`, `ID put KEY VALUE`, `ID remove KEY`, `ID append KEY TEXT`,
 // `ID put_many PREFIX COUNT`, `ID remove_many PREFIX COUNT`, `ID count_stored PREFIX COUNT`, `ID breaker_opens`, `ID
-// shards`, `ID warnings`, `ID get_within KEY MILLISECONDS`. Its end is a line `ID ok [VALUE]`, `ID failed ERROR` or, if
-// a write may have been applied, `ID unknown ERROR`.
+// shards`, `ID streams`, `ID warnings`, `ID get_within KEY MILLISECONDS`. Its end is a line `ID ok [VALUE]`, `ID failed
+// ERROR` or, if a write may have been applied, `ID unknown ERROR`.
 #include <algorithm>
 #include <iostream>
 #include <map>
@@ -103,6 +103,7 @@ void start(norikv::Client& client, const std::string& line, const std::string& w
     const auto cluster = client.cluster();
     succeed(id, cluster->total_shards_in_doubt ? "in doubt" : std::to_string(cluster->total_shards));
   }
+  if (verb == "streams") succeed(id, std::to_string(client.cluster()->nodes[0].incarnation));
   if (verb == "warnings") succeed(id, warnings);
 }
 

@@ -76,6 +76,11 @@ class Proxy(contextlib.ExitStack):
         self.callback(self.process.terminate)
         wait_until(self._listens, f"{self.name} listens")
 
+    def renew_client(self, name: str) -> None:
+        """Replaces the client's files with those that `certify` has written for this name."""
+        for suffix in (".pem", ".pem.key"):
+            (self.folder / f"{name}{suffix}").replace(self.folder / f"client{suffix}")
+
     def _configuration(self):
         places = {"127.0.0.1:7447": self.node.address, "10.0.0.1:7443": self.address, "/etc/norikv": self.folder}
         return documented(self.name, [*self.changes.items(), *self.adjustments.items(), *places.items()])

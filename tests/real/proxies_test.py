@@ -166,6 +166,31 @@ class BehindNginx(AnyProxy, Behind):
         self.ledger.write(caller, "put", "renewed", "word")
         self.check_faultless()
 
+    def test_renewed_certificate_of_subscriber(self) -> None:
+        """a client that makes no request uses its renewed certificate once the proxy refuses the old one"""
+        with_403 = {"location / {": "error_page 495 = /refused; location = /refused { return 403; } location / {"}
+        for status, changes in (400, {}), (403, with_403):
+            with self.subTest(status), Nginx(self.node, changes) as proxy, client(proxy, **proxy.credentials) as caller:
+                wait_until(lambda: caller.call("streams").text == "1", "the first view")
+                certify(proxy.folder, "renewed", "clients-ca")
+                proxy.reload()
+                self.assertGreater(proxy.answered("WatchCluster", status), 0)
+                proxy.renew_client("renewed")
+                # The files are read within 2 s, and each of the next two streams follows within 2 s.
+                wait_until(lambda: caller.call("streams").text == "2", "a view with the renewed certificate", 10)
+
+    def test_renewal_without_streams(self) -> None:
+        """a proxy that always refuses streams with 403 keeps its connection, although it would refuse the new certificate"""
+        proxy = self.use(Nginx(self.node, {"location / {": "location /norikv.v1.Meta/ { return 403; } location / {"}))
+        caller = self.client(proxy)
+        self.expect(caller.call("get", "key"), "ok")
+        certify(proxy.folder, "renewed", "other-ca")
+        proxy.renew_client("renewed")
+        wait_until(lambda: "no_topology_stream" in caller.call("warnings").text, "the warning")  # The files are read sooner.
+        refused = proxy.answered("WatchCluster", 403)
+        wait_until(lambda: proxy.answered("WatchCluster", 403) > refused + 1, "further streams on the same connection", 10)
+        self.expect(caller.call("get", "key"), "ok")
+
     def test_system_roots(self):
         """without `ca` the proxy is trusted only if SSL_CERT_FILE has its authority"""
         proxy = self.use(Nginx(self.node))

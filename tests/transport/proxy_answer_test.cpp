@@ -15,25 +15,16 @@ RawPeer::Script answering(const core::Metadata& headers, const std::string& page
     constexpr int end_stream = 1, end_headers = 4;
     connection.write_frame(4, 0, 0);
     while (connection.read_until_frame(1)) {
-      connection.write_frame(1, end_headers | (page.empty() ? end_stream : 0), connection.stream(),
-                             header_block(headers));
-      if (!page.empty()) connection.write_frame(0, end_stream, connection.stream(), page);
+      connection.write_together([&] {
+        connection.write_frame(1, end_headers | (page.empty() ? end_stream : 0), connection.stream(),
+                               header_block(headers));
+        if (!page.empty()) connection.write_frame(0, end_stream, connection.stream(), page);
+      });
     }
   };
 }
 
 bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
-
-// In rare cases gRPC reports a failed write in place of the proxy's early answer (docs/compatibility.md). Only such a
-// stream is opened again. The attempts are limited, so that the test fails if gRPC always hides the answer.
-core::StreamEnd end_of_stream(TestClient& client, const TransportKind& kind, const std::string& address) {
-  constexpr int max_attempts = 4;
-  for (int attempt = 1;; ++attempt) {
-    core::StreamEnd end = client.end_of(client.watch(address));
-    const bool answer_is_hidden = is_grpc(kind) && holds(end.message, "Pending writes failed");
-    if (!answer_is_hidden || attempt == max_attempts) return end;
-  }
-}
 
 struct Row {
   int http_status;
@@ -66,10 +57,28 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
     CHECK(holds(reply.message, "proxy answered with HTTP status " + number));
     CHECK(holds(reply.message, row.cause));
     CHECK(reply.message.size() <= 200);  // what an error quotes
-    const core::StreamEnd end = end_of_stream(client, kind, proxy.address());
+    const core::WatchId stream = client.watch(proxy.address());
+    const core::StreamEnd end = client.end_of(stream);
     CHECK(end.status == row.status);
+    CHECK(end.http_status == row.http_status);
     CHECK(end.message == reply.message);
+    CHECK(client.views[stream].empty());
   }
+}
+
+// gRPC reports a page as an empty message if it arrives before the stream's first read. That is a race, so the test
+// opens many streams.
+TEST_CASE("a proxy's page is never a view") {
+  const std::string http_status = GENERATE("200", "502");
+  RawPeer proxy(Form::ipv4, answering({{":status", http_status}, {"content-type", "text/html"}}, "<html>Down</html>"));
+  TestClient client(each_kind(), {proxy.address()});
+  std::size_t views = 0;
+  for (int i = 0; i < 200; ++i) {
+    const core::WatchId stream = client.watch(proxy.address());
+    REQUIRE(client.end_of(stream).http_status == std::stoi(http_status));
+    views += client.views[stream].size();
+  }
+  CHECK(views == 0);
 }
 
 TEST_CASE("an answer with grpc-status keeps it, whatever its HTTP status") {

@@ -1,16 +1,26 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include <norikv/cluster.hpp>
+
 #include "client/connections/tls_files.hpp"
 #include "core/transport.hpp"
 #include "loop/event_loop.hpp"
 
 namespace norikv::client {
+
+/// Whether the end of a topology stream may be a proxy's refusal of the client's certificate. A proxy may also refuse
+/// every stream with 403 and pass requests, so that status counts only if each node has sent views before.
+[[nodiscard]] inline bool may_refuse_certificate(const core::StreamEnd& end, const ClusterView& cluster) {
+  const auto has_sent_views = [](const NodeView& node) { return node.incarnation > 0; };
+  return end.http_status == 400 || (end.http_status == 403 && std::ranges::all_of(cluster.nodes, has_sent_views));
+}
 
 /// Gives the transport the certificates that a `TlsWatcher` has found renewed. [loop thread]
 class TlsRenewal {
@@ -34,11 +44,17 @@ class TlsRenewal {
 
   /// A proxy may refuse an old certificate in its answers, and keep the connection open.
   void on_reply(const core::Reply& reply) {
-    if (renewed_ && (reply.http_status == 400 || reply.http_status == 403))
-      transport_.secure(*std::exchange(renewed_, std::nullopt));
+    if (reply.http_status == 400 || reply.http_status == 403) replace_old_connections();
+  }
+  void on_stream_end(const core::StreamEnd& end, const ClusterView& cluster) {
+    if (may_refuse_certificate(end, cluster)) replace_old_connections();
   }
 
  private:
+  void replace_old_connections() {
+    if (renewed_) transport_.secure(*std::exchange(renewed_, std::nullopt));
+  }
+
   void on_files(transport::Checked<core::TlsMaterial> material) {
     if (!material)
       return warn_("the TLS files have become invalid, and the last valid ones stay in use: " + material.error());
