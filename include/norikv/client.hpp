@@ -241,7 +241,7 @@ class Client {
   [[nodiscard]] NORIKV_EXPORT Observable<ConnectionEvent> connections() const;
   /// Whether there is room for more operations. A subscription starts with a replay.
   [[nodiscard]] NORIKV_EXPORT Observable<LoadEvent> load() const;
-  /// Lost writes and misconfiguration. No replay.
+  /// Lost writes, refused topology streams and misconfiguration. No replay.
   [[nodiscard]] NORIKV_EXPORT Observable<WarningEvent> warnings() const;
   /// The state of `key`, and then its changes: `norikv/watch.hpp` has the rules. The client polls, so it can
   /// miss a value that is replaced within one interval.

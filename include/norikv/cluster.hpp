@@ -220,6 +220,9 @@ enum class WarningKind : std::uint8_t {
   /// Two nodes have both claimed to lead a shard for 3 s: they are probably separate stores, and a read can miss a
   /// confirmed write. Reported once per node while it lasts.
   rival_leaders,
+  /// A node that is not down has had no topology stream for about 5 s, because the stream is refused or there is no
+  /// token. Members and health are not being updated from that node. Reported once per node, until it sends a view.
+  no_topology_stream,
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(WarningKind kind) noexcept;

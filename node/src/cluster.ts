@@ -61,7 +61,8 @@ export interface ConnectionEvent {
 
 /** A problem that no single call can report. */
 export interface WarningEvent {
-  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders';
+  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders'
+    | 'no_topology_stream';
   message: string;
   node: string | null;
   shard: number;

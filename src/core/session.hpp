@@ -17,6 +17,7 @@
 #include <norikv/cluster.hpp>
 #include <norikv/options.hpp>
 
+#include "core/cluster/lockouts.hpp"
 #include "core/cluster/outages.hpp"
 #include "core/cluster/readiness.hpp"
 #include "core/cluster/streams.hpp"
@@ -324,6 +325,7 @@ class Session {
   TimerId token_timer_;  // set while an operation or a stream waits for a token
   Topology topology_;
   Streams streams_;
+  Lockouts lockouts_{env_, topology_.cluster()};
   Outages outages_{env_};
   ObserverFeed observer_;
   Operations operations_;

@@ -20,8 +20,10 @@ void Session::open_stream(const Streams::Due& due, TimePoint now) {
   } else if (const TokenCache::Usable* const token = tokens_.use(now, due.refused_token)) {
     streams_.open(due.node, {{tokens_.metadata_key(), token->value}}, token->generation);
   } else {
+    lockouts_.on_token_wait(due.node, now);
     return streams_.await_token(due.node);
   }
+  lockouts_.on_stream_opened(due.node);
   topology_.on_stream_opened(due.node, now);
 }
 
@@ -31,6 +33,7 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   constexpr std::size_t entry_bytes = 64;  // more than a node or a shard takes in the message
   stalls_.link(*node).on_message((view.nodes.size() + view.shards.size()) * entry_bytes);
   tokens_.on_accepted(streams_.token(*node));
+  lockouts_.forget(*node);
   // A server that is stopping refuses new connections, and goes on sending views on an old one.
   if (outages_.find(*node) != nullptr) return streams_.on_view(*node, now);
   // Only the first view of a stream shows that the token is still accepted.
@@ -55,7 +58,9 @@ void Session::on_stream_timer(std::size_t node, TimePoint now) {
   if (streams_.is(node, ConnectionState::silent)) topology_.on_possible_restart(node, now);
   if (const auto report = streams_.on_timer(node, topology_.cluster().health(node), now))
     topology_.on_silence(node, report->health, report->cause, now);
-  if (streams_.is(node, ConnectionState::silent)) on_no_views(node);
+  if (!streams_.is(node, ConnectionState::silent)) return;
+  on_no_views(node);
+  lockouts_.on_other_failure(node);
 }
 
 void Session::on_silence_timer(std::size_t node, TimePoint now) {
@@ -80,8 +85,10 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
     on_no_views(*node);
+    lockouts_.on_refusal(*node, streams_.last_error(*node), now);
   } else {
     topology_.shard_knowledge().on_stream_end(*node);
+    lockouts_.on_other_failure(*node);
   }
   streams_.back_off(*node, streams_.last_error(*node), now);
   run(now);
@@ -110,6 +117,7 @@ void Session::on_cluster_change(const ClusterChanges& changes, TimePoint now) {
   confirmer_.add_nodes(cluster.index_count());
   for (const std::size_t node : changes.removed) {
     streams_.remove(node);
+    lockouts_.forget(node);
     outages_.erase(node);
   }
   for (const std::size_t node : changes.added) {

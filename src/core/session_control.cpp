@@ -92,6 +92,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return on_stream_timer(token.subject, now);
     case TimerKind::silence:
       return on_silence_timer(token.subject, now);
+    case TimerKind::lockout:
+      return lockouts_.on_timer(token.subject, now);
     case TimerKind::reconnect:
       return outages_.on_timer(token.subject, now);
     case TimerKind::doubt:
@@ -112,6 +114,7 @@ void Session::close(Duration grace, TimePoint now) {
   const TimePoint ends = now + grace;
   if (!std::exchange(closing_.begun, true)) {
     streams_.close();
+    lockouts_.close();
     topology_.close();
     fail(search_read_, ErrorCode::closed, "the client was closed", now);
     readiness_.fail_all(ErrorCode::closed, "the client was closed");

@@ -22,6 +22,7 @@ enum class TimerKind : std::uint8_t {
   view,     // processes the next slice of a view
   watch,
   silence,    // checks for how long a node has been silent
+  lockout,    // checks for how long a topology stream has been refused, or has had no token
   reconnect,  // of a node that has an outage
   doubt,      // checks for how long operations have waited for outages in doubt
   ready_deadline,

@@ -90,6 +90,8 @@ std::string_view to_string(WarningKind kind) noexcept {
       return "writes_dropped";
     case WarningKind::rival_leaders:
       return "rival_leaders";
+    case WarningKind::no_topology_stream:
+      return "no_topology_stream";
   }
   return "unknown";
 }

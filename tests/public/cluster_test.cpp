@@ -24,6 +24,7 @@ TEST_CASE("The sources of a leader and the kinds of warnings have names") {
   CHECK(to_string(LeaderSource::refusal) == "refusal");
   CHECK(to_string(WarningKind::write_collision) == "write_collision");
   CHECK(to_string(WarningKind::shard_count_mismatch) == "shard_count_mismatch");
+  CHECK(to_string(WarningKind::no_topology_stream) == "no_topology_stream");
 }
 
 TEST_CASE("A view finds the leader of a shard, and none for one that has no leader or does not exist") {

@@ -60,6 +60,7 @@ unit_test_files = files(
   '../core/session/fail_fast_test.cpp',
   '../core/session/health_test.cpp',
   '../core/session/lanes_test.cpp',
+  '../core/session/lockout_test.cpp',
   '../core/session/nodes_test.cpp',
   '../core/session/observer_test.cpp',
   '../core/session/opening_test.cpp',

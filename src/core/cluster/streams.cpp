@@ -104,10 +104,14 @@ void Streams::on_token(TimePoint now) {
   }
 }
 
-void Streams::on_no_token(const std::string& why, TimePoint now) {
+std::vector<std::size_t> Streams::on_no_token(const std::string& why, TimePoint now) {
+  std::vector<std::size_t> nodes;
   for (std::size_t node = 0; node < streams_.size(); ++node) {
-    if (has(node) && std::exchange(streams_[node]->awaits_token, false)) back_off(node, why, now);
+    if (!has(node) || !std::exchange(streams_[node]->awaits_token, false)) continue;
+    back_off(node, why, now);
+    nodes.push_back(node);
   }
+  return nodes;
 }
 
 // --- open streams ---

@@ -36,7 +36,8 @@ class Streams {
   void await_token(std::size_t node);
   [[nodiscard]] bool awaits_token() const;
   void on_token(TimePoint now);
-  void on_no_token(const std::string& why, TimePoint now);
+  /// Returns the nodes whose streams have waited for the token.
+  [[nodiscard]] std::vector<std::size_t> on_no_token(const std::string& why, TimePoint now);
 
   /// The node of an open stream; none if the stream was cancelled, so that its messages are ignored.
   [[nodiscard]] std::optional<std::size_t> node_of(WatchId id) const;

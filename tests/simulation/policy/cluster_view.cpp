@@ -77,6 +77,13 @@ void Policy::check_members(const ClusterView& view) const {
                       std::to_string(expected.size()));
 }
 
+void Policy::check_stream_warning(const WarningEvent& event) {
+  if (!warned_streams_.insert(event.node).second) fail("unexpected-warning", "repeated: " + event.message);
+  const auto spoken = last_spoken_.find(event.node);
+  if (spoken != last_spoken_.end() && agenda_.now() - spoken->second < std::chrono::seconds{5})
+    fail("unexpected-warning", "too early: " + event.message);
+}
+
 void Policy::watches(std::size_t node, const ClusterView& view) const {
   if (find_node(view, node) == nullptr)
     fail("absent-node", "a stream is opened to " + address_of_node(node) + ", which was removed");
@@ -85,6 +92,7 @@ void Policy::watches(std::size_t node, const ClusterView& view) const {
 void Policy::retains(std::vector<std::string> addresses, const ClusterView& view) {
   // A node that is added again starts without state.
   std::erase_if(refusing_streams_, [&](const auto& each) { return std::ranges::count(addresses, each.first) == 0; });
+  std::erase_if(warned_streams_, [&](const auto& each) { return std::ranges::count(addresses, each) == 0; });
   std::vector<std::string> present;
   for (const NodeView& node : view.nodes) present.push_back(node.address);
   std::sort(present.begin(), present.end());

@@ -65,6 +65,8 @@ void Policy::topology(const TopologyEvent& event) {
 void Policy::warning(const WarningEvent& event) {
   if (event.kind == WarningKind::write_collision)
     collisions_.push_back(event);
+  else if (event.kind == WarningKind::no_topology_stream)
+    check_stream_warning(event);
   else if (event.kind != WarningKind::writes_dropped && event.kind != WarningKind::writes_unconfirmed)
     fail("unexpected-warning", event.message);
 }

@@ -188,6 +188,7 @@ class Policy {
   void check_maybe_applied(const OperationRecord& operation) const;
   void check_retried(const OperationRecord& operation) const;
   void check_collisions() const;
+  void check_stream_warning(const WarningEvent& event);
 
   // retries.cpp: checks on the timing and rate of retries
   // A retry with back-off takes a token from the retry budget; each success returns one.
@@ -238,6 +239,8 @@ class Policy {
   std::uint64_t source_failed_ = 0;  // stamp of the latest failure
   std::map<core::WatchId, StreamToken> stream_tokens_;
   std::map<std::string, std::size_t> refusing_streams_;  // by address: the token that was last rejected on a stream
+  std::map<std::string, TimePoint> last_spoken_;         // by address: when a stream last delivered a view
+  std::set<std::string> warned_streams_;                 // the addresses with a warning since their last view
 };
 
 }  // namespace norikv::simulation
