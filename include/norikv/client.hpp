@@ -214,6 +214,8 @@ class Client {
 
   /// Calls back once enough nodes (`ReadyOptions::need`) are up; in the next loop turn if they already are.
   /// Without topology streams (`ConnectionOptions::watch_topology`) only replies to operations count.
+  /// If a reply overtakes a node's first topology message, the call waits up to 250 ms more for that message, so that
+  /// the members are known. It never fails because of that wait.
   /// A node that refuses the token does not count: the timeout then ends with `unauthenticated`.
   /// Other errors: `invalid_argument` for an invalid timeout, `deadline_exceeded`, `closed`.
   NORIKV_EXPORT void wait_ready(ReadyOptions options, ReadyCallback callback);

@@ -15,7 +15,7 @@ void ClientCore::wait_ready(ReadyOptions options, ReadyCallback callback) {
          callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return fail(callback, closed_error());
     if (deadline) {
-      const std::uint64_t id = session_.wait_ready(need, *deadline, std::move(callback));
+      const std::uint64_t id = session_.wait_ready(need, *deadline, std::move(callback), now());
       if (!join(member, {Tied::Kind::readiness, id})) session_.cancel_wait(id);
       return;
     }

@@ -202,7 +202,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   // accepted, so if no further request went to the node, `wait_ready` would time out even with a renewed token.
   if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
     readiness_.on_refused(call->node);
-  if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness();
+  if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness(now);
   if (reply.status == 0) tokens_.on_accepted(call->token);
   if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
   if (op != nullptr) {

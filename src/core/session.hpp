@@ -59,8 +59,8 @@ class Session {
   /// See `RetryPolicy::end_at_outage`.
   void end_at_outage(OpId id);
   /// Returns an id for `cancel_wait`.
-  std::uint64_t wait_ready(Need need, TimePoint deadline, ReadyCallback callback);
-  void cancel_wait(std::uint64_t id) { readiness_.fail(id, ErrorCode::cancelled, "cancelled"); }
+  std::uint64_t wait_ready(Need need, TimePoint deadline, ReadyCallback callback, TimePoint now);
+  void cancel_wait(std::uint64_t id) { readiness_.cancel(id); }
   /// Replaces the configured nodes. Requires at least one address, all well-formed.
   void set_nodes(const std::vector<std::string>& addresses, TimePoint now);
   /// See `ShardKnowledge::start_counting`.
@@ -289,7 +289,7 @@ class Session {
   void after_view(TimePoint now);
   void on_cluster_change(const ClusterChanges& changes, TimePoint now);
   void forget_nodes(TimePoint now);
-  void update_readiness();
+  void update_readiness(TimePoint now);
   void on_ready_deadline(std::uint64_t id);
 
   // session_search.cpp: the search for a leader

@@ -37,11 +37,11 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   // A server that is stopping refuses new connections, and goes on sending views on an old one.
   if (outages_.find(*node) != nullptr) return streams_.on_view(*node, now);
   // Only the first view of a stream shows that the token is still accepted.
-  const bool had_refused = !streams_.is(*node, ConnectionState::connected) && readiness_.on_accepted(*node);
+  if (!streams_.is(*node, ConnectionState::connected)) readiness_.on_accepted(*node);
   topology_.on_view(*node, std::move(view), now);
   after_view(now);
-  if (had_refused) update_readiness();
   streams_.on_view(*node, now);
+  update_readiness(now);
   openings_.on_view(*node);
   search_shard_count(now);
   run(now);
@@ -91,6 +91,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
     lockouts_.on_other_failure(*node);
   }
   streams_.back_off(*node, streams_.last_error(*node), now);
+  update_readiness(now);
   run(now);
 }
 
@@ -155,7 +156,7 @@ void Session::on_cluster_change(const ClusterChanges& changes, TimePoint now) {
     fail_unsent_operations(now);  // the remaining nodes may all be down
     forget_nodes(now);
   }
-  update_readiness();
+  update_readiness(now);
 }
 
 /// Frees the indices of the oldest removed nodes. One that is still referenced is tried again at the next removal.
@@ -169,11 +170,15 @@ void Session::forget_nodes(TimePoint now) {
   topology_.reclaim_indices(unused);
 }
 
-void Session::update_readiness() {
+void Session::update_readiness(TimePoint now) {
+  if (readiness_.empty()) return;
   const ClusterState& cluster = topology_.cluster();
-  const auto refusing = std::ranges::count_if(readiness_.refusing(),
-                                              [&](std::size_t node) { return cluster.health(node) == NodeHealth::up; });
-  readiness_.on_nodes(cluster.nodes_up() - static_cast<std::size_t>(refusing), cluster.node_count());
+  std::vector<TimePoint> ready_at;
+  for (std::size_t node = 0; node < cluster.index_count(); ++node) {
+    if (cluster.health(node) == NodeHealth::up && !readiness_.refusing().contains(node))
+      ready_at.push_back(streams_.first_view_due(node).value_or(now));
+  }
+  readiness_.on_nodes(ready_at, cluster.node_count(), now);
 }
 
 void Session::on_ready_deadline(std::uint64_t id) {

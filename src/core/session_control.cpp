@@ -46,10 +46,10 @@ void Session::refuse(Callback callback, Error error, OperationKind kind, TimePoi
   deliver(Completion{std::move(callback), tl::make_unexpected(std::move(error)), std::nullopt});
 }
 
-std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback callback) {
+std::uint64_t Session::wait_ready(Need need, TimePoint deadline, ReadyCallback callback, TimePoint now) {
   const std::uint64_t id = readiness_.wait(need, deadline, std::move(callback));
   if (closing_.begun) readiness_.fail(id, ErrorCode::closed, "the client is closed");
-  update_readiness();
+  update_readiness(now);
   return id;
 }
 

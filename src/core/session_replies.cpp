@@ -183,7 +183,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) {
       tokens_.on_accepted(call.token);
-      if (readiness_.on_accepted(call.node)) update_readiness();
+      if (readiness_.on_accepted(call.node)) update_readiness(now);
     }
     on_node_answer(call.node, now);
   } else {
@@ -239,8 +239,7 @@ void Session::learn_about_node(const CallRecord& call, const Verdict& verdict, T
 
 void Session::on_node_answer(std::size_t node, TimePoint now) {
   calls_.on_answer(node, now);
-  streams_.on_answer(node, now);
-  if (topology_.cluster().health(node) == NodeHealth::down) streams_.end_backoff(node, now);
+  streams_.on_answer(node, topology_.cluster().health(node), now);
   topology_.on_answer(node, now);
 }
 

@@ -310,13 +310,14 @@ void Host::wait_ready(Need need, Duration timeout) {
   Called* const called = &expect_callback("wait_ready");
   const TimePoint deadline = agenda_.now() + timeout;
   enter([this, called, need, deadline] {
-    session_.wait_ready(need, deadline, [this, called, deadline](Result<void> result) {
+    const auto on_result = [this, called, deadline](Result<void> result) {
       in_callback([&] {
         if (++called->times > 1) guarantees_.fail("callback-twice", "wait_ready was called back twice");
         if (!result && result.error().code == ErrorCode::deadline_exceeded && agenda_.now() < deadline)
           guarantees_.fail("wrong-end", "wait_ready ran out of time too early");
       });
-    });
+    };
+    session_.wait_ready(need, deadline, on_result, agenda_.now());
   });
 }
 

@@ -223,10 +223,11 @@ Called Script::drain() {
 
 Readiness Script::wait_ready(Need need, Duration timeout) {
   Readiness readiness;
-  session_.wait_ready(need, now_ + timeout, [result = readiness.result_](Result<void> told) {
+  const auto on_result = [result = readiness.result_](Result<void> told) {
     REQUIRE(!*result);
     *result = std::move(told);
-  });
+  };
+  session_.wait_ready(need, now_ + timeout, on_result, now_);
   settle();
   return readiness;
 }

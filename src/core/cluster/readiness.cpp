@@ -1,5 +1,6 @@
 #include "core/cluster/readiness.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "util/make_error.hpp"
@@ -21,7 +22,12 @@ void Readiness::end(std::uint64_t id, Result<void> result) {
   waiters_.erase(found);
 }
 
+void Readiness::cancel(std::uint64_t id) {
+  end(id, tl::make_unexpected(util::make_error(ErrorCode::cancelled, "cancelled")));
+}
+
 void Readiness::fail(std::uint64_t id, ErrorCode code, std::string_view why, ErrorCause cause) {
+  if (waiters_.at(id).has_enough_nodes) return end(id, {});
   Error error = util::make_error(code, why);
   error.cause = cause;
   end(id, tl::make_unexpected(std::move(error)));
@@ -31,10 +37,18 @@ void Readiness::fail_all(ErrorCode code, std::string_view why) {
   while (!waiters_.empty()) fail(waiters_.begin()->first, code, why);
 }
 
-void Readiness::on_nodes(std::size_t up, std::size_t all) {
+void Readiness::on_nodes(const std::vector<TimePoint>& ready_at, std::size_t all, TimePoint now) {
+  const TimePoint first = ready_at.empty() ? now : std::ranges::min(ready_at);
+  const TimePoint last = ready_at.empty() ? now : std::ranges::max(ready_at);
   for (auto waiter = waiters_.begin(); waiter != waiters_.end();) {
-    const auto& [id, each] = *waiter++;  // `end` erases it
-    if (up >= (each.need == Need::any_node ? 1 : all)) end(id, {});
+    auto& [id, each] = *waiter++;  // `end` erases it
+    if (ready_at.size() >= (each.need == Need::any_node ? 1 : all)) each.has_enough_nodes = true;
+    if (!each.has_enough_nodes) continue;
+    const TimePoint due = each.need == Need::any_node ? first : last;
+    if (due <= now)
+      end(id, {});
+    else
+      env_.timers.bring_forward(each.timer, due);
   }
 }
 

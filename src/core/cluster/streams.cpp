@@ -13,6 +13,8 @@ namespace {
 
 // A pause of the loop shows only as a late timer, so the timers are short once a stream is silent.
 constexpr Duration silence_step = std::chrono::milliseconds{200};
+// The first view follows the first answer closely, unless a proxy passes requests and holds streams back.
+constexpr Duration longest_wait_for_view = std::chrono::milliseconds{250};
 
 }  // namespace
 
@@ -125,7 +127,20 @@ void Streams::on_view(std::size_t node, TimePoint now) {
   if (!has(node)) return;
   streams_[node]->incident = Incident::none;
   streams_[node]->error.clear();
+  streams_[node]->has_sent_view = true;
+  streams_[node]->first_view_due.reset();
   execute(node, streams_[node]->op.on_view(now));
+}
+
+void Streams::on_answer(std::size_t node, NodeHealth health, TimePoint now) {
+  if (!has(node)) return;
+  Stream& stream = *streams_[node];
+  stream.answered = now;
+  if (is(node, ConnectionState::silent)) return count_silence_from(node, now, now);
+  if (health == NodeHealth::down) end_backoff(node, now);
+  const bool is_opening = is(node, ConnectionState::connecting) || health == NodeHealth::down;
+  if (health != NodeHealth::up && is_opening && !stream.has_sent_view)
+    stream.first_view_due = now + longest_wait_for_view;
 }
 
 std::optional<Streams::Report> Streams::on_timer(std::size_t node, NodeHealth health, TimePoint now) {
@@ -171,6 +186,7 @@ std::optional<Streams::Report> Streams::on_end(std::size_t node, const StreamEnd
                                                TimePoint now) {
   Stream& stream = *streams_[node];
   stream.id.reset();
+  stream.first_view_due.reset();
   stream.incident = end.incident;
   stream.error = end.message.empty() ? "status " + std::to_string(end.status) : util::one_line(end.message);
   if (stream.op.state() == ConnectionState::connected || stream.op.state() == ConnectionState::silent)

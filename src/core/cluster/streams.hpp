@@ -56,11 +56,11 @@ class Streams {
     std::string cause;
   };
   void on_view(std::size_t node, TimePoint now);
-  /// The node has answered a request.
-  void on_answer(std::size_t node, TimePoint now) {
-    if (!has(node)) return;
-    streams_[node]->answered = now;
-    if (is(node, ConnectionState::silent)) count_silence_from(node, now, now);
+  /// The node has answered a request. `health`: the node's before this answer.
+  void on_answer(std::size_t node, NodeHealth health, TimePoint now);
+  /// If an answer has overtaken the node's first view: until when that view is worth waiting for.
+  [[nodiscard]] std::optional<TimePoint> first_view_due(std::size_t node) const {
+    return has(node) ? streams_[node]->first_view_due : std::nullopt;
   }
   /// A node that was down has answered, so its stream need not wait for the end of its backoff.
   void end_backoff(std::size_t node, TimePoint now) {
@@ -92,6 +92,8 @@ class Streams {
     TimerId timer{};
     TimePoint due{};  // of the timer
     bool opened_before = false;
+    bool has_sent_view = false;
+    std::optional<TimePoint> first_view_due{};
     bool awaits_token = false;
     std::uint64_t token = 0;
     std::uint64_t refused_token = 0;

@@ -44,7 +44,7 @@ TEST_CASE_METHOD(Part, "A replaced stream is ignored, and a removed or closed on
 
 TEST_CASE_METHOD(Part, "Two failed streams in a row report a node as down, unless it answered a request between them") {
   CHECK(fail(grpc_status::unavailable).value().health == NodeHealth::suspect);
-  streams.on_answer(0, now);
+  streams.on_answer(0, NodeHealth::suspect, now);
   CHECK_FALSE(fail(grpc_status::unavailable));
   CHECK(fail(grpc_status::unavailable).value().health == NodeHealth::down);
 }
