@@ -28,7 +28,7 @@ enum class KeyChange : std::uint8_t {
   created,      ///< The key was missing, and exists now.
   updated,      ///< The value has other bytes. A new version of the same bytes raises no event.
   removed,      ///< The key was removed, or has expired.
-  interrupted,  ///< The key has been unreadable for half a second. Reported once, until `resumed`.
+  interrupted,  ///< The key has been unreadable for at least half a second. Reported once, until `resumed`.
   resumed,      ///< The key was read again. If it has changed meanwhile, that event follows.
   rejected,     ///< An invalid key or interval, or too many keys (`overloaded`). The only event; `on_end` follows.
 };

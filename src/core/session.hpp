@@ -143,6 +143,9 @@ class Session {
   [[nodiscard]] std::optional<Error> error_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now);
   /// The facts of that error.
   [[nodiscard]] std::optional<ErrorFacts> facts_so_far(OpId id, ErrorCode code, std::string_view why, TimePoint now);
+  /// Why a pending read does not succeed, in words that blame no timeout. None if it has ended, or if none of its
+  /// attempts has failed and some node is not down.
+  [[nodiscard]] std::optional<Error> present_failure(OpId id, TimePoint now);
   /// For `name_slow_loop`, if a write of this lane fails. That advises a thread for the client, so a client that has
   /// one reports no lateness. Its timers can still be late, for example while it refuses a burst of operations.
   [[nodiscard]] std::optional<Duration> timer_lateness(std::uint32_t lane, TimePoint now) const {

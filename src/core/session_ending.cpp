@@ -85,6 +85,8 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
     Verdict outage = outages_.verdict();
     facts.outage = Obstacle{outage.cause, std::move(outage.detail)};
   }
+  facts.has_only_down_nodes = cluster.count_nodes(NodeHealth::down) == cluster.node_count();
+  facts.lacks_token = !token_waiters_.empty() && facts.phase != Phase::sent;
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
   facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;
@@ -104,9 +106,17 @@ std::optional<Error> Session::error_so_far(OpId id, ErrorCode code, std::string_
   return report_error(*facts);
 }
 
+/// A read that may be opening its shard has no failed attempt for a minute, so the nodes' health counts too.
+std::optional<Error> Session::present_failure(OpId id, TimePoint now) {
+  std::optional<ErrorFacts> facts = facts_so_far(id, ErrorCode::deadline_exceeded, {}, now);
+  if (!facts || (facts->attempts.empty() && !facts->has_only_down_nodes)) return std::nullopt;
+  return report_present_failure(std::move(*facts));
+}
+
 void Session::finish_with_error(const Operation& op, const ErrorFacts& facts, TimePoint now) {
   if (std::optional<Obstacle>* const obstacle = op.request().group.obstacle) *obstacle = obstacle_of(facts);
-  finish(op.id(), tl::make_unexpected(report_error(facts)), now);
+  const bool hides_timeout = op.request().has_internal_timeout && facts.ending == Ending::out_of_time;
+  finish(op.id(), tl::make_unexpected(hides_timeout ? report_present_failure(facts) : report_error(facts)), now);
 }
 
 void Session::fail(OpId id, ErrorCode code, std::string_view why, TimePoint now) {

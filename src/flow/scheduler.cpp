@@ -248,7 +248,7 @@ Duration Scheduler::silence_of(const ShardQueue& queue, TimePoint now) const {
 /// Whether no shard has answered for the job's timeout, and no node shows another sign of life.
 bool Scheduler::is_cluster_dead(const Job& job, TimePoint now) const {
   return silence_.at(cluster_time(now)) >= job.demand.timeout - margin_of(job.demand.timeout) &&
-         cluster_.nodes_up() == 0;
+         cluster_.count_nodes(NodeHealth::up) == 0;
 }
 
 Duration Scheduler::time_left(const ShardQueue& queue, const Job& job, TimePoint now) const {

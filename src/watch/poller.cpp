@@ -216,7 +216,7 @@ void Poller::check_polls(std::size_t limit, TimePoint now) {
     if (!error) continue;
     window_.release(key->share_);  // it must not hold up the keys of other shards
     // An election is part of the first use of a shard, and no outage.
-    if (!error->attempts.empty() && error->attempts.back().outcome == ErrorCode::not_leader) continue;
+    if (error->code == ErrorCode::not_leader) continue;
     ++failing;
     key->state_.on_outage(*error);
     failure = std::move(error);

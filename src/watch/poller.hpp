@@ -146,7 +146,7 @@ class Server {
   [[nodiscard]] virtual bool awaits_listing(std::uint64_t hash) const = 0;
   /// A number that changes when a node starts, and when a view lists another shard.
   [[nodiscard]] virtual std::uint64_t progress() const = 0;
-  /// The error that the key's poll would have if it ended now; none unless one of its attempts has failed.
+  /// `core::Session::present_failure` of the key's poll.
   [[nodiscard]] virtual std::optional<Error> failure_of(const Poller::Key& key) const = 0;
   /// Starts a get that opens no shard, to learn the round trip, or what a get of a waiting key would report.
   /// `Poller::on_test_result` follows later, within `timeout`.

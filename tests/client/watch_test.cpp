@@ -111,6 +111,50 @@ TEST_CASE("After a restart a watch opens no shard, and raises nothing for the un
   watcher.expect("updated b;");
 }
 
+TEST_CASE("A watch of a frozen server is interrupted long before the timeout, and blames no timeout") {
+  Cluster cluster = start({.view_interval = 10ms});
+  ClientOptions options = cluster.client_options();
+  options.timeout = 1h;
+  options.connection.silence = 100ms;
+  cluster.freeze(0);
+  Guest guest{options};
+  Watcher watcher{guest, "k", 10ms};
+  watcher.expect("interrupted -;");
+  CHECK(watcher.error.value().code == ErrorCode::unavailable);
+}
+
+TEST_CASE("A watch whose token is refused is interrupted with unauthenticated") {
+  Cluster cluster = start({.election = 5ms, .view_interval = 10ms, .tokens = testing::RequiredTokens{{"old"}}});
+  ClientOptions options = cluster.client_options();
+  options.tokens.source = [](TokenReason, const TokenReply& reply) { reply.succeed({"old"}); };
+  options.tokens.allow_plaintext = true;
+  Guest guest{options};
+  Watcher watcher{guest, key_of(2), 10ms};
+  watcher.expect("current -;");
+  cluster.require_tokens(testing::RequiredTokens{{"new"}});
+  watcher.expect("interrupted -;");
+  CHECK(watcher.error.value().code == ErrorCode::unauthenticated);
+}
+
+// The error comes from a read with a timeout of the client's own, because the key waits for a view that lists its
+// shard.
+TEST_CASE("The interruption of a key that is not polled blames no timeout") {
+  Cluster cluster = start({.election = 5ms, .view_interval = 10ms});
+  ClientOptions options = cluster.client_options();
+  options.connection.reconnect = {1ms, 2ms};
+  Guest guest{options};
+  Watcher watcher{guest, key_of(2), 1h};
+  watcher.expect("current -;");
+  cluster.stop(0);
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes[0].health == NodeHealth::down; }));
+  const auto hang = cluster.delay(1h);
+  REQUIRE(cluster.restart(0));
+  REQUIRE(guest.loop().run_until([&] { return guest->cluster()->nodes[0].health == NodeHealth::up; }));
+  const Watcher second{guest, key_of(2), 1h};  // makes the key due
+  watcher.expect("interrupted -;");
+  CHECK(watcher.error.value().code == ErrorCode::unavailable);
+}
+
 TEST_CASE("A watch with an invalid key or interval is rejected, and ends") {
   Cluster cluster = start();
   Guest guest{cluster};

@@ -66,6 +66,7 @@ unit_test_files = files(
   '../core/session/opening_test.cpp',
   '../core/session/outage_test.cpp',
   '../core/session/outcome_test.cpp',
+  '../core/session/present_failure_test.cpp',
   '../core/session/readiness_test.cpp',
   '../core/session/repeat_test.cpp',
   '../core/session/retry_test.cpp',

@@ -276,7 +276,7 @@ TEST_CASE("Polls in flight are limited by the size of their last values, unless 
   CHECK(in_flight == 2);
   world.events();
   const bool is_election = GENERATE(true, false);
-  world.failure.emplace().attempts = {{"a:1", is_election ? ErrorCode::not_leader : ErrorCode::unavailable, "", 1ms}};
+  world.failure.emplace().code = is_election ? ErrorCode::not_leader : ErrorCode::unavailable;
   while (world.next(2s) != nullptr) ++in_flight;
   CHECK(in_flight == 5);
   CHECK(world.events().empty() == is_election);

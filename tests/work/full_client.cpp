@@ -176,8 +176,7 @@ void FullClient::test(Duration, TimePoint) {
 bool FullClient::awaits_listing(std::uint64_t hash) const { return session_.shard_knowledge().awaits_listing(hash, 1); }
 
 std::optional<Error> FullClient::failure_of(const watch::Poller::Key& key) const {
-  std::optional<Error> error = session_.error_so_far(polls_.at(&key), ErrorCode::deadline_exceeded, {}, now_);
-  return error && !error->attempts.empty() ? error : std::nullopt;
+  return session_.present_failure(polls_.at(&key), now_);
 }
 
 void FullClient::deliver(core::Delivery& delivery) {

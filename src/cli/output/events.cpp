@@ -80,6 +80,13 @@ std::string message_of(const WarningEvent& event, const Target& target) {
                      shards_advice(target));
 }
 
+/// The command's own advice for these two causes is about a timeout, and a watch has none.
+std::string interruption_message(const Error& error, const Target& target) {
+  if (error.cause == ErrorCause::no_leader || error.cause == ErrorCause::shard_opening)
+    return with_flag_names(error.message, target);
+  return client_failure(error, target).message;
+}
+
 }  // namespace
 
 std::string to_line(const TopologyEvent& event) {
@@ -147,7 +154,7 @@ std::string to_json(std::string_view key, const Entry& entry) {
 }
 
 std::string to_line(const KeyEvent& event, const Target& target) {
-  if (event.error) return one_line("norikv: can't read the key: " + client_failure(*event.error, target).message);
+  if (event.error) return one_line("norikv: can't read the key: " + interruption_message(*event.error, target));
   if (!event.has_new_state()) return "norikv: the key can be read again";
   if (event.after) return fmt::format("{} {}", to_string(event.change), printable(event.after->value));
   return event.change == KeyChange::current ? "missing" : "removed";
@@ -156,7 +163,7 @@ std::string to_line(const KeyEvent& event, const Target& target) {
 std::string to_json(const KeyEvent& event, const Target& target) {
   JsonObject json;
   json.text("event", to_string(event.change)).bytes("key", event.key);
-  if (event.error) json.text("message", one_line(client_failure(*event.error, target).message));
+  if (event.error) json.text("message", one_line(interruption_message(*event.error, target)));
   if (event.has_new_state() && event.after)
     json.bytes("value", event.after->value).text("version", to_text(event.after->version));
   return json.str();

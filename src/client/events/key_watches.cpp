@@ -101,8 +101,7 @@ bool KeyWatches::awaits_listing(std::uint64_t hash) const {
 }
 
 std::optional<Error> KeyWatches::failure_of(const watch::Poller::Key& key) const {
-  std::optional<Error> error = session_.error_so_far(polls_.at(&key), ErrorCode::deadline_exceeded, {}, now());
-  return error && !error->attempts.empty() ? error : std::nullopt;
+  return session_.present_failure(polls_.at(&key), now());
 }
 
 void KeyWatches::test(Duration timeout, TimePoint now) {
@@ -112,8 +111,9 @@ void KeyWatches::test(Duration timeout, TimePoint now) {
     poller_.on_test_result(result ? std::nullopt : std::optional{std::move(result.error())}, detail::now());
     queue_events();
   };
-  test_ = submit(client::Drafts{without_prefix, now}.get(core::key_of_shard_0, {.timeout = timeout}),
-                 std::move(on_result), now);
+  client::Draft draft = client::Drafts{without_prefix, now}.get(core::key_of_shard_0, {.timeout = timeout});
+  draft.request.has_internal_timeout = true;
+  test_ = submit(std::move(draft), std::move(on_result), now);
 }
 
 std::uint64_t KeyWatches::progress() const {

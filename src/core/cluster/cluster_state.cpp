@@ -223,9 +223,9 @@ void ClusterState::on_possible_restart(std::size_t node, TimePoint now) {
   shard_knowledge_.on_possible_restart(node, now);
 }
 
-std::size_t ClusterState::nodes_up() const {
-  const auto is_up = [](const Node& node) { return node.present && node.view.health == NodeHealth::up; };
-  return static_cast<std::size_t>(std::ranges::count_if(nodes_, is_up));
+std::size_t ClusterState::count_nodes(NodeHealth health) const {
+  const auto has_health = [health](const Node& node) { return node.present && node.view.health == health; };
+  return static_cast<std::size_t>(std::ranges::count_if(nodes_, has_health));
 }
 
 std::int32_t ClusterState::find(std::string_view address_or_id) const {

@@ -152,7 +152,7 @@ class ClusterState {
   /// The size for per-node tables: includes absent nodes.
   [[nodiscard]] std::size_t index_count() const { return nodes_.size(); }
   [[nodiscard]] std::size_t node_count() const { return present_count_; }
-  [[nodiscard]] std::size_t nodes_up() const;
+  [[nodiscard]] std::size_t count_nodes(NodeHealth health) const;
   [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return shard_knowledge_; }
   /// Views and restarts reach it through this class.
   [[nodiscard]] ShardKnowledge& shard_knowledge() { return shard_knowledge_; }

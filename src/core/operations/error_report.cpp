@@ -21,14 +21,16 @@ bool is_unanswered(ErrorCode code) { return code == ErrorCode::unavailable || co
 bool drops_writes(const ErrorFacts& facts) { return facts.write.losses >= server::losses_of_a_dropping_shard; }
 
 bool waited_for_opening(const ErrorFacts& facts) {
-  return !facts.opening_node.empty() &&
-         (facts.ending == Ending::out_of_time || facts.ending == Ending::waited_too_long);
+  if (facts.opening_node.empty()) return false;
+  if (facts.ending == Ending::still_failing) return facts.verdict.code == ErrorCode::unavailable;
+  return facts.ending == Ending::out_of_time || facts.ending == Ending::waited_too_long;
 }
 
 // --- the members other than message and cause ---
 
 ErrorCode code_of(const ErrorFacts& facts) {
   const ErrorCode code = facts.verdict.code;
+  if (facts.ending == Ending::still_failing) return code;
   // Attempts that found no connection are from before the restart of the node that is opening the shard.
   if (waited_for_opening(facts)) return code == ErrorCode::unavailable ? ErrorCode::deadline_exceeded : code;
   // An operation that waits for a search gets the code that it would have after attempts of its own.
@@ -105,6 +107,7 @@ bool may_come_from_shard_count(ErrorCode code, const ErrorFacts& facts) {
 
 /// Whether a search for the leader has ended while nodes were refusing, whichever node was asked last.
 bool found_no_leader(ErrorCode code, const ErrorFacts& facts) {
+  if (facts.ending == Ending::still_failing && facts.has_only_down_nodes) return false;
   if (!is_unanswered(code) || !(facts.searches_leader || facts.awaits_search)) return false;
   return std::ranges::any_of(facts.attempts, [&](const Attempt& attempt) {
     return attempt.outcome == ErrorCode::not_leader && std::ranges::none_of(facts.attempts, [&](const Attempt& later) {
@@ -170,6 +173,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
   const ErrorCause of_reply = verdict.cause == ErrorCause::proxy_answer ? verdict.cause : ErrorCause::none;
   switch (facts.ending) {
     case Ending::attempt_failed:
+    case Ending::still_failing:
       return add(
           error, of_reply,
           verdict.detail.empty() ? to_string(verdict.code) : std::string_view{verdict.detail}.substr(0, max_detail));
@@ -232,6 +236,19 @@ void set_code_of_connect_failure(Error& error) {
     error.code = ErrorCode::unavailable;
 }
 
+/// What a node has answered earlier says nothing once all nodes are down.
+Verdict latest_failure(const ErrorFacts& facts) {
+  const std::vector<const Attempt*> latest = latest_by_node(facts.attempts);
+  const ErrorCode outcome = latest.empty() ? ErrorCode::deadline_exceeded : latest.back()->outcome;
+  if (outcome == ErrorCode::deadline_exceeded && facts.lacks_token && !facts.has_only_down_nodes)
+    return verdict_of(ErrorCode::unauthenticated, "there is no valid token");
+  if (outcome == ErrorCode::deadline_exceeded || (facts.has_only_down_nodes && outcome != ErrorCode::unavailable))
+    return verdict_of(ErrorCode::unavailable, "the server does not answer");
+  Verdict verdict = verdict_of(outcome, latest.back()->detail);
+  verdict.cause = latest.back()->cause;
+  return verdict;
+}
+
 }  // namespace
 
 Error report_error(const ErrorFacts& facts) {
@@ -247,6 +264,12 @@ Error report_error(const ErrorFacts& facts) {
   set_code_of_connect_failure(error);
   name_slow_loop(error, facts.write.timer_lateness);
   return error;
+}
+
+Error report_present_failure(ErrorFacts facts) {
+  facts.ending = Ending::still_failing;
+  facts.verdict = latest_failure(facts);
+  return report_error(facts);
 }
 
 std::optional<Obstacle> obstacle_of(const ErrorFacts& facts) {

@@ -19,10 +19,11 @@ namespace norikv::core {
 
 /// The event that has ended an operation.
 enum class Ending : std::uint8_t {
-  // The text of these three is `Verdict::detail`.
+  // The text of these four is `Verdict::detail`.
   attempt_failed,  ///< A failed attempt is not retried.
   interrupted,     ///< A cancellation, a close, or a failure of the token source or of the update function.
   out_of_time,     ///< The deadline has passed. The verdict may be that of the last attempt.
+  still_failing,   ///< The operation is reported before its user's timeout. See `report_present_failure`.
 
   all_nodes_down,  ///< With `fail_fast`. The verdict has the cause and the text.
   // The queue of its shard has refused a write.
@@ -75,6 +76,8 @@ struct ErrorFacts {
   Duration noticed_late{0};          ///< How long after the deadline the client noticed it.
   std::optional<Obstacle> outage{};  ///< Set if connecting to every node fails at present.
   std::string named_leader{};        ///< The leader that the last refusal has named; empty if it has named none.
+  bool has_only_down_nodes = false;  ///< The health of every node is `down`.
+  bool lacks_token = false;          ///< The operation has no request in flight, and operations wait for a token.
 };
 
 /// A timer that fires this late means that the application has blocked the loop.
@@ -85,6 +88,10 @@ inline constexpr std::size_t max_detail = 200;
 
 /// The error of an operation. Its message names each likely cause, the most likely one first, and then the ending.
 [[nodiscard]] Error report_error(const ErrorFacts& facts);
+
+/// The error of a read that has not succeeded so far. It has the code and the words of the latest failure, because no
+/// timeout of the user has passed. The ending and the verdict in `facts` are ignored.
+[[nodiscard]] Error report_present_failure(ErrorFacts facts);
 
 /// None if the error concerns only this operation, or is a timeout without a known reason.
 [[nodiscard]] std::optional<Obstacle> obstacle_of(const ErrorFacts& facts);

@@ -56,6 +56,8 @@ struct Request {
   /// a `background` read, which polls a watched key or searches for the shard count.
   enum class Origin : std::uint8_t { user, bulk, background };
   Origin origin = Origin::user;
+  /// Its timeout is not the user's, so its error then says what `Session::present_failure` would.
+  bool has_internal_timeout = false;
   bool is_group = false;  ///< It stands for combined writes, which keep their own capacity.
   /// A bulk call starts it again with a new timeout if it ends unsent. That also holds for a group that contains an
   /// entry of such a call, and does not hold for an entry that has reached the deadline of its call.

@@ -120,4 +120,12 @@ TEST_CASE("a warning about the number of shards names only the option that was s
         "pass the right one with --shards");
 }
 
+TEST_CASE("the interruption of a watch does not speak of the command's timeout") {
+  KeyEvent event{.change = KeyChange::interrupted, .error = Error{}};
+  event.error->code = ErrorCode::unavailable;
+  event.error->cause = GENERATE(ErrorCause::no_leader, ErrorCause::shard_opening);
+  event.error->message = "the client's words";
+  CHECK(to_line(event, {}) == "norikv: can't read the key: the client's words");
+}
+
 }  // namespace norikv::events_test

@@ -61,7 +61,7 @@ TEST_CASE("In the beginning nothing is known") {
   CHECK(cluster.leader(0) == -1);
   CHECK(cluster.node(1).address == "b:1");
   CHECK(cluster.node(1).health == NodeHealth::unknown);
-  CHECK(cluster.state.nodes_up() == 0);
+  CHECK(cluster.state.count_nodes(NodeHealth::up) == 0);
 }
 
 TEST_CASE("A leadership that moves away and back between two views is corrected by the views") {
@@ -101,7 +101,7 @@ TEST_CASE("A view makes its node known and its claims believed") {
   CHECK(cluster.node(0).id == "node0");
   CHECK(cluster.node(0).role == "unknown");
   CHECK(cluster.node(0).incarnation == 1);
-  CHECK(cluster.state.nodes_up() == 1);
+  CHECK(cluster.state.count_nodes(NodeHealth::up) == 1);
 }
 
 TEST_CASE("A shard is listed as long as a node has it, with a leader or without") {

@@ -161,4 +161,12 @@ TEST_CASE("An error does not name a shard that may not exist, and keeps it as a 
   CHECK(error.shard_may_not_exist);
 }
 
+TEST_CASE("A read that has only waited for a token is failing with unauthenticated, unless all nodes are down") {
+  ErrorFacts facts = timeout();
+  facts.lacks_token = true;
+  CHECK(report_present_failure(facts).code == ErrorCode::unauthenticated);
+  facts.has_only_down_nodes = true;
+  CHECK(report_present_failure(facts).code == ErrorCode::unavailable);
+}
+
 }  // namespace norikv::core_error_report_test
