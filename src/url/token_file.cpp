@@ -69,10 +69,13 @@ class TokenFile {
 /// Answers requests for tokens from a regular file. Shared by the copies of one source. [any thread]
 class RenewedToken {
  public:
-  RenewedToken(std::string path, std::string name) : path_(std::move(path)), name_(std::move(name)) {}
+  RenewedToken(std::string path, std::string name, std::string token)
+      : path_(std::move(path)), name_(std::move(name)), last_(std::move(token)) {}
 
   void answer(TokenReason reason, const TokenReply& reply) {
     Result<url::TokenLines> lines = TokenFile{path_}.read(Duration{0});
+    // A service may remove the file, or give up the right to read it, once it has created its client.
+    if (!lines && reason == TokenReason::first) return reply.succeed({last()});
     if (!lines) return fail(reply, lines.error().message);
     const bool is_same = exchange_last(lines->token) == lines->token;
     if (reason == TokenReason::refused && lines->has_more && is_same)
@@ -83,6 +86,11 @@ class RenewedToken {
   void fail(const TokenReply& reply, const std::string& why) const { reply.fail(name_ + ": " + why); }
 
  private:
+  std::string last() {
+    const std::lock_guard lock(mutex_);
+    return last_;
+  }
+
   std::string exchange_last(const std::string& token) {
     const std::lock_guard lock(mutex_);
     return std::exchange(last_, token);
@@ -104,7 +112,8 @@ Result<TokenSource> token_from_file(const std::string& path, const TokenFileOpti
     return [token = std::move(lines->token)](TokenReason, const TokenReply& reply) { reply.succeed({token}); };
 
   // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
-  const auto renewed = std::make_shared<RenewedToken>(platform::absolute_path(path), options.name);
+  const auto renewed =
+      std::make_shared<RenewedToken>(platform::absolute_path(path), options.name, std::move(lines->token));
   return [renewed](TokenReason reason, const TokenReply& reply) {
     // A file system can block, and the loop must not.
     auto thread = loop::start_thread([renewed, reason, reply] { renewed->answer(reason, reply); });

@@ -1,3 +1,4 @@
+#include <filesystem>
 #include <future>
 #include <set>
 #include <string>
@@ -79,6 +80,21 @@ TEST_CASE("One URL gives mutual TLS, a token that is renewed in its file, and a 
   cluster.require_tokens(testing::RequiredTokens{{"new"}});
   CHECK(ended(client.put("key", "2")) == "ok");
   CHECK(cluster.stored("app:key") == "2");
+}
+
+TEST_CASE("A token file may be gone before the first request, but not after a refusal") {
+  Cluster cluster = start({.election = 5ms, .tokens = testing::RequiredTokens{{"old"}}});
+  const Folder folder;
+  folder.write("token", "old\n");
+  const Result<ClientOptions> options =
+      options_from_url(url_of(cluster) + "&token_in_plaintext=true&token_file=" + folder.path("token"));
+  std::filesystem::remove(folder.path("token"));
+  Guest guest{options.value()};
+  CHECK(ended(guest.get("key")) == "ok");
+  cluster.require_tokens(testing::RequiredTokens{{"new"}});
+  const Error error = guest.get("key").error();
+  CHECK(error.code == ErrorCode::unauthenticated);
+  CHECK(says(error.message, "can't read the file"));
 }
 
 TEST_CASE("The error for a file of a URL names the parameter, and not the path, which might be a secret") {
