@@ -153,6 +153,7 @@ export function checkOptions(call: CallName, options: object): void {
 function check(call: string, rules: Record<string, Rule>, options: object): void {
   for (const name in options) {
     if (!Object.hasOwn(rules, name)) {
+      if (ownerOf(name, options) === Object.prototype) continue;  // some packages add enumerable helpers there
       const shownName = /^[\w$-]{1,32}$/.test(name) ? name : 'of this name';  // any other may be a URL or a secret
       throw invalid(`${call} has no option ${shownName}; it takes ${Object.keys(rules).join(', ')}`);
     }
@@ -160,6 +161,11 @@ function check(call: string, rules: Record<string, Rule>, options: object): void
     const [expected, holds] = rules[name];
     if (value !== undefined && !holds(value)) throw mustBe(name, expected, value);
   }
+}
+
+/** The object in the prototype chain that defines the property. */
+function ownerOf(name: string, object: object | null): object | null {
+  return object === null || Object.hasOwn(object, name) ? object : ownerOf(name, Object.getPrototypeOf(object));
 }
 
 function mustBe(name: string, expected: string, value: unknown): NorikvError {

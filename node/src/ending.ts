@@ -13,9 +13,11 @@ export function endingAtOnce<Event>(generate: (ended: AbortSignal) => Loop<Event
     ending.abort();
     return method.call(loop, argument);
   };
-  return Object.assign(loop, {
+  const methods = {
     return: afterEnding(loop.return),
     throw: afterEnding(loop.throw),
     [asyncDispose]: async () => void (await loop.return()),
-  });
+  };
+  // An assignment would throw under --frozen-intrinsics, where the inherited methods are read-only.
+  return Object.defineProperties(loop, Object.getOwnPropertyDescriptors(methods));
 }

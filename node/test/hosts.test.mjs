@@ -113,3 +113,35 @@ test('another runtime or platform gets an error that names it', async () => {
     Object.defineProperty(process, 'arch', { value: 'mips' });
     load();`), /^norikv .* Bun .*\nnorikv .* Deno .*\nnorikv has no add-on for \w+-mips, only for /);
 });
+
+test('a helper on Object.prototype is no option, but an unknown name in the defaults of the user is', async () => {
+  assert.equal(await outputOf(`
+    import { Client } from 'norikv';
+    Object.prototype.describe = () => 'a helper';
+    const client = new Client({ ...options, retry: { budget: {} } });
+    await client.put('extended', 'value', { ttl: 60_000 });
+    for (const wrong of [{ describe: 1 }, Object.create({ describe: 1 }), Object.create({ TTL: 5 })])
+      await client.put('extended', 'value', wrong).catch((error) => console.log(error.message.split(';')[0]));
+    await client.close();`), 'put has no option describe\nput has no option describe\nput has no option TTL\n');
+});
+
+test('iterators, calls and errors work with --frozen-intrinsics', async () => {
+  const { output } = await support.run(`
+    import { Client } from 'norikv';
+    const client = new Client(JSON.parse(process.argv[2]));
+    for (const loop of [client.members(), client.watch(), client.watchKey('frozen')]) {
+      const next = loop.next();
+      await client.update('frozen', () => 'no JSON');
+      await loop.return();
+      await next;
+    }
+    await client.putMany([['frozen', 'no JSON']]);
+    for (const call of [
+      () => client.get('frozen', { encoding: 'json' }),
+      () => client.put('frozen', 'value', { ifAbsent: true }),
+      () => client.put('frozen', 'value', { signal: AbortSignal.abort() }),
+      () => client.put('frozen', 1),
+    ]) await call().catch((error) => console.log(error.name));
+    await client.close();`, options, ['--frozen-intrinsics', '--no-warnings']);
+  assert.equal(output, 'SyntaxError\nPreconditionError\nAbortError\nTypeError\n');
+});
