@@ -24,6 +24,10 @@ struct ObjectSource {
 
 enum class Extent : bool { object, member };
 
+std::string too_long() {
+  return fmt::format("the object is longer than {} MiB, which is the limit", max_record_bytes >> 20U);
+}
+
 /// A member is given the braces of an object. What ends it, a comma or a brace, is not taken.
 ObjectSource cut_object(Text& text, Extent extent) {
   const bool is_member = extent == Extent::member;
@@ -57,9 +61,7 @@ ObjectSource cut_object(Text& text, Extent extent) {
       source.problem = fmt::format("the object is nested deeper than {} levels, which is the limit", max_json_depth);
     if (source.values.size() > max_fields)
       source.problem = fmt::format("the object has more than {} fields, which is the limit{}", max_fields, map_hint);
-    if (source.text.size() > max_record_bytes)
-      source.problem =
-          fmt::format("the object is longer than {} MiB, which is the limit{}", max_record_bytes >> 20U, map_hint);
+    if (source.text.size() > max_record_bytes) source.problem = too_long() + map_hint;
   } while (depth > 0 && source.problem.empty());
   return source;
 }
@@ -116,6 +118,15 @@ std::string json_cause(std::string_view message) {
   return fmt::format("invalid JSON: {}", message.substr(0, message.find("; last read")));
 }
 
+/// The filter of jq that selects a field, quoted for a shell.
+std::string jq_filter(std::string_view name) {
+  const auto is_plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_'; };
+  if (!name.empty() && std::ranges::all_of(name, is_plain)) return fmt::format(".{}", name);
+  std::string filter = "'.[";
+  for (const char c : nlohmann::json(name).dump()) filter += c == '\'' ? std::string{"\\u0027"} : std::string{c};
+  return filter + "]'";
+}
+
 JsonFields parse_object(ObjectSource source, std::uint64_t line) {
   FieldCollector collector;
   nlohmann::json::sax_parse(source.text, &collector);
@@ -125,6 +136,11 @@ JsonFields parse_object(ObjectSource source, std::uint64_t line) {
     const auto lines = static_cast<std::uint64_t>(std::ranges::count(before, '\n'));
     const std::string start = lines == 0 ? "" : fmt::format(" (the object begins in line {})", line);
     throw InputError{line + lines, json_cause(wrong->message) + start};
+  }
+  if (source.text.size() > max_record_bytes && !source.values.empty() && !collector.fields.names.empty()) {
+    const std::string_view last_value = std::string_view{source.text}.substr(source.values.back().first);
+    if (const std::optional<std::string> advice = advice_for_array(collector.fields.names.back(), last_value))
+      throw InputError{line, fmt::format("{}; {}", too_long(), *advice)};
   }
   if (!source.problem.empty()) throw InputError{line, source.problem};
   JsonFields fields = std::move(collector.fields);
@@ -173,6 +189,13 @@ JsonFields take_json_scalar(Text& text) {
   source.values.emplace_back(begin, source.text.size());
   source.text += '}';
   return parse_object(std::move(source), line);
+}
+
+std::optional<std::string> advice_for_array(std::string_view name, std::string_view value) {
+  value = trimmed(value);
+  if (!value.starts_with('[') || !trimmed(value.substr(1)).starts_with('{')) return std::nullopt;
+  return fmt::format("if the entries are in its array {}, pipe the file through jq {}", in_quotes(name),
+                     jq_filter(name));
 }
 
 std::string row_as_json(std::span<const std::string> names, std::span<const std::string> cells, std::uint64_t line) {

@@ -2,8 +2,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/input/text.hpp"
@@ -32,6 +34,9 @@ struct JsonFields {
 [[nodiscard]] JsonFields take_json_member(Text& text);
 /// Takes the string or number that begins at the next byte. Returns an object that has it as its only field.
 [[nodiscard]] JsonFields take_json_scalar(Text& text);
+
+/// How to load the objects in a field, if its source text `value` begins an array of objects.
+[[nodiscard]] std::optional<std::string> advice_for_array(std::string_view name, std::string_view value);
 
 /// The cells of a row as strings, in an object; in an array if there are no names. Throws if one is not UTF-8.
 [[nodiscard]] std::string row_as_json(std::span<const std::string> names, std::span<const std::string> cells,

@@ -30,6 +30,21 @@ void refuse_unmarked_base64(const JsonFields& object) {
   if (has_field(object, "flags") && has_field(object, "value")) refuse("Consul", "value");
 }
 
+/// The advice for the object's longest array of objects. Many APIs wrap their records in such a field.
+std::optional<std::string> advice_for_arrays(const JsonFields& object) {
+  std::optional<std::string> advice;
+  std::size_t longest = 0;
+  for (std::size_t index = 0; index < object.names.size(); ++index) {
+    const auto& [text, is_string] = object.values[index];
+    if (is_string || text.size() <= longest) continue;
+    if (std::optional<std::string> found = advice_for_array(object.names[index], text)) {
+      advice = std::move(found);
+      longest = text.size();
+    }
+  }
+  return advice;
+}
+
 InputError missing_field(Part part, const JsonFields& object, const InputOptions& options) {
   if (has_field(object, "kvs"))
     return {object.line, "this looks like the output of etcdctl: pipe it through jq .kvs, and pass --base64 both"};
@@ -38,9 +53,12 @@ InputError missing_field(Part part, const JsonFields& object, const InputOptions
                                     : ", or pass --whole-record to store the whole object";
   std::vector<std::string> names(std::min<std::size_t>(object.names.size(), 8));
   std::transform(object.names.begin(), object.names.begin() + std::ssize(names), names.begin(), in_quotes);
-  return {object.line, fmt::format("the object has no field {} (it has {}{}): name the field with --{}-field{}",
-                                   in_quotes(field_name(part, options)), names.empty() ? "none" : joined(names, ", "),
-                                   names.size() < object.names.size() ? " and more" : "", to_string(part), other_way)};
+  std::string advice = fmt::format("name the field with --{}-field{}", to_string(part), other_way);
+  if (const std::optional<std::string> for_array = part == Part::key ? advice_for_arrays(object) : std::nullopt)
+    advice = fmt::format("{}; otherwise {}", *for_array, advice);
+  return {object.line, fmt::format("the object has no field {} (it has {}{}): {}", in_quotes(field_name(part, options)),
+                                   names.empty() ? "none" : joined(names, ", "),
+                                   names.size() < object.names.size() ? " and more" : "", advice)};
 }
 
 std::string json_bytes(const JsonFields::Value& value, Part part, Field field, const InputOptions& options,

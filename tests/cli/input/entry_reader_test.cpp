@@ -351,6 +351,16 @@ TEST_CASE("quotes beside a delimiter that is not CSV's are dropped with a warnin
   CHECK(entries_of("key;value\na;\"x\"\n") == Entries{{"a", "x"}});
 }
 
+TEST_CASE("the refusal of an object that wraps its entries names the array and a filter for it") {
+  const std::string entry = R"({"key":"a","value":"1"})";
+  check_refusal(R"({"items": [ )" + entry + "]}", 1, R"(its array "items", pipe the file through jq .items;)");
+  check_refusal(R"({"links":[{}],"my rows":[)" + entry + R"(],"more":[{}]})", 1, R"(jq '.["my rows"]';)");
+  check_refusal(R"({"it's":[)" + entry + "]}", 1, R"(jq '.["it\u0027s"]';)");
+  check_refusal(R"({"ports":[1,2],"text":"[{}]"})", 1, "): name the field with --key-field");
+  const std::string too_long = R"({"total":1,"items":[{"value":")" + std::string(max_record_bytes, 'x') + R"("}]})";
+  CHECK(refusal(bytes_of(too_long)).ends_with("jq .items"));
+}
+
 TEST_CASE("an object of keys and values is loaded as a map, of any size") {
   const InputOptions map{.format = FileFormat::json_map};
   const std::string file = R"({"host":"db1", "a,}\"" : {"b":[1,2]} ,"port":5432})";
