@@ -41,11 +41,11 @@ norikv_command = executable('norikv',
 command_texts = []
 if meson.can_run_host_binaries()
   datadir = get_option('datadir')
-  foreach text : [['norikv.1', ['man'], get_option('mandir') / 'man1'],
-                  ['norikv.bash', ['completion', 'bash'], datadir / 'bash-completion' / 'completions'],
-                  ['_norikv', ['completion', 'zsh'], datadir / 'zsh' / 'site-functions'],
-                  ['norikv.fish', ['completion', 'fish'], datadir / 'fish' / 'vendor_completions.d']]
+  foreach text : [['norikv.1', ['man'], get_option('mandir') / 'man1', 'man'],
+                  ['norikv.bash', ['completion', 'bash'], datadir / 'bash-completion' / 'completions', 'runtime'],
+                  ['_norikv', ['completion', 'zsh'], datadir / 'zsh' / 'site-functions', 'runtime'],
+                  ['norikv.fish', ['completion', 'fish'], datadir / 'fish' / 'vendor_completions.d', 'runtime']]
     command_texts += custom_target(output: text[0], command: [norikv_command, text[1]], capture: true, install: true,
-      install_dir: text[2])
+      install_dir: text[2], install_tag: text[3])
   endforeach
 endif

@@ -9,12 +9,13 @@ norikv_testing_map = meson.current_source_dir() / 'norikv-testing.map'
 norikv_prometheus_map = meson.current_source_dir() / 'norikv-prometheus.map'
 has_maps = not for_windows and cpp.has_link_argument('-Wl,--version-script=' + norikv_map)
 
-norikv_library = library('norikv',
+# It compiles nothing, but Meson writes its include folders into norikv-uninstalled.pc.
+norikv_library = library('norikv', include_directories: public_include,
   link_whole: [norikv_platform, norikv_util, norikv_public, norikv_wire, norikv_core, norikv_flow, norikv_watch, norikv_loop, norikv_tls, grpc_enabled ? [norikv_grpc] : [],
                h2_enabled ? [norikv_h2] : [], norikv_client, norikv_connect, norikv_url],
   link_args: nodelete + (has_maps ? ['-Wl,--version-script=' + norikv_map] : []), link_depends: norikv_map,
   dependencies: [uv_dep, grpc_enabled ? grpc_dep : [], openssl_dep, nghttp2_dep, zlib_dep, protobuf_dep, xxhash_dep, fmt_dep, threads_dep,
-                 platform_deps],
+                 platform_deps, expected_bundled ? expected_dep : []],
   version: meson.project_version(), soversion: soversion, install: true, override_options: target_options)
 # A program that gives a client its loop calls libuv itself.
 norikv_dep = declare_dependency(link_with: norikv_library, include_directories: public_include, dependencies: [uv_dep, expected_dep],
@@ -105,9 +106,9 @@ cmake_values = {
   'POINTER_SIZE': cpp.sizeof('void*').to_string(),
 }
 foreach name : ['norikv-config.cmake', 'norikv-config-version.cmake']
-  configure_file(input: name + '.in', output: name, configuration: cmake_values, install_dir: cmake_dir)
+  configure_file(input: name + '.in', output: name, configuration: cmake_values, install_dir: cmake_dir, install_tag: 'devel')
 endforeach
-install_data('parent/libraries.cmake', 'parent/second-copies.cmake', install_dir: cmake_dir)
+install_data('parent/libraries.cmake', 'parent/second-copies.cmake', install_dir: cmake_dir, install_tag: 'devel')
 
 # What the CMakeLists.txt at the root must know of this build.
 configure_file(input: 'meson-facts.cmake.in', output: 'meson-facts.cmake', configuration: cmake_values + {

@@ -6,6 +6,7 @@ sample_cases = executable('sample_cases', 'sample_cases.cpp', include_directorie
 test('counting', python, args: [files('counting.py'), sample_cases], suite: 'build')
 test('dev', python, args: files('dev_script.py'), suite: 'build', timeout: 120)
 test('dev in any order', nice, args: [python.full_path(), files('dev_order.py')], suite: 'build', timeout: 180)
+test('conventions', python, args: [files('conventions.py'), meson.project_build_root()], suite: 'build')
 test('node packaging', python, args: files('node_packaging.py'), suite: 'build')
 test('microsoft dialect', python, args: files('microsoft_dialect.py'), suite: ['build', 'long'], timeout: 180)
 test('headers', nice, args: [python.full_path(), files('headers.py'), 'Headers'], suite: 'build', timeout: 180)
