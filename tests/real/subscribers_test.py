@@ -1,5 +1,6 @@
 """Clients that make no request follow the real server behind a proxy, through lasting outages."""
 
+import contextlib
 import json
 import os
 import threading
@@ -14,7 +15,7 @@ CLIENTS_PER_TRANSPORT = 6
 OUTAGE_SECONDS = 8
 
 START = ["up", "node0 joined"]
-OUTAGE = ["suspect", "down", "node0 failed"]
+FAILURE = ["down", "node0 failed"]
 RECOVERY = ["up", "node0 recovered"]
 
 
@@ -48,11 +49,12 @@ class Subscriber(Program):
 
 class Subscribers(Case):
     def check_events(self, subscribers: list[Subscriber], expected: list[str]) -> None:
-        wait_until(lambda: all(len(each.events) >= len(expected) for each in subscribers), expected[-1])
+        with contextlib.suppress(AssertionError):  # The comparison shows what is missing.
+            wait_until(lambda: all(len(each.events) >= len(expected) for each in subscribers), expected[-1])
         for each in subscribers:
             self.assertEqual(each.events, expected, each.transport)
 
-    def check_outages(self, kind: type[Proxy]) -> None:
+    def check_outages(self, kind: type[Proxy], outage: list[str]) -> None:
         server = self.use(real_server(shards=1))
         proxy = self.use(kind(server))
         subscribers = [self.use(Subscriber(proxy, transport)) for transport in TRANSPORTS * CLIENTS_PER_TRANSPORT]
@@ -61,7 +63,7 @@ class Subscribers(Case):
         for _ in range(2):
             server.do("kill")
             time.sleep(OUTAGE_SECONDS)
-            expected += OUTAGE
+            expected += outage
             self.check_events(subscribers, expected)
             server.do("restart")
             expected += RECOVERY
@@ -69,11 +71,12 @@ class Subscribers(Case):
 
     def test_nginx(self) -> None:
         """behind nginx, each outage is one failure and one recovery, and the dead node is never up"""
-        self.check_outages(Nginx)
+        # nginx resets the open stream with an internal error, which does not make the node suspect.
+        self.check_outages(Nginx, FAILURE)
 
     def test_haproxy(self) -> None:
         """behind HAProxy, each outage is one failure and one recovery, and the dead node is never up"""
-        self.check_outages(Haproxy)
+        self.check_outages(Haproxy, ["suspect", *FAILURE])
 
 
 if __name__ == "__main__":
