@@ -67,15 +67,14 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
 }
 
 // gRPC reports a page as an empty message if it arrives before the stream's first read. That is a race, so the test
-// opens many streams.
+// opens many streams. Their status is 200, because gRPC 1.83 can crash after any other (docs/compatibility.md).
 TEST_CASE("a proxy's page is never a view") {
-  const std::string http_status = GENERATE("200", "502");
-  RawPeer proxy(Form::ipv4, answering({{":status", http_status}, {"content-type", "text/html"}}, "<html>Down</html>"));
+  RawPeer proxy(Form::ipv4, answering({{":status", "200"}, {"content-type", "text/html"}}, "<html>Down</html>"));
   TestClient client(each_kind(), {proxy.address()});
   std::size_t views = 0;
   for (int i = 0; i < 200; ++i) {
     const core::WatchId stream = client.watch(proxy.address());
-    REQUIRE(client.end_of(stream).http_status == std::stoi(http_status));
+    REQUIRE(client.end_of(stream).http_status == 200);
     views += client.views[stream].size();
   }
   CHECK(views == 0);
