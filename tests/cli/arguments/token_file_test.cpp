@@ -88,7 +88,8 @@ TEST_CASE("a regular file is read again for each token") {
   file.write("new");
   CHECK(answer_of(source) == "new");
   test::checked("unlink", ::unlink(file.path.c_str()));
-  CHECK(answer_of(source).find("No such file") != std::string::npos);
+  CHECK(answer_of(source) == "new");  // A client's first token needs no readable file.
+  CHECK(answer_of(source, TokenReason::refused).find("No such file") != std::string::npos);
 }
 
 TEST_CASE("the error for a file without a valid token names the file and the reason, but not the content") {
