@@ -56,6 +56,12 @@ inline ClientOptions watched_nodes(std::size_t count) {
   return options;
 }
 
+/// Makes requests and streams carry tokens, which the script gives with `give_token`.
+inline ClientOptions with_tokens(ClientOptions options) {
+  options.tokens.source = [](TokenReason, const TokenReply&) { FAIL("the session itself never calls the source"); };
+  return options;
+}
+
 // --- server replies ---
 
 using Answer = core::Reply;  // its id is filled in by the script

@@ -11,12 +11,6 @@ namespace status_code = core::grpc_status;
 
 namespace {
 
-ClientOptions node_with_tokens() {
-  ClientOptions options = watched_nodes(1);
-  options.tokens.source = [](TokenReason, const TokenReply&) {};
-  return options;
-}
-
 bool awaits_token(Script& script) { return !script.asked.empty() && script.session().awaits(script.asked.back().id); }
 
 /// Ends each stream to the node at once. The token source always gives the same token.
@@ -84,7 +78,7 @@ TEST_CASE("A proxy that answers requests and has no route for streams raises the
 }
 
 TEST_CASE("The warning names a failing or silent token source") {
-  Script script{node_with_tokens()};
+  Script script{with_tokens(watched_nodes(1))};
   const bool answers = GENERATE(true, false);
   for (const TimePoint end = script.now() + 5100ms; script.now() < end; script.wait(10ms)) {
     if (answers && awaits_token(script)) script.refuse_token("the vault is closed");
@@ -94,7 +88,7 @@ TEST_CASE("The warning names a failing or silent token source") {
 }
 
 TEST_CASE("The warning shows no token") {
-  Script script{node_with_tokens()};
+  Script script{with_tokens(watched_nodes(1))};
   const bool source_fails = GENERATE(true, false);
   end_streams(script, source_fails ? 10ms : 6s, status_code::unauthenticated, "unknown token s3cret");
   for (; script.warnings.empty() && script.asked.size() < 100; script.wait(10ms)) {
@@ -105,7 +99,7 @@ TEST_CASE("The warning shows no token") {
 }
 
 TEST_CASE("A token's renewal raises no warning, even if the loop pauses during it") {
-  Script script{node_with_tokens()};
+  Script script{with_tokens(watched_nodes(1))};
   for (int renewal = 0; renewal < 10; ++renewal) {
     send_view(script);
     end_streams(script, 1s, status_code::unauthenticated);
@@ -115,7 +109,7 @@ TEST_CASE("A token's renewal raises no warning, even if the loop pauses during i
 }
 
 TEST_CASE("An outage raises no warning, even if it begins with a refusal") {
-  Script script{node_with_tokens()};
+  Script script{with_tokens(watched_nodes(1))};
   send_view(script);
   end_streams(script, 1s, status_code::internal);
   SECTION("streams fail") { end_streams(script, 1min, status_code::unavailable); }
@@ -129,7 +123,7 @@ TEST_CASE("An outage raises no warning, even if it begins with a refusal") {
 }
 
 TEST_CASE("A stream that has got its token and is only slow raises no warning") {
-  ClientOptions options = node_with_tokens();
+  ClientOptions options = with_tokens(watched_nodes(1));
   options.connection.silence = 1min;
   Script script{options};
   script.give_token("s3cret");
@@ -147,7 +141,7 @@ TEST_CASE("No warning follows for a node that was removed, or after a close") {
 }
 
 TEST_CASE("A client without topology streams is not warned of a missing token") {
-  ClientOptions options = node_with_tokens();
+  ClientOptions options = with_tokens(watched_nodes(1));
   options.connection.watch_topology = false;
   Script script{options};
   static_cast<void>(script.get(0, {.timeout = 1min}));

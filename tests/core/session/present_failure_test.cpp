@@ -47,9 +47,7 @@ TEST_CASE("A read whose attempt has timed out says that the server does not answ
 }
 
 TEST_CASE("A pending read has the code of its latest failure") {
-  ClientOptions options = nodes(1);
-  options.tokens.source = [](TokenReason, const TokenReply&) {};
-  Script script{options};
+  Script script{with_tokens(nodes(1))};
   const auto read = script.get(0, {.timeout = 1min});
   script.give_token("first");
   SECTION("a refused token, before and after its renewal") {

@@ -10,11 +10,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-ClientOptions with_tokens(ClientOptions options) {
-  options.tokens.source = [](TokenReason, const TokenReply&) { FAIL("the session itself never calls the source"); };
-  return options;
-}
-
 Answer unauthenticated() { return status(16, "who are you?"); }
 
 /// A session that knows its only node, leader of all shards that the tests use, and has a token.
