@@ -67,7 +67,7 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
 }
 
 // gRPC reports a page as an empty message if it arrives before the stream's first read. That is a race, so the test
-// opens many streams. Their status is 200, because gRPC 1.83 can crash after any other (docs/compatibility.md).
+// opens many streams. Their status is 200, because gRPC 1.83 can abort after a 502 (docs/compatibility.md).
 TEST_CASE("a proxy's page is never a view") {
   RawPeer proxy(Form::ipv4, answering({{":status", "200"}, {"content-type", "text/html"}}, "<html>Down</html>"));
   TestClient client(each_kind(), {proxy.address()});
