@@ -212,9 +212,8 @@ TEST_CASE("A get_many ends with its scope: its callback is destroyed uncalled") 
     const Scope scope;
     guest->get_many({key_of(1), std::string(2000, 'k'), key_of(2)}, {.timeout = 60s, .scope = scope},
                     [alive = std::move(alive)](const Results&) { FAIL_CHECK("called after the end of its scope"); });
-    guest.loop().run_for(1ms);
+    REQUIRE(guest.loop().run_until([&] { return guest->stats().operations == 2; }));
     CHECK(scope.operations() == 1);
-    CHECK(guest->stats().operations == 2);
   }
   REQUIRE(guest.loop().run_until([&] { return watched.expired(); }));
   CHECK(guest->stats().operations == 0);

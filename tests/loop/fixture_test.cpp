@@ -31,6 +31,19 @@ TEST_CASE("Waiting for what does not come ends at the limit", "[fixture]") {
   CHECK(host.idle());
 }
 
+TEST_CASE("A wait runs the loop once even if its time has already passed", "[fixture]") {
+  LoopFixture host;
+  int turns = 0;
+  uv_idle_t counter;
+  counter.data = &turns;
+  uv_idle_init(host.loop(), &counter);
+  uv_idle_start(&counter, [](uv_idle_t* idle) { ++*static_cast<int*>(idle->data); });
+  host.run_for(0ms);
+  CHECK(turns == 1);
+  uv_close(reinterpret_cast<uv_handle_t*>(&counter), nullptr);
+  CHECK(host.run_until_idle());
+}
+
 TEST_CASE("A loop that is held is not idle", "[fixture]") {
   LoopFixture host;
   CHECK(host.run_until_idle());

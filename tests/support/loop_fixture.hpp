@@ -45,15 +45,17 @@ class LoopFixture {
     uv_timer_start(
         &ticker_, [](uv_timer_t*) {}, 1, 1);
     bool holds = condition();
-    while (!holds && std::chrono::steady_clock::now() < end) {
+    while (!holds) {
       uv_run(loop_.get(), UV_RUN_ONCE);
       holds = condition();
+      // On a busy machine, a short limit can expire before the first turn, so the time is checked only after a turn.
+      if (std::chrono::steady_clock::now() >= end) break;
     }
     uv_timer_stop(&ticker_);
     return holds;
   }
 
-  /// Runs the loop for `time`. Use it only to test that something does not happen.
+  /// Runs the loop for `time`, and for at least one turn. Use it only to test that something does not happen.
   void run_for(std::chrono::nanoseconds time) {
     static_cast<void>(run_until([] { return false; }, time));
   }
