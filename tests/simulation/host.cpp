@@ -80,6 +80,7 @@ void Host::on_stream_end(core::StreamEnd end) {
   loop_.post([this, end = std::move(end)] {
     // The status of a cancelled stream is ignored.
     if (judges_policy_ && end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
+    if (!spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_ends_without_view(end);
     if (spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_lost(streams_.at(end.id));
     session_.on_stream_end(end, agenda_.now());
   });

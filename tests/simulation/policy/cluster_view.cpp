@@ -77,11 +77,23 @@ void Policy::check_members(const ClusterView& view) const {
                       std::to_string(expected.size()));
 }
 
+void Policy::stream_ends_without_view(const core::StreamEnd& end) {
+  namespace status = core::grpc_status;
+  if (end.status == status::unavailable || end.status == status::deadline_exceeded || end.status == status::cancelled)
+    return;
+  since_view_[stream_tokens_[end.id].address].was_refused = true;
+}
+
 void Policy::check_stream_warning(const WarningEvent& event) {
-  if (!warned_streams_.insert(event.node).second) fail("unexpected-warning", "repeated: " + event.message);
-  const auto spoken = last_spoken_.find(event.node);
-  if (spoken != last_spoken_.end() && agenda_.now() - spoken->second < std::chrono::seconds{5})
+  SinceView& since = since_view_[event.node];
+  if (std::exchange(since.was_warned_of, true)) fail("unexpected-warning", "repeated: " + event.message);
+  if (agenda_.now() - std::max(since.time, started_) < std::chrono::seconds{5})
     fail("unexpected-warning", "too early: " + event.message);
+  const NodeView* const node = reported_ == nullptr ? nullptr : reported_->node(event.node);
+  if (node != nullptr && node->health == NodeHealth::down)
+    fail("unexpected-warning", "the node is down: " + event.message);
+  const bool has_lacked_token = asked_source_ || source_failed_ > since.stamp;
+  if (!since.was_refused && !has_lacked_token) fail("unexpected-warning", "without a cause: " + event.message);
 }
 
 void Policy::watches(std::size_t node, const ClusterView& view) const {
@@ -92,7 +104,7 @@ void Policy::watches(std::size_t node, const ClusterView& view) const {
 void Policy::retains(std::vector<std::string> addresses, const ClusterView& view) {
   // A node that is added again starts without state.
   std::erase_if(refusing_streams_, [&](const auto& each) { return std::ranges::count(addresses, each.first) == 0; });
-  std::erase_if(warned_streams_, [&](const auto& each) { return std::ranges::count(addresses, each) == 0; });
+  std::erase_if(since_view_, [&](const auto& each) { return std::ranges::count(addresses, each.first) == 0; });
   std::vector<std::string> present;
   for (const NodeView& node : view.nodes) present.push_back(node.address);
   std::sort(present.begin(), present.end());

@@ -59,6 +59,7 @@ void Policy::decided(OperationRecord& operation, std::optional<Value> stored, st
 }
 
 void Policy::topology(const TopologyEvent& event) {
+  reported_ = event.after;
   for (const std::string& address : event.nodes_removed) removed_[address] = agenda_.now();
 }
 

@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -64,6 +65,7 @@ class Policy {
   void stream_opens(const core::StartWatch& stream);
   void stream_speaks(core::WatchId id);
   void stream_refused(core::WatchId id);
+  void stream_ends_without_view(const core::StreamEnd& end);
 
   // Events from the client.
   void topology(const TopologyEvent& event);
@@ -239,8 +241,16 @@ class Policy {
   std::uint64_t source_failed_ = 0;  // stamp of the latest failure
   std::map<core::WatchId, StreamToken> stream_tokens_;
   std::map<std::string, std::size_t> refusing_streams_;  // by address: the token that was last rejected on a stream
-  std::map<std::string, TimePoint> last_spoken_;         // by address: when a stream last delivered a view
-  std::set<std::string> warned_streams_;                 // the addresses with a warning since their last view
+  // What has happened since a node's last view, or since the start.
+  struct SinceView {
+    TimePoint time{};
+    std::uint64_t stamp = 0;
+    bool was_refused = false;
+    bool was_warned_of = false;
+  };
+  std::map<std::string, SinceView> since_view_;  // by address
+  std::shared_ptr<const ClusterView> reported_;  // by the latest topology event
+  const TimePoint started_ = agenda_.now();
 };
 
 }  // namespace norikv::simulation

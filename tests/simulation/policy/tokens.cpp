@@ -90,8 +90,7 @@ void Policy::stream_opens(const core::StartWatch& stream) {
 }
 
 void Policy::stream_speaks(core::WatchId id) {
-  last_spoken_[stream_tokens_[id].address] = agenda_.now();
-  warned_streams_.erase(stream_tokens_[id].address);
+  since_view_[stream_tokens_[id].address] = {agenda_.now(), agenda_.stamp()};
   if (const std::size_t token = stream_tokens_[id].token; token > 0) tokens_[token - 1].accepted = true;
 }
 
