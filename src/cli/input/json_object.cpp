@@ -24,10 +24,6 @@ struct ObjectSource {
 
 enum class Extent : bool { object, member };
 
-std::string too_long() {
-  return fmt::format("the object is longer than {} MiB, which is the limit", max_record_bytes >> 20U);
-}
-
 /// A member is given the braces of an object. What ends it, a comma or a brace, is not taken.
 ObjectSource cut_object(Text& text, Extent extent) {
   const bool is_member = extent == Extent::member;
@@ -61,7 +57,9 @@ ObjectSource cut_object(Text& text, Extent extent) {
       source.problem = fmt::format("the object is nested deeper than {} levels, which is the limit", max_json_depth);
     if (source.values.size() > max_fields)
       source.problem = fmt::format("the object has more than {} fields, which is the limit{}", max_fields, map_hint);
-    if (source.text.size() > max_record_bytes) source.problem = too_long() + map_hint;
+    if (source.text.size() > max_record_bytes)
+      source.problem =
+          fmt::format("the object is longer than {} MiB, which is the limit{}", max_record_bytes >> 20U, map_hint);
   } while (depth > 0 && source.problem.empty());
   return source;
 }
@@ -140,7 +138,7 @@ JsonFields parse_object(ObjectSource source, std::uint64_t line) {
   if (source.text.size() > max_record_bytes && !source.values.empty() && !collector.fields.names.empty()) {
     const std::string_view last_value = std::string_view{source.text}.substr(source.values.back().first);
     if (const std::optional<std::string> advice = advice_for_array(collector.fields.names.back(), last_value))
-      throw InputError{line, fmt::format("{}; {}", too_long(), *advice)};
+      source.problem += "; " + *advice;
   }
   if (!source.problem.empty()) throw InputError{line, source.problem};
   JsonFields fields = std::move(collector.fields);

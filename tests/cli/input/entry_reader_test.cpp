@@ -358,7 +358,10 @@ TEST_CASE("the refusal of an object that wraps its entries names the array and a
   check_refusal(R"({"it's":[)" + entry + "]}", 1, R"(jq '.["it\u0027s"]';)");
   check_refusal(R"({"ports":[1,2],"text":"[{}]"})", 1, "): name the field with --key-field");
   const std::string too_long = R"({"total":1,"items":[{"value":")" + std::string(max_record_bytes, 'x') + R"("}]})";
-  CHECK(refusal(bytes_of(too_long)).ends_with("jq .items"));
+  const std::string message = refusal(bytes_of(too_long));
+  CHECK(message.ends_with("jq .items"));
+  // A large map whose values are arrays of objects begins in the same way.
+  CHECK(message.find("--format json-map") != std::string::npos);
 }
 
 TEST_CASE("an object of keys and values is loaded as a map, of any size") {
