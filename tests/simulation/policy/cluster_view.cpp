@@ -92,7 +92,7 @@ void Policy::check_stream_warning(const WarningEvent& event) {
   const NodeView* const node = reported_ == nullptr ? nullptr : reported_->node(event.node);
   if (node != nullptr && node->health == NodeHealth::down)
     fail("unexpected-warning", "the node is down: " + event.message);
-  const bool has_lacked_token = asked_source_ || source_failed_ > since.stamp;
+  const bool has_lacked_token = (asked_source_ && token_at_hand() == nullptr) || source_failed_ > since.stamp;
   if (!since.was_refused && !has_lacked_token) fail("unexpected-warning", "without a cause: " + event.message);
 }
 
