@@ -97,9 +97,7 @@ TEST_CASE("A write that was refused as not leader reads again before it writes")
 }
 
 TEST_CASE("A write whose token was refused reads again before it writes") {
-  auto options = nodes(1);
-  options.tokens.source = [](TokenReason, const TokenReply&) {};
-  Script script{options};
+  Script script{with_tokens(nodes(1))};
   const auto put = script.put(4, {.look_first = Kind::absent});
   script.give_token("first");
   script.answer(script.expect(a_get), missing());

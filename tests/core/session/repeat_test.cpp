@@ -36,18 +36,12 @@ struct World {
   Submitted write;
 };
 
-ClientOptions with_tokens() {
-  ClientOptions options = watched_nodes(2);
-  options.tokens.source = [](TokenReason, const TokenReply&) {};
-  return options;
-}
-
 }  // namespace
 
 TEST_CASE("A repeated write goes to the node that may know its idempotency key") { CHECK(World{}.sent_again() == 0); }
 
 TEST_CASE("... also after that node has refused its token") {
-  World world{with_tokens()};
+  World world{with_tokens(watched_nodes(2))};
   REQUIRE(world.sent_again() == 0);
   world.script.answer(world.script.expect(a_put), status(16, "expired"));
   world.script.wait(200ms);

@@ -448,9 +448,7 @@ TEST_CASE("A server that wants a token and says nothing else is explained") {
 }
 
 TEST_CASE("An operation that ends waiting for a token says so, though no node was there before") {
-  auto options = nodes(1);
-  options.tokens.source = [](TokenReason, const TokenReply&) {};
-  Script script{options};
+  Script script{with_tokens(nodes(1))};
   const auto get = script.get(0, {.timeout = 3s, .consistency = Consistency::stale});
   script.give_token("short", 200ms);
   script.answer(script.expect(a_get), not_sent());
