@@ -1,6 +1,7 @@
 transport_tests = executable('transport_tests',
   files('certificates_test.cpp', 'close_test.cpp', 'connect_failure_test.cpp', 'connection_test.cpp',
-        'grpc/call_batch_test.cpp', 'grpc/interceptor_test.cpp', 'grpc/keeper_test.cpp', 'grpc/sockets_test.cpp', 'grpc/target_test.cpp',
+        'grpc/call_batch_test.cpp', 'grpc/interceptor_test.cpp', 'grpc/keeper_test.cpp', 'grpc/kept_calls_test.cpp',
+        'grpc/sockets_test.cpp', 'grpc/target_test.cpp',
         'incident_test.cpp', 'openssl_server.cpp', 'proxy_answer_test.cpp', 'raw_peer.cpp', 'resets_test.cpp',
         'scripted_server.cpp', 'security_test.cpp', 'sent_test.cpp', 'silence_test.cpp', 'stream_test.cpp', 'test_client.cpp', 'tls_alert_test.cpp',
         'stream_mover_test.cpp', 'stuck_test.cpp', 'trust_test.cpp', 'unary_test.cpp',

@@ -10,20 +10,6 @@ namespace {
 
 namespace status = core::grpc_status;
 
-RawPeer::Script answering(const core::Metadata& headers, const std::string& page = {}) {
-  return [headers, page](RawConnection& connection) {
-    constexpr int end_stream = 1, end_headers = 4;
-    connection.write_frame(4, 0, 0);
-    while (connection.read_until_frame(1)) {
-      connection.write_together([&] {
-        connection.write_frame(1, end_headers | (page.empty() ? end_stream : 0), connection.stream(),
-                               header_block(headers));
-        if (!page.empty()) connection.write_frame(0, end_stream, connection.stream(), page);
-      });
-    }
-  };
-}
-
 bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
 
 struct Row {
@@ -67,14 +53,16 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
 }
 
 // gRPC reports a page as an empty message if it arrives before the stream's first read. That is a race, so the test
-// opens many streams. Their status is 200, because gRPC 1.83 can abort after a 502 (docs/compatibility.md).
+// opens many streams.
 TEST_CASE("a proxy's page is never a view") {
-  RawPeer proxy(Form::ipv4, answering({{":status", "200"}, {"content-type", "text/html"}}, "<html>Down</html>"));
+  const int http_status = GENERATE(200, 401, 502);
+  RawPeer proxy(Form::ipv4, answering({{":status", std::to_string(http_status)}, {"content-type", "text/html"}},
+                                      "<html>Down</html>"));
   TestClient client(each_kind(), {proxy.address()});
   std::size_t views = 0;
   for (int i = 0; i < 200; ++i) {
     const core::WatchId stream = client.watch(proxy.address());
-    REQUIRE(client.end_of(stream).http_status == 200);
+    REQUIRE(client.end_of(stream).http_status == http_status);
     views += client.views[stream].size();
   }
   CHECK(views == 0);

@@ -268,4 +268,18 @@ void answer_all(RawConnection& connection) {
   connection.read_to_end();
 }
 
+RawPeer::Script answering(const std::vector<std::pair<std::string, std::string>>& headers, const std::string& page) {
+  return [headers, page](RawConnection& connection) {
+    constexpr int end_stream = 1, end_headers = 4;
+    connection.write_frame(4, 0, 0);
+    while (connection.read_until_frame(1)) {
+      connection.write_together([&] {
+        connection.write_frame(1, end_headers | (page.empty() ? end_stream : 0), connection.stream(),
+                               header_block(headers));
+        if (!page.empty()) connection.write_frame(0, end_stream, connection.stream(), page);
+      });
+    }
+  };
+}
+
 }  // namespace norikv::test

@@ -108,5 +108,8 @@ void answer_ok(RawConnection& connection, unsigned stream);
 bool take_request(RawConnection& connection);
 /// Answers one request, then waits for the connection to close.
 void answer_all(RawConnection& connection);
+/// Answers every request with these headers and this body, and without trailers, as a proxy sends a page.
+[[nodiscard]] RawPeer::Script answering(const std::vector<std::pair<std::string, std::string>>& headers,
+                                        const std::string& page = {});
 
 }  // namespace norikv::test

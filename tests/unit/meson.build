@@ -103,7 +103,7 @@ if grpc_enabled
 endif
 
 # src/transport, as far as it needs no socket
-unit_test_files += files('../transport/tcp/resets_test.cpp', '../transport/tcp/silence_test.cpp')
+unit_test_files += files('../transport/grpc/grace_queue_test.cpp', '../transport/tcp/resets_test.cpp', '../transport/tcp/silence_test.cpp')
 if h2_enabled
   unit_test_files += files('../transport/h2/dial_plan_test.cpp', '../transport/h2/protocol_test.cpp', '../transport/h2/session_test.cpp', '../transport/h2/tunnel_test.cpp')
 endif

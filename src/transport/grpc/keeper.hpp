@@ -5,7 +5,7 @@
 
 #include <norikv/types.hpp>
 
-// gRPC's state that is shared by the whole process. The only singleton of this library; it is never destroyed.
+// gRPC's state that is shared by the whole process. It is never destroyed.
 namespace norikv::transport {
 
 /// Whether this gRPC version needs heartbeats: after a second without an event its callback threads sleep for 100 ms,

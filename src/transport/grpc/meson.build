@@ -8,8 +8,8 @@ elif grpc_dep.version().version_compare('>=1.56') and grpc_dep.version().version
 endif
 
 norikv_grpc = static_library('norikv_grpc',
-  files('call_batch.cpp', 'calls.cpp', 'channels.cpp', 'connect_failure.cpp', 'grpc_transport.cpp', 'keeper.cpp', 'retiring.cpp',
-        'sockets.cpp', 'texts.cpp', 'tls_exit.cpp'),
+  files('call_batch.cpp', 'calls.cpp', 'channels.cpp', 'connect_failure.cpp', 'grpc_transport.cpp', 'keeper.cpp',
+        'kept_calls.cpp', 'retiring.cpp', 'sockets.cpp', 'texts.cpp', 'tls_exit.cpp'),
   include_directories: [public_include, source_include], cpp_args: [layer_args, foreign_enum_args], pic: true,
   dependencies: [norikv_core_dep, norikv_loop_dep, norikv_tls_dep, norikv_tcp_dep, grpc_dep], override_options: layer_options)
 norikv_grpc_dep = declare_dependency(link_with: norikv_grpc, include_directories: [public_include, source_include],

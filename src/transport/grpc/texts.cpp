@@ -60,6 +60,8 @@ constexpr KnownText known_texts[] = {
   {Says::goaway_excludes,        Where::start,    "Stream removed (GOAWAY received"},     // 1.81 to 1.86
   {Says::stream_reset,           Where::anywhere, "Received RST_STREAM"},                 // 1.51 to 1.86
   {Says::too_large,              Where::anywhere, "larger than"},                         // 1.51 to 1.86
+  {Says::not_decompressed,       Where::anywhere, "error decompressing data"},            // 1.51 to 1.71
+  {Says::not_decompressed,       Where::anywhere, "Decompression failed"},                // 1.83
   {Says::http_status,            Where::start,    "Received http2 header with status: "}, // 1.51 to 1.86
   {Says::no_grpc_status,         Where::start,    "No status received"},                  // 1.51 to 1.86
   {Says::no_grpc_status,         Where::start,    stream_removed},                        // 1.51 to 1.86

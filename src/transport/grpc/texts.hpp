@@ -31,6 +31,7 @@ enum class Says : std::uint8_t {
   goaway_excludes,  ///< A GOAWAY names the call as not taken.
   stream_reset,
   too_large,
+  not_decompressed,
   http_status,  ///< The status follows the first colon.
   no_grpc_status,
 };
