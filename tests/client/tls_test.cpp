@@ -253,19 +253,23 @@ TEST_CASE("New connections use renewed files") {
 }
 
 // tests/real/proxies_test.py checks the effect behind nginx.
-TEST_CASE("A stream's status 400 may refuse a certificate, and 403 only if all nodes have sent views") {
-  const auto refuses = [](int http_status, std::uint64_t streams_of_second_node) {
-    NodeView first, second;
-    first.incarnation = 1;
-    second.incarnation = streams_of_second_node;
-    ClusterView cluster;
-    cluster.nodes = {first, second};
-    return client::may_refuse_certificate({.message = "status 400", .http_status = http_status}, cluster);
+TEST_CASE("Status 400 or 403 may refuse a certificate, but 403 on a stream only if that node has sent views") {
+  NodeView with_views, without_views;
+  with_views.address = "with-views:1";
+  with_views.incarnation = 1;
+  without_views.address = "without-views:1";
+  ClusterView cluster;
+  cluster.nodes = {with_views, without_views};
+  const auto refuses = [&](const char* address, int http_status, bool is_stream) {
+    return client::may_refuse_certificate({address, http_status, is_stream}, cluster);
   };
-  CHECK(refuses(400, 0));
-  CHECK(refuses(403, 1));
-  CHECK_FALSE(refuses(403, 0));
-  for (const int other : {0, 401, 502}) CHECK_FALSE(refuses(other, 1));
+  for (const bool is_stream : {false, true}) {
+    CHECK(refuses("without-views:1", 400, is_stream));
+    CHECK(refuses("with-views:1", 403, is_stream));
+    CHECK(refuses("without-views:1", 403, is_stream) == !is_stream);
+    for (const int other : {200, 401, 502}) CHECK_FALSE(refuses("with-views:1", other, is_stream));
+  }
+  CHECK_FALSE(refuses("removed:1", 403, true));
 }
 
 TEST_CASE("Renewed files are taken once, when two reads agree") {

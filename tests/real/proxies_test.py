@@ -1,6 +1,7 @@
 """The library behind nginx and HAProxy. The node is the real server, or `norikv serve` if NORIKV_TEST_IMITATION is set."""
 
 import os
+import shutil
 import string
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -189,6 +190,23 @@ class BehindNginx(AnyProxy, Behind):
         wait_until(lambda: "no_topology_stream" in caller.call("warnings").text, "the warning")  # The files are read sooner.
         refused = proxy.answered("WatchCluster", 403)
         wait_until(lambda: proxy.answered("WatchCluster", 403) > refused + 1, "further streams on the same connection", 10)
+        self.expect(caller.call("get", "key"), "ok")
+
+    def test_early_renewal(self) -> None:
+        """one proxy's refusal leaves the connection to another proxy, which would refuse the new certificate"""
+        first = self.use(Nginx(self.node))
+        # The second proxy answers the old certificate with 400, and the new one with 503.
+        rules = "error_page 495 = /new; location = /new { return 503; } location /norikv { return 400; }"
+        second = self.use(Nginx(self.node, {"location / {": rules + " location / {"}))
+        for name in ("server.pem", "server.pem.key", "clients-ca.pem"):
+            shutil.copy(first.folder / name, second.folder)
+        second.reload()
+        caller = self.client(first, node=f"{first.address},{second.address}", seconds=5)
+        self.expect(caller.call("get", "key"), "ok")
+        wait_until(lambda: second.answered("WatchCluster", 400) > 0, "a stream with the old certificate")
+        certify(first.folder, "renewed", "other-ca")
+        first.renew_client("renewed")
+        wait_until(lambda: second.answered("WatchCluster", 503) > 0, "a stream with the new certificate")
         self.expect(caller.call("get", "key"), "ok")
 
     def test_system_roots(self):

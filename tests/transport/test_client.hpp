@@ -82,6 +82,7 @@ class TestClient final : public core::TransportSink, public loop::TurnHandler {
   std::map<core::WatchId, std::vector<core::StreamEnd>> ends;
   std::map<core::WatchId, std::vector<wire::LeaderView>> views;
   std::vector<std::string> ended_outages;
+  std::vector<core::OutdatedAnswer> outdated_answers;
   /// Called in `on_view`, `on_reply` and `on_stream_end`.
   std::function<void()> on_anything;
 
@@ -90,6 +91,7 @@ class TestClient final : public core::TransportSink, public loop::TurnHandler {
   void on_view(core::WatchId id, wire::LeaderView view) override;
   void on_stream_end(core::StreamEnd end) override;
   void on_outage_end(const std::string& address) override { ended_outages.push_back(address); }
+  void on_outdated_answer(const core::OutdatedAnswer& answer) override { outdated_answers.push_back(answer); }
   void on_turn() override;
   void check_ends() const;
 

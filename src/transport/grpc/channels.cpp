@@ -291,6 +291,13 @@ void NodeChannels::secure_new(std::shared_ptr<const Security> security) {
   for (const auto& link : links_) link->sockets().limit(Duration::min());
 }
 
+void NodeChannels::replace_outdated() {
+  for (std::shared_ptr<Link>& link : links_) {
+    if (link->security() != security_)
+      link = std::make_shared<Link>(link->address(), options_, security_, link->lookup_time);
+  }
+}
+
 const std::shared_ptr<Link>& NodeChannels::next(TimePoint now) {
   if (next_ == links_.size()) next_ = 0;
   return usable(links_[next_++], now);

@@ -141,6 +141,8 @@ class NodeChannels {
 
   /// A channel's credentials are fixed, so each link is replaced when it needs a new connection.
   void secure_new(std::shared_ptr<const Security> security);
+  /// Replaces the links that have older credentials, also if they are connected.
+  void replace_outdated();
 
   /// The link for the next call, round-robin.
   [[nodiscard]] const std::shared_ptr<Link>& next(TimePoint now);

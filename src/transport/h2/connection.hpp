@@ -53,6 +53,8 @@ class ConnectionOwner {
   /// iteration.
   virtual void on_output(Connection& connection) = 0;
   virtual void on_buffered(Exchange& exchange) = 0;
+  /// Precedes `on_end` of the exchange that has got this answer.
+  virtual void on_outdated_answer(core::OutdatedAnswer answer) = 0;
   /// The exchange has left the connection.
   virtual void on_end(Exchange& exchange, Outcome&& outcome) = 0;
 
@@ -83,6 +85,8 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] Dialled dialled() const noexcept { return dialled_; }
   /// Whether no request or stream is in flight.
   [[nodiscard]] bool unused() const noexcept { return exchanges_.empty(); }
+  /// Whether it has older TLS material than new connections get, including material that is still being loaded.
+  [[nodiscard]] bool is_outdated() const noexcept { return shared_.awaits_security || security_ != shared_.security; }
   /// Whether at least one request was started on it.
   [[nodiscard]] bool carried() const noexcept { return carried_; }
 

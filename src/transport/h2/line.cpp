@@ -100,6 +100,10 @@ void Line::on_security() {
   if (std::exchange(postponed_, false) && !dialling_ && wanted()) begin();
 }
 
+bool Line::is_outdated() const noexcept {
+  return current_ != nullptr ? current_->is_outdated() : std::ranges::any_of(trying_, &Connection::is_outdated);
+}
+
 void Line::begin() {
   postponed_ = shared_.awaits_security;
   if (postponed_) return;

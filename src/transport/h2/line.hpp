@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "transport/h2/connection.hpp"
@@ -16,6 +17,8 @@ namespace norikv::transport::h2 {
 class LineOwner {
  public:
   virtual void on_buffered(Exchange& exchange) = 0;
+  /// Precedes `on_end` of the exchange that has got this answer.
+  virtual void on_outdated_answer(core::OutdatedAnswer answer) = 0;
   /// The exchange has left the line.
   virtual void on_end(Exchange& exchange, Outcome&& outcome) = 0;
   /// The owner must call `flush` on this connection in this loop iteration.
@@ -45,6 +48,8 @@ class Line final : private ConnectionOwner, private LookupOwner {
 
   /// `Shared::awaits_security` has become false.
   void on_security();
+  /// Whether new requests may go to an outdated connection: the current one, or one that is being made.
+  [[nodiscard]] bool is_outdated() const noexcept;
   /// Marks the line for removal once its requests have finished. It gets no new ones.
   void retire() noexcept { retired_ = true; }
   /// Whether new requests go to this connection.
@@ -87,6 +92,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   void on_responsive(Connection& connection) override;
   void on_output(Connection& connection) override { owner_.on_output(connection); }
   void on_buffered(Exchange& exchange) override { owner_.on_buffered(exchange); }
+  void on_outdated_answer(core::OutdatedAnswer answer) override { owner_.on_outdated_answer(std::move(answer)); }
   void on_end(Exchange& exchange, Outcome&& outcome) override;
   // LookupOwner
   void on_lookup(std::vector<Endpoint> found, std::string error) override;
