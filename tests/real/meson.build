@@ -3,6 +3,8 @@ real_host = executable('host', 'host.cpp', build_by_default: false, override_opt
   dependencies: norikv_testing_package_dep)
 real_caller = executable('caller', 'caller.cpp', build_by_default: false, override_options: test_options,
   dependencies: [norikv_dep, threads_dep])
+real_delayed_caller = executable('delayed_caller', 'caller.cpp', 'slow_cancel.cpp', build_by_default: false,
+  export_dynamic: true, override_options: test_options, dependencies: [norikv_dep, threads_dep, dependency('dl')])
 real_recorder = executable('recorder', 'recorder.cpp', build_by_default: false, override_options: test_options,
   dependencies: [norikv_dep, threads_dep])
 real_env = {'NORIKV_TEST_BUILD': meson.project_build_root()}
@@ -37,6 +39,11 @@ endif
 test('real subscribers', python, args: files('subscribers_test.py'),
   env: real_env + {'NORIKV_TEST_TRANSPORTS': h2_enabled ? 'grpc h2' : 'grpc'}, depends: real_programs,
   suite: ['real', 'long'], timeout: 300)
+if host_machine.system() == 'linux'
+  test('real error pages', python, args: files('error_pages_test.py'),
+    env: real_env + {'NORIKV_TEST_GRPC_VERSION': grpc_dep.version()}, depends: [real_host, real_delayed_caller],
+    suite: ['real', 'long'], timeout: 300)
+endif
 # Alone: the nodes suspect a peer that needs half a second for an answer.
 test('real members', python, args: files('members_test.py'), is_parallel: false,
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : '',

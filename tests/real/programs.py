@@ -33,9 +33,9 @@ main = report.main
 
 
 def environment(**variables):
-    """Without the user's nodes, tokens and HTTP proxies."""
+    """Without the user's nodes, tokens and HTTP proxies, and without gRPC's CA file, which would override SSL_CERT_FILE."""
     return {name: value for name, value in os.environ.items()
-            if not name.startswith("NORIKV_") and not name.lower().endswith("_proxy")} | variables
+            if not name.startswith(("NORIKV_", "GRPC_DEFAULT_SSL_ROOTS")) and not name.lower().endswith("_proxy")} | variables
 
 
 def wait_until(condition, what, seconds=PATIENCE):
@@ -211,7 +211,7 @@ class Caller(Program):
         assert self.process.returncode == 0, f"the client ended with {self.process.returncode}"
 
 
-def client(target, variables=None, **options):
+def client(target, variables=None, program="caller", **options):
     """The library as a client of a server or proxy. caller.cpp lists the options."""
     options = {"node": target.address, "shards": target.shards, "transport": TRANSPORT} | options
-    return Caller(BUILD / "tests" / "real" / "caller", *itertools.chain(*options.items()), **(variables or {}))
+    return Caller(BUILD / "tests" / "real" / program, *itertools.chain(*options.items()), **(variables or {}))
