@@ -19,7 +19,8 @@ struct TokenFileOptions {
 ///
 /// The file is read during this call. A regular file is read again, on a separate thread, whenever the client needs a
 /// token, so a renewed token is used as soon as a server rejects the old one. If the file can't be read for a client's
-/// first token, the client gets the token that was read last. After a refusal, an unreadable file is an error.
+/// first token, the client gets the token that was read last. After a refusal, an unreadable file gives an error and
+/// that token in turn, so operations name the error, and the client recovers if the server accepts the token again.
 /// Errors: `invalid_argument` if the file can't be read or holds no valid token; `deadline_exceeded` after `wait`.
 [[nodiscard]] NORIKV_EXPORT Result<TokenSource> token_from_file(const std::string& path,
                                                                 const TokenFileOptions& options = {});

@@ -80,7 +80,9 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   facts.shard_may_not_exist = shard_knowledge().may_not_exist(op.shard());
   if (shard_knowledge().needs_correction() && env_.options.shard_count != ShardCount::unknown)
     facts.wrong_shards = total_shards_;
-  if (ending == Ending::out_of_time && op.waits() == Waits::token) facts.token_failure = tokens_.failure();
+  const bool is_refused = ending == Ending::attempt_failed && verdict.code == ErrorCode::unauthenticated;
+  if (is_refused || (ending == Ending::out_of_time && op.waits() == Waits::token))
+    facts.token_failure = tokens_.failure();
   if (has_only_outages() && !outages_.has_any_connection()) {
     Verdict outage = outages_.verdict();
     facts.outage = Obstacle{outage.cause, std::move(outage.detail)};

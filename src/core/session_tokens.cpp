@@ -50,9 +50,7 @@ void Session::fail_token_waiters(TimePoint now) {
     }
     fail(id, ErrorCode::unauthenticated, why, now);
   }
-  std::string cause = why;
-  tokens_.redact(cause);  // the source's error may quote the token that it could not renew
-  for (const std::size_t node : streams_.on_no_token(why, now)) lockouts_.on_refusal(node, cause, now);
+  for (const std::size_t node : streams_.on_no_token(why, now)) lockouts_.on_refusal(node, why, now);
 }
 
 }  // namespace norikv::core

@@ -61,8 +61,10 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   if (!asking(id)) return Step::ignored;
   asked_.reset();
   if (answer) answer->text = util::trimmed(answer->text);
-  failure_ = answer ? why_invalid(*answer, now) : "the token source failed: " + util::one_line(answer.error());
+  std::string earlier_failure = std::exchange(
+      failure_, answer ? why_invalid(*answer, now) : "the token source failed: " + util::one_line(answer.error()));
   if (!failure_.empty()) {
+    redact(failure_);  // the source's error may quote the token that it could not renew
     pause(failures_++, now, fraction);
     return current_ && !current_->refused && current_->ends > now ? Step::kept : Step::failed;
   }
@@ -72,6 +74,8 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   Current renewed{{options_.prefix + answer->text, ++generation_}, TimePoint::max(), ends};
   // At least half of the lifetime passes first, so that a short-lived token is not refreshed constantly.
   if (answer->expires) renewed.refresh_at = std::max(ends - options_.refresh_before, now + (ends - now) / 2);
+  if (current_ && current_->refused && current_->usable.value == renewed.usable.value)
+    renewed.earlier_failure = std::move(earlier_failure);
   current_ = std::move(renewed);
   return Step::renewed;
 }

@@ -61,16 +61,20 @@ class TokenCache {
   /// Replaces the current and recent tokens in a server's or transport's text with a placeholder.
   void redact(std::string& text) const;
 
-  /// Why the last request to the source failed; empty if it succeeded or there was none.
-  [[nodiscard]] const std::string& failure() const { return failure_; }
+  /// Why the last request to the source failed; empty if it succeeded or there was none. If the source then only
+  /// repeats the refused token, its failure still stands until a server accepts that token.
+  [[nodiscard]] const std::string& failure() const {
+    return failure_.empty() && current_ && !current_->accepted ? current_->earlier_failure : failure_;
+  }
 
  private:
   struct Current {
     Usable usable;
     TimePoint refresh_at;
     TimePoint ends;
-    bool accepted = false;  // by some node
-    bool refused = false;   // by some node
+    bool accepted = false;          // by some node
+    bool refused = false;           // by some node
+    std::string earlier_failure{};  // of the source, just before it repeated this token
   };
   struct Asked {
     AskId id{};

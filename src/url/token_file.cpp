@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string_view>
@@ -76,16 +77,25 @@ class RenewedToken {
     Result<url::TokenLines> lines = TokenFile{path_}.read(Duration{0});
     // A service may remove the file, or give up the right to read it, once it has created its client.
     if (!lines && reason == TokenReason::first) return reply.succeed({last()});
-    if (!lines) return fail(reply, lines.error().message);
+    if (!lines) return fail_or_repeat(reply, lines.error().message);
     const bool is_same = exchange_last(lines->token) == lines->token;
     if (reason == TokenReason::refused && lines->has_more && is_same)
-      return fail(reply, "the server refused the first line of the file, and a token is one line");
+      return fail_or_repeat(reply, "the server refused the first line of the file, and a token is one line");
+    has_failed_ = false;
     reply.succeed({std::move(lines->token)});
   }
 
   void fail(const TokenReply& reply, const std::string& why) const { reply.fail(name_ + ": " + why); }
 
  private:
+  /// Answers with the error and with the last token in turn. The error tells the user what to repair, and the token is
+  /// tried again because the server's refusal may be temporary.
+  void fail_or_repeat(const TokenReply& reply, const std::string& why) {
+    if (!has_failed_.exchange(true)) return fail(reply, why);
+    has_failed_ = false;
+    reply.succeed({last()});
+  }
+
   std::string last() {
     const std::lock_guard lock(mutex_);
     return last_;
@@ -99,6 +109,7 @@ class RenewedToken {
   const std::string path_, name_;
   std::mutex mutex_;
   std::string last_;
+  std::atomic<bool> has_failed_{false};  // The latest answer was an error.
 };
 
 }  // namespace

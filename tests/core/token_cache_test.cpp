@@ -69,6 +69,24 @@ Tokens given(const std::string& text, std::optional<Duration> lifetime = {}, Tok
   return tokens;
 }
 
+TEST_CASE("A source's failure stands while it repeats the refused token, until that is accepted or replaced") {
+  Tokens tokens = given("old");
+  const auto answer_after_refusal = [&](const char* text) {
+    tokens.refuse(tokens.generation());
+    for (const bool fails : {true, false}) {
+      tokens.now += 1min;
+      REQUIRE(tokens.use().empty());
+      REQUIRE(tokens.asked() == "refused");
+      REQUIRE((fails ? tokens.fail("no file") : tokens.answer(text)) != Step::ignored);
+    }
+  };
+  answer_after_refusal("old");
+  CHECK(tokens.cache().failure() == "the token source failed: no file");
+  SECTION("accepted") { tokens.accept(tokens.generation()); }
+  SECTION("replaced") { answer_after_refusal("new"); }
+  CHECK(tokens.cache().failure().empty());
+}
+
 TEST_CASE("Without a source there are no tokens") {
   CHECK_FALSE(TokenCache{TokenOptions{}}.enabled());
   CHECK(TokenCache{with_source()}.enabled());

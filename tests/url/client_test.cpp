@@ -82,7 +82,7 @@ TEST_CASE("One URL gives mutual TLS, a token that is renewed in its file, and a 
   CHECK(cluster.stored("app:key") == "2");
 }
 
-TEST_CASE("A token file may be gone before the first request, but not after a refusal") {
+TEST_CASE("While its token file is gone, a client names that error after a refusal, and keeps trying the last token") {
   Cluster cluster = start({.election = 5ms, .tokens = testing::RequiredTokens{{"old"}}});
   const Folder folder;
   folder.write("token", "old\n");
@@ -92,9 +92,14 @@ TEST_CASE("A token file may be gone before the first request, but not after a re
   Guest guest{options.value()};
   CHECK(ended(guest.get("key")) == "ok");
   cluster.require_tokens(testing::RequiredTokens{{"new"}});
-  const Error error = guest.get("key").error();
-  CHECK(error.code == ErrorCode::unauthenticated);
-  CHECK(says(error.message, "can't read the file"));
+  for (int operation = 0; operation < 2; ++operation) {
+    const Error error = guest.get("key").error();
+    CHECK(error.code == ErrorCode::unauthenticated);
+    CHECK(says(error.message, "can't read the file"));
+  }
+  cluster.require_tokens(testing::RequiredTokens{{"old"}});
+  static_cast<void>(guest.get("key"));  // It may be the turn of the error.
+  CHECK(ended(guest.get("key")) == "ok");
 }
 
 TEST_CASE("The error for a file of a URL names the parameter, and not the path, which might be a secret") {

@@ -72,7 +72,7 @@ struct ErrorFacts {
   bool awaits_shard_count = false;
   std::string opening_node{};        ///< The node that is probably opening the shard; empty if there is none.
   std::uint32_t wrong_shards = 0;    ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
-  std::string token_failure{};       ///< Why the operation has no token, if it waits for one.
+  std::string token_failure{};       ///< Why the token source has failed, if the operation lacks a valid token.
   Duration noticed_late{0};          ///< How long after the deadline the client noticed it.
   std::optional<Obstacle> outage{};  ///< Set if connecting to every node fails at present.
   std::string named_leader{};        ///< The leader that the last refusal has named; empty if it has named none.

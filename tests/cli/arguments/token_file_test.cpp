@@ -92,6 +92,21 @@ TEST_CASE("a regular file is read again for each token") {
   CHECK(answer_of(source, TokenReason::refused).find("No such file") != std::string::npos);
 }
 
+TEST_CASE("after refusals, a file that can't be renewed gives its error and the last token in turn") {
+  const Scratch file;
+  file.write("sesame\nand more\n");
+  const TokenSource source = read_token_file(file.path, 1s).value();
+  const auto check_turns = [&](const char* error) {
+    for (int round = 0; round < 2; ++round) {
+      CHECK(answer_of(source, TokenReason::refused).find(error) != std::string::npos);
+      CHECK(answer_of(source, TokenReason::refused) == "sesame");
+    }
+  };
+  check_turns("a token is one line");
+  test::checked("unlink", ::unlink(file.path.c_str()));
+  check_turns("No such file");
+}
+
 TEST_CASE("the error for a file without a valid token names the file and the reason, but not the content") {
   const Scratch file;
   for (const auto& [text, why] : {std::pair{"", "white space"}, std::pair{"\r\n \n", "white space"},

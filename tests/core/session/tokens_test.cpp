@@ -155,6 +155,27 @@ TEST_CASE("A source that fails ends all who wait, and is asked again after a pau
   CHECK(next.succeeded());
 }
 
+TEST_CASE("If a source fails and then repeats the refused token, errors still name its failure") {
+  Running script{"secret"};
+  const auto first = script.get(1);
+  const auto second = script.get(1);
+  const OnWire early = script.expect(a_get);
+  const OnWire late = script.expect(a_get);
+  script.answer(early, unauthenticated());
+  script.refuse_token("can't renew secret");
+  REQUIRE(first.failed_with(ErrorCode::unauthenticated));
+  script.answer(late, unauthenticated());
+  script.wait(100ms);
+  script.give_token("secret");
+  script.answer(script.expect(a_get), unauthenticated());
+  REQUIRE(second.failed_with(ErrorCode::unauthenticated));
+  CHECK(second.error().message == "the token source failed: can't renew <token>; who are you?");
+  const auto impatient = script.get(1, {.timeout = 1ms});
+  script.wait(1ms);
+  REQUIRE(impatient.failed_with(ErrorCode::deadline_exceeded));
+  CHECK(impatient.error().message.starts_with("the token source failed"));
+}
+
 TEST_CASE("A search for a leader that gets no token ends for all who wait for it") {
   Running script;
   const auto one = script.put(2);
