@@ -125,7 +125,7 @@ std::string jq_filter(std::string_view name) {
   return filter + "]'";
 }
 
-JsonFields parse_object(ObjectSource source, std::uint64_t line) {
+JsonFields parse_object(ObjectSource source, std::uint64_t line, Nesting nesting = Nesting::top_level) {
   FieldCollector collector;
   nlohmann::json::sax_parse(source.text, &collector);
   // A missing bracket is better explained by the syntax error that follows it than by a limit.
@@ -137,12 +137,13 @@ JsonFields parse_object(ObjectSource source, std::uint64_t line) {
   }
   if (source.text.size() > max_record_bytes && !source.values.empty() && !collector.fields.names.empty()) {
     const std::string_view last_value = std::string_view{source.text}.substr(source.values.back().first);
-    if (const std::optional<std::string> advice = advice_for_array(collector.fields.names.back(), last_value))
+    if (const std::optional<std::string> advice = advice_for_array(collector.fields.names.back(), last_value, nesting))
       source.problem += "; " + *advice;
   }
   if (!source.problem.empty()) throw InputError{line, source.problem};
   JsonFields fields = std::move(collector.fields);
   fields.line = line;
+  fields.nesting = nesting;
   for (std::size_t index = 0; index < fields.values.size(); ++index) {
     if (fields.values[index].is_string) continue;
     const auto [begin, end] = source.values[index];
@@ -154,14 +155,14 @@ JsonFields parse_object(ObjectSource source, std::uint64_t line) {
 
 }  // namespace
 
-JsonFields take_json_object(Text& text) {
+JsonFields take_json_object(Text& text, Nesting nesting) {
   const std::uint64_t line = text.line();
-  return parse_object(cut_object(text, Extent::object), line);
+  return parse_object(cut_object(text, Extent::object), line, nesting);
 }
 
-JsonFields take_json_member(Text& text) {
+JsonFields take_json_member(Text& text, Nesting nesting) {
   const std::uint64_t line = text.line();
-  return parse_object(cut_object(text, Extent::member), line);
+  return parse_object(cut_object(text, Extent::member), line, nesting);
 }
 
 JsonFields take_json_scalar(Text& text) {
@@ -189,11 +190,15 @@ JsonFields take_json_scalar(Text& text) {
   return parse_object(std::move(source), line);
 }
 
-std::optional<std::string> advice_for_array(std::string_view name, std::string_view value) {
+std::optional<std::string> advice_for_array(std::string_view name, std::string_view value, Nesting nesting) {
+  if (nesting == Nesting::in_array) return std::nullopt;
   value = trimmed(value);
   if (!value.starts_with('[') || !trimmed(value.substr(1)).starts_with('{')) return std::nullopt;
-  return fmt::format("if the entries are in its array {}, pipe the file through jq {}", in_quotes(name),
-                     jq_filter(name));
+  // Without -c, jq's indentation would become part of each value that is an object or an array.
+  return fmt::format(
+      "if the entries are in its array {}, pipe the file through jq -c {} (jq up to 1.6 rounds numbers of more than 15 "
+      "digits, also in keys)",
+      in_quotes(name), jq_filter(name));
 }
 
 std::string row_as_json(std::span<const std::string> names, std::span<const std::string> cells, std::uint64_t line) {

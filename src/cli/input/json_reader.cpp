@@ -37,7 +37,7 @@ std::optional<std::string> advice_for_arrays(const JsonFields& object) {
   for (std::size_t index = 0; index < object.names.size(); ++index) {
     const auto& [text, is_string] = object.values[index];
     if (is_string || text.size() <= longest) continue;
-    if (std::optional<std::string> found = advice_for_array(object.names[index], text)) {
+    if (std::optional<std::string> found = advice_for_array(object.names[index], text, object.nesting)) {
       advice = std::move(found);
       longest = text.size();
     }
@@ -46,8 +46,8 @@ std::optional<std::string> advice_for_arrays(const JsonFields& object) {
 }
 
 InputError missing_field(Part part, const JsonFields& object, const InputOptions& options) {
-  if (has_field(object, "kvs"))
-    return {object.line, "this looks like the output of etcdctl: pipe it through jq .kvs, and pass --base64 both"};
+  if (has_field(object, "kvs") && object.nesting == Nesting::top_level)
+    return {object.line, "this looks like the output of etcdctl: pipe it through jq -c .kvs, and pass --base64 both"};
   const char* const other_way = part == Part::key
                                     ? ", or pass --format json-map if the names are the keys, as for jq's to_entries"
                                     : ", or pass --whole-record to store the whole object";
@@ -181,7 +181,7 @@ bool JsonReader::find_member() {
 
 std::optional<Record> JsonReader::next_member() {
   if (!find_member()) return std::nullopt;
-  const JsonFields member = take_json_member(text_);
+  const JsonFields member = take_json_member(text_, nesting());
   check_left_mark(member, mark_);
   const auto bytes = [&](const JsonFields::Value& value, Part part) {
     return json_bytes(value, part, {0, is_given_in_base64(part, options_)}, options_, member.line);
@@ -199,7 +199,7 @@ std::optional<Record> JsonReader::next() {
     const Field field{0, is_given_in_base64(Part::key, options_)};
     return Record{json_bytes(key.values.front(), Part::key, field, options_, key.line), {}, key.line};
   }
-  const JsonFields object = take_json_object(text_);
+  const JsonFields object = take_json_object(text_, nesting());
   check_left_mark(object, mark_);
   Record record{json_key(object, options_), {}, object.line};
   if (!options_.base64) refuse_unmarked_base64(object);

@@ -23,6 +23,7 @@ class JsonReader {
   bool find_element();
   bool find_member();
   std::optional<Record> next_member();
+  [[nodiscard]] Nesting nesting() const { return place_ == Place::outside ? Nesting::top_level : Nesting::in_array; }
 
   Text& text_;
   const InputOptions& options_;

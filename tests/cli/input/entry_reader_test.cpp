@@ -231,7 +231,7 @@ TEST_CASE("exports with unmarked base64 need --base64") {
   CHECK(entries_of(consul, {.base64 = Base64::none}) == Entries{{"a", "aGk="}});
   const std::string etcd = R"([{"key":"YQ==","mod_revision":2,"value":"aGk="}])";
   check_refusal(etcd, 1, "--base64 both");
-  check_refusal(R"({"header":{},"kvs":)" + etcd + "}", 1, "jq .kvs");
+  check_refusal(R"({"header":{},"kvs":)" + etcd + "}", 1, "jq -c .kvs");
   CHECK(entries_of(etcd, {.base64 = Base64::both}) == Entries{{"a", "hi"}});
 }
 
@@ -353,15 +353,26 @@ TEST_CASE("quotes beside a delimiter that is not CSV's are dropped with a warnin
 
 TEST_CASE("the refusal of an object that wraps its entries names the array and a filter for it") {
   const std::string entry = R"({"key":"a","value":"1"})";
-  check_refusal(R"({"items": [ )" + entry + "]}", 1, R"(its array "items", pipe the file through jq .items;)");
-  check_refusal(R"({"links":[{}],"my rows":[)" + entry + R"(],"more":[{}]})", 1, R"(jq '.["my rows"]';)");
-  check_refusal(R"({"it's":[)" + entry + "]}", 1, R"(jq '.["it\u0027s"]';)");
+  check_refusal(R"({"items": [ )" + entry + "]}", 1, R"(its array "items", pipe the file through jq -c .items ()");
+  check_refusal(R"({"links":[{}],"my rows":[)" + entry + R"(],"more":[{}]})", 1, R"(jq -c '.["my rows"]' ()");
+  check_refusal(R"({"it's":[)" + entry + "]}", 1, R"(jq -c '.["it\u0027s"]' ()");
   check_refusal(R"({"ports":[1,2],"text":"[{}]"})", 1, "): name the field with --key-field");
   const std::string too_long = R"({"total":1,"items":[{"value":")" + std::string(max_record_bytes, 'x') + R"("}]})";
   const std::string message = refusal(bytes_of(too_long));
-  CHECK(message.ends_with("jq .items"));
+  CHECK(message.find("jq -c .items (jq up to 1.6 rounds numbers of more than 15 digits") != std::string::npos);
   // A large map whose values are arrays of objects begins in the same way.
   CHECK(message.find("--format json-map") != std::string::npos);
+}
+
+TEST_CASE("the refusal of a record inside an array names no filter for jq, which would not work") {
+  const std::string too_long = R"([{"tags":[{"name":")" + std::string(max_record_bytes, 'x') + R"("}]}])";
+  for (const std::string& file :
+       {std::string{R"([{"id":1,"tags":[{"name":"a"}]}])"}, std::string{R"([{"kvs":[{}]}])"}, too_long}) {
+    const std::string message = refusal(bytes_of(file));
+    CAPTURE(message);
+    CHECK(message.find("--format json-map") != std::string::npos);
+    CHECK(message.find("through jq") == std::string::npos);
+  }
 }
 
 TEST_CASE("an object of keys and values is loaded as a map, of any size") {
