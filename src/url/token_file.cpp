@@ -73,15 +73,17 @@ class RenewedToken {
   RenewedToken(std::string path, std::string name, std::string token)
       : path_(std::move(path)), name_(std::move(name)), last_(std::move(token)) {}
 
-  void answer(TokenReason reason, const TokenReply& reply) {
+  /// `has_failed` says whether the caller's previous answer was an error, and is updated.
+  void answer(TokenReason reason, const TokenReply& reply, std::atomic<bool>& has_failed) {
     Result<url::TokenLines> lines = TokenFile{path_}.read(Duration{0});
     // A service may remove the file, or give up the right to read it, once it has created its client.
     if (!lines && reason == TokenReason::first) return reply.succeed({last()});
-    if (!lines) return fail_or_repeat(reply, lines.error().message);
+    if (!lines) return fail_or_repeat(reply, has_failed, lines.error().message);
     const bool is_same = exchange_last(lines->token) == lines->token;
     if (reason == TokenReason::refused && lines->has_more && is_same)
-      return fail_or_repeat(reply, "the server refused the first line of the file, and a token is one line");
-    has_failed_ = false;
+      return fail_or_repeat(reply, has_failed,
+                            "the server refused the first line of the file, and a token is one line");
+    has_failed = false;
     reply.succeed({std::move(lines->token)});
   }
 
@@ -90,9 +92,9 @@ class RenewedToken {
  private:
   /// Answers with the error and with the last token in turn. The error tells the user what to repair, and the token is
   /// tried again because the server's refusal may be temporary.
-  void fail_or_repeat(const TokenReply& reply, const std::string& why) {
-    if (!has_failed_.exchange(true)) return fail(reply, why);
-    has_failed_ = false;
+  void fail_or_repeat(const TokenReply& reply, std::atomic<bool>& has_failed, const std::string& why) {
+    if (!has_failed.exchange(true)) return fail(reply, why);
+    has_failed = false;
     reply.succeed({last()});
   }
 
@@ -109,7 +111,27 @@ class RenewedToken {
   const std::string path_, name_;
   std::mutex mutex_;
   std::string last_;
-  std::atomic<bool> has_failed_{false};  // The latest answer was an error.
+};
+
+/// The source for a regular file. Each client has a copy, and must get the error and the last token in turn whatever
+/// other clients ask, so copies do not share `has_failed_`.
+class FileSource {
+ public:
+  explicit FileSource(std::shared_ptr<RenewedToken> renewed) : renewed_(std::move(renewed)) {}
+  FileSource(const FileSource& other) : renewed_(other.renewed_) {}
+  FileSource& operator=(const FileSource&) = delete;
+
+  void operator()(TokenReason reason, const TokenReply& reply) const {
+    // A file system can block, and the loop must not.
+    auto thread = loop::start_thread(
+        [renewed = renewed_, has_failed = has_failed_, reason, reply] { renewed->answer(reason, reply, *has_failed); });
+    if (!thread) return renewed_->fail(reply, "can't start a thread: " + thread.error().message());
+    thread->detach();
+  }
+
+ private:
+  const std::shared_ptr<RenewedToken> renewed_;
+  const std::shared_ptr<std::atomic<bool>> has_failed_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace
@@ -123,14 +145,8 @@ Result<TokenSource> token_from_file(const std::string& path, const TokenFileOpti
     return [token = std::move(lines->token)](TokenReason, const TokenReply& reply) { reply.succeed({token}); };
 
   // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
-  const auto renewed =
-      std::make_shared<RenewedToken>(platform::absolute_path(path), options.name, std::move(lines->token));
-  return [renewed](TokenReason reason, const TokenReply& reply) {
-    // A file system can block, and the loop must not.
-    auto thread = loop::start_thread([renewed, reason, reply] { renewed->answer(reason, reply); });
-    if (!thread) return renewed->fail(reply, "can't start a thread: " + thread.error().message());
-    thread->detach();
-  };
+  return FileSource{
+      std::make_shared<RenewedToken>(platform::absolute_path(path), options.name, std::move(lines->token))};
 }
 
 }  // namespace norikv

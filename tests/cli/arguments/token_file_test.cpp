@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <fstream>
@@ -96,10 +97,12 @@ TEST_CASE("after refusals, a file that can't be renewed gives its error and the 
   const Scratch file;
   file.write("sesame\nand more\n");
   const TokenSource source = read_token_file(file.path, 1s).value();
+  const std::array clients{source, source};  // Each copy takes its own turns.
   const auto check_turns = [&](const char* error) {
     for (int round = 0; round < 2; ++round) {
-      CHECK(answer_of(source, TokenReason::refused).find(error) != std::string::npos);
-      CHECK(answer_of(source, TokenReason::refused) == "sesame");
+      for (const TokenSource& client : clients)
+        CHECK(answer_of(client, TokenReason::refused).find(error) != std::string::npos);
+      for (const TokenSource& client : clients) CHECK(answer_of(client, TokenReason::refused) == "sesame");
     }
   };
   check_turns("a token is one line");
