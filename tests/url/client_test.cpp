@@ -89,9 +89,13 @@ TEST_CASE("While its token file is gone, a client names that error after a refus
   const Result<ClientOptions> options =
       options_from_url(url_of(cluster) + "&token_in_plaintext=true&token_file=" + folder.path("token"));
   std::filesystem::remove(folder.path("token"));
+  const bool is_refused_at_start = GENERATE(false, true);
+  if (is_refused_at_start) cluster.require_tokens(testing::RequiredTokens{{"new"}});
   Guest guest{options.value()};
-  CHECK(ended(guest.get("key")) == "ok");
-  cluster.require_tokens(testing::RequiredTokens{{"new"}});
+  if (!is_refused_at_start) {
+    CHECK(ended(guest.get("key")) == "ok");
+    cluster.require_tokens(testing::RequiredTokens{{"new"}});
+  }
   for (int operation = 0; operation < 2; ++operation) {
     const Error error = guest.get("key").error();
     CHECK(error.code == ErrorCode::unauthenticated);
