@@ -159,6 +159,7 @@ std::optional<int> RawConnection::read_frame() {
   const auto at = [&](std::size_t i) { return static_cast<unsigned char>(bytes[i]); };
   const std::size_t size = static_cast<std::size_t>(at(0)) << 16 | static_cast<std::size_t>(at(1)) << 8 | at(2);
   const int type = at(3);
+  flags_ = at(4);
   stream_ = at(5) << 24 | at(6) << 16 | at(7) << 8 | at(8);
   if (!read(size, payload_)) return std::nullopt;
   return type;

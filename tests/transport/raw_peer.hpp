@@ -45,6 +45,7 @@ class RawConnection {
   /// Of the frame that was read last.
   [[nodiscard]] const std::string& payload() const noexcept { return payload_; }
   [[nodiscard]] unsigned stream() const noexcept { return stream_; }
+  [[nodiscard]] int flags() const noexcept { return flags_; }
   /// Half-closes the connection; reading remains possible.
   void end_writing();
   /// On a Unix socket of Linux, the client's next write then fails, but its reads show nothing.
@@ -67,6 +68,7 @@ class RawConnection {
   bool was_reset_ = false;
   std::string payload_;
   unsigned stream_ = 0;
+  int flags_ = 0;
 };
 
 /// A scripted byte-level peer: accepts connections on loopback and runs the script on each.

@@ -2,6 +2,7 @@
 #include <atomic>
 #include <chrono>
 #include <iterator>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ constexpr int headers = 1;
 constexpr int rst_stream = 3;
 constexpr int settings = 4;
 constexpr int window_update = 8;
+constexpr int end_stream = 1;
 constexpr int end_headers = 4;
 
 /// A peer that allows 127 streams, and answers only bodies that end with "answer". For "begin" it sends only the
@@ -45,6 +47,7 @@ class SelectivePeer {
   void serve(RawConnection& connection) {
     if (RawConnection* none = nullptr; !connection_.compare_exchange_strong(none, &connection)) return;
     connection.write_frame(settings, 0, 0, std::string{0, 3, 0, 0, 0, max_streams});
+    std::set<unsigned> to_answer;
     while (const auto type = connection.read_frame()) {
       if (type == rst_stream) {
         highest_reset = std::max(highest_reset.load(), connection.stream());
@@ -53,7 +56,10 @@ class SelectivePeer {
       if (type != data) continue;
       connection.write_frame(window_update, 0, 0, std::string{0, 0, 0, 1});
       if (connection.payload().ends_with("late answer")) ++late;
-      if (connection.payload().ends_with("answer")) answer_ok(connection, connection.stream());
+      if (connection.payload().ends_with("answer")) to_answer.insert(connection.stream());
+      // gRPC may end a request in a frame of its own, and resets the stream if the whole answer comes before that.
+      const bool is_complete = (connection.flags() & end_stream) != 0;
+      if (is_complete && to_answer.contains(connection.stream())) answer_ok(connection, connection.stream());
       if (connection.payload().ends_with("begin")) {
         connection.write_frame(headers, end_headers, connection.stream(),
                                header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
