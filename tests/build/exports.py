@@ -119,7 +119,7 @@ class Exports(unittest.TestCase):
         """no thread of an h2 client initialises the static of a function, in whose guard a forked child would hang"""
         harmless = [
             "fork_generation()", "certificate_without_key()",  # the creation of a client uses them first
-            "ensure_identity(", "tls_sockets()", "Retirement::", "Keeper::",  # a child does not use gRPC
+            "ensure_identity(", "tls_sockets()", "Retirement::", "Keeper::", "KeptCalls::",  # a child does not use gRPC
             "path_of(", "health_check_path()",  # these are gRPC's too
             "norikv::v1::",  # unused generated code
         ]
