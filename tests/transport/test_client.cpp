@@ -39,6 +39,8 @@ TransportKind each_kind() { return GENERATE(from_range(transport_kinds())); }
 
 bool is_grpc(const TransportKind& kind) { return std::string_view(kind.name) == "grpc"; }
 
+const TransportKind& grpc_kind() { return transport_kinds().front(); }
+
 TestClient::TestClient(const TransportKind& kind, std::vector<std::string> addresses, ConnectionOptions options,
                        const std::optional<core::TlsMaterial>& tls) {
   uv_loop_init(&loop_);

@@ -27,6 +27,7 @@ struct TransportKind {
 /// Has the test case run once for each of them.
 [[nodiscard]] TransportKind each_kind();
 [[nodiscard]] bool is_grpc(const TransportKind& kind);
+[[nodiscard]] const TransportKind& grpc_kind();
 
 /// The parameters of a test call.
 struct CallSpec {

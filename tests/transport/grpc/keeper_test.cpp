@@ -15,8 +15,6 @@ using namespace std::chrono_literals;
 
 constexpr auto no_heartbeat = "this version of gRPC needs no heartbeat";
 
-const TransportKind& grpc_kind() { return transport_kinds().front(); }
-
 TEST_CASE("heartbeats come at their interval while a transport exists, and stop with it") {
   if (!transport::needs_heartbeat()) return skip(no_heartbeat);
   {

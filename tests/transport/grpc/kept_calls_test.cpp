@@ -16,8 +16,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-const TransportKind& grpc_kind() { return transport_kinds().front(); }
-
 RawPeer::Script error_page() { return answering({{":status", "502"}}, "<html>Down</html>"); }
 
 /// Answers with a message of 100 bytes that is marked as compressed, but is not.
