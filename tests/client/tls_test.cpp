@@ -267,7 +267,7 @@ TEST_CASE("Status 400 or 403 may refuse a certificate, but 403 on a stream only 
     CHECK(refuses("without-views:1", 400, is_stream));
     CHECK(refuses("with-views:1", 403, is_stream));
     CHECK(refuses("without-views:1", 403, is_stream) == !is_stream);
-    for (const int other : {200, 401, 502}) CHECK_FALSE(refuses("with-views:1", other, is_stream));
+    for (const int other : {0, 200, 401, 502}) CHECK_FALSE(refuses("with-views:1", other, is_stream));
   }
   CHECK_FALSE(refuses("removed:1", 403, true));
 }
