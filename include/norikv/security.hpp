@@ -75,8 +75,8 @@ class TokenReply {
   /// A token that HTTP/2 can't carry, or that has already expired, counts as a failure.
   NORIKV_EXPORT void succeed(Token token) const;
   /// Reports that no token is available. `why` appears in errors and logs. Waiting operations fail with
-  /// `unauthenticated` and this text, so a source should do its own retries before calling this. The client backs off
-  /// before it requests another token.
+  /// `unauthenticated` and this text, unless they can still try a token that some node has accepted. So a source should
+  /// do its own retries before calling this. The client backs off before it requests another token.
   NORIKV_EXPORT void fail(std::string why) const;
 
  private:

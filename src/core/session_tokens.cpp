@@ -41,8 +41,12 @@ void Session::resume_token_waiters(TimePoint now) {
 void Session::fail_token_waiters(TimePoint now) {
   const std::string why = tokens_.failure();
   for (const OpId id : std::exchange(token_waiters_, {})) {
-    const Operation* const op = operations_.find(id);
+    Operation* const op = operations_.find(id);
     if (op == nullptr) continue;
+    if (may_send(*op, now)) {
+      operations_.resume(*op);
+      continue;
+    }
     // A search without a token fails all operations that wait for it.
     if (op->route.searching()) {
       const LeaderSearch::Search& search = *search_.find(op->shard());

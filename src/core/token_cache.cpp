@@ -35,7 +35,10 @@ const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) 
   }
   if (current_->refused) {
     ask(TokenReason::refused, now);
-    if (!current_->accepted || current_->usable.generation == refused) return nullptr;
+    // Waiting for a source that works only delays a caller, and limits the requests with a token that was revoked.
+    // Waiting for a source that fails would end the caller's operation.
+    const bool is_accepted = current_->accepted || (current_->accepted_earlier && !failure().empty());
+    if (!is_accepted || current_->usable.generation == refused) return nullptr;
   } else if (current_->refresh_at <= now) {
     ask(TokenReason::expiring, now);
   }
@@ -74,8 +77,10 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   Current renewed{{options_.prefix + answer->text, ++generation_}, TimePoint::max(), ends};
   // At least half of the lifetime passes first, so that a short-lived token is not refreshed constantly.
   if (answer->expires) renewed.refresh_at = std::max(ends - options_.refresh_before, now + (ends - now) / 2);
-  if (current_ && current_->refused && current_->usable.value == renewed.usable.value)
+  if (current_ && current_->refused && current_->usable.value == renewed.usable.value) {
+    renewed.accepted_earlier = current_->accepted || current_->accepted_earlier;
     renewed.earlier_failure = std::move(earlier_failure);
+  }
   current_ = std::move(renewed);
   return Step::renewed;
 }

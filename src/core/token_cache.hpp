@@ -30,7 +30,7 @@ class TokenCache {
   /// Returns the token to send, and starts a request to the source if one is due. On null, wait for `on_answer` or
   /// `next_step`. `refused`: the generation that was refused for this caller; 0 = none. Other callers keep using a
   /// refused token until its renewal if some node has accepted it, so that one node cannot block requests to the
-  /// others.
+  /// others. While the source fails, that includes a node that accepted the token before the source repeated it.
   [[nodiscard]] const Usable* use(TimePoint now, std::uint64_t refused = 0);
   [[nodiscard]] const std::string& metadata_key() const { return options_.metadata_key; }
 
@@ -48,7 +48,7 @@ class TokenCache {
   enum class Step : std::uint8_t {
     ignored,  ///< The source was asked again meanwhile.
     renewed,  ///< There is a new token: resume the waiting operations.
-    failed,   ///< There is no token: fail the waiting operations with `failure`.
+    failed,   ///< There is no new token: fail the waiting operations that `use` gives none, with `failure`.
     kept,     ///< Renewal failed, but the current token is valid, so nothing is waiting.
   };
   /// Handles the source's reply. `fraction` is a random number in (0, 1].
@@ -74,6 +74,7 @@ class TokenCache {
     TimePoint ends;
     bool accepted = false;          // by some node
     bool refused = false;           // by some node
+    bool accepted_earlier = false;  // by some node, before the source repeated this token
     std::string earlier_failure{};  // of the source, just before it repeated this token
   };
   struct Asked {

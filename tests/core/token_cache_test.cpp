@@ -87,6 +87,41 @@ TEST_CASE("A source's failure stands while it repeats the refused token, until t
   CHECK(tokens.cache().failure().empty());
 }
 
+TEST_CASE("That a repeated token was accepted earlier counts only while the source fails, and only for that token") {
+  Tokens tokens = given("old");
+  tokens.accept(tokens.generation());
+  std::uint64_t refused = 0;
+  const auto refuse = [&] {
+    refused = tokens.generation();
+    tokens.refuse(refused);
+  };
+  const auto ask_again = [&] {
+    tokens.now += 1min;
+    REQUIRE(tokens.use(refused).empty());
+    REQUIRE(tokens.asked() == "refused");
+  };
+  const auto answer_and_refuse = [&](const char* text) {
+    ask_again();
+    REQUIRE(tokens.answer(text) == Step::renewed);
+    refuse();
+  };
+  refuse();
+  answer_and_refuse("old");
+  CHECK(tokens.use().empty());
+  ask_again();
+  REQUIRE(tokens.fail("no file") == Step::failed);
+  CHECK(tokens.use() == "Bearer old");
+  answer_and_refuse("old");
+  CHECK(tokens.use() == "Bearer old");
+  CHECK(tokens.cache().failure() == "the token source failed: no file");
+  answer_and_refuse("old");
+  CHECK(tokens.use().empty());
+  answer_and_refuse("new");
+  ask_again();
+  REQUIRE(tokens.fail("no file") == Step::failed);
+  CHECK(tokens.use().empty());
+}
+
 TEST_CASE("Without a source there are no tokens") {
   CHECK_FALSE(TokenCache{TokenOptions{}}.enabled());
   CHECK(TokenCache{with_source()}.enabled());

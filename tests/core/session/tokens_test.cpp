@@ -89,6 +89,56 @@ TEST_CASE("A stream that is refused the token does not keep requests to other no
   CHECK(script.stream_token(1) == "Bearer two");
 }
 
+/// Node 0 has accepted the token "one", and node 1 refuses it on every stream.
+class OneRefuses : public Script {
+ public:
+  OneRefuses() : Script(with_tokens(watched_nodes(2))) {
+    give_token("one");
+    claims(0, {0});
+    end_stream(1, 16, "who are you?");
+  }
+  void wait_for_ask() {
+    for (const std::size_t before = asked.size(); asked.size() == before;) pass_time();
+  }
+  /// The source repeats the token, and node 1 refuses it again before node 0 gets a request.
+  void repeat_token() {
+    give_token("one");
+    while (!streaming(1)) pass_time();
+    end_stream(1, 16, "who are you?");
+  }
+
+ private:
+  void pass_time() {
+    wait(10ms);
+    claims(0, {0});
+  }
+};
+
+TEST_CASE("A node that refuses the token blocks no reads on another while the source fails and repeats it in turn") {
+  OneRefuses script;
+  for (int round = 0; round < 3; ++round) {
+    script.wait_for_ask();
+    script.refuse_token("no file");
+    script.wait_for_ask();
+    script.repeat_token();
+  }
+  const auto read = script.get(0);
+  script.answer(script.expect(a_get, 0), found("x"));
+  CHECK(read.succeeded());
+}
+
+TEST_CASE("A read that waits because another node has refused the token is sent if the source begins to fail") {
+  OneRefuses script;
+  script.wait_for_ask();
+  script.repeat_token();
+  const auto read = script.get(0);
+  REQUIRE(script.quiet());
+  script.wait_for_ask();
+  script.refuse_token("no file");
+  script.answer(script.expect(a_get, 0), found("x"));
+  CHECK(read.succeeded());
+}
+
 TEST_CASE("1,000 operations that wait for a token ask for it once") {
   Script script{with_tokens(nodes(1))};
   std::vector<Submitted> reads;
@@ -171,6 +221,7 @@ TEST_CASE("If a source fails and then repeats the refused token, errors still na
   REQUIRE(second.failed_with(ErrorCode::unauthenticated));
   CHECK(second.error().message == "the token source failed: can't renew <token>; who are you?");
   const auto impatient = script.get(1, {.timeout = 1ms});
+  script.answer(script.expect(a_get), unauthenticated());
   script.wait(1ms);
   REQUIRE(impatient.failed_with(ErrorCode::deadline_exceeded));
   CHECK(impatient.error().message.starts_with("the token source failed"));
