@@ -117,7 +117,9 @@ std::optional<Error> Session::present_failure(OpId id, TimePoint now) {
 
 void Session::finish_with_error(const Operation& op, const ErrorFacts& facts, TimePoint now) {
   if (std::optional<Obstacle>* const obstacle = op.request().group.obstacle) *obstacle = obstacle_of(facts);
-  const bool hides_timeout = op.request().has_internal_timeout && facts.ending == Ending::out_of_time;
+  // The server is told the deadline too, and its answer can end the operation before the client's timer does.
+  const bool is_timeout = facts.ending == Ending::out_of_time || facts.verdict.code == ErrorCode::deadline_exceeded;
+  const bool hides_timeout = op.request().has_internal_timeout && is_timeout;
   finish(op.id(), tl::make_unexpected(hides_timeout ? report_present_failure(facts) : report_error(facts)), now);
 }
 

@@ -94,6 +94,7 @@ Submitted Script::get(std::uint32_t shard, Read read) {
   request.shard = shard;
   request.consistency = read.consistency;
   request.consistency_text = read.text;
+  request.has_internal_timeout = read.has_internal_timeout;
   const std::string key = std::to_string(submitted_.size() + 1);
   request.payload = std::make_shared<const std::string>(wire::encode_get(key));
   return submit(std::move(request), read.timeout, key);

@@ -124,6 +124,7 @@ struct Read {
   Duration timeout = std::chrono::seconds{5};
   Consistency consistency = Consistency::lease;
   std::optional<std::string> text{};
+  bool has_internal_timeout = false;
 };
 
 /// One operation, as its user sees it.

@@ -46,6 +46,20 @@ TEST_CASE("A read whose attempt has timed out says that the server does not answ
   CHECK(error.message == "the server does not answer");
 }
 
+TEST_CASE("An internal timeout is not blamed, whether the client's timer or the server's answer ends the read") {
+  Led script;
+  const auto read = script.get(0, {.timeout = 500ms, .has_internal_timeout = true});
+  const OnWire request = script.expect(a_get);
+  script.wait(499ms);
+  SECTION("the client's timer") { script.wait(1ms); }
+  SECTION("the server's answer") {
+    script.block(1ms);
+    script.answer(request, GENERATE(timed_out(), status(1, "Timeout expired")));
+  }
+  CHECK(read.error().code == ErrorCode::unavailable);
+  CHECK(read.error().message == "the server does not answer");
+}
+
 TEST_CASE("A pending read has the code of its latest failure") {
   Script script{with_tokens(nodes(1))};
   const auto read = script.get(0, {.timeout = 1min});
