@@ -1,7 +1,6 @@
 #include "cli/output/failure.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <string_view>
@@ -60,24 +59,21 @@ bool shows_no_silence(const Error& error, Duration timeout) {
   return error.attempts.empty() || (error.attempts.size() == 1 && error.attempts.front().duration < timeout / 4);
 }
 
-/// Whether the attempt has ended because its node's name was not resolved. Only the transports' texts say so.
-bool is_failed_lookup(const Attempt& attempt) {
-  if (attempt.outcome != ErrorCode::deadline_exceeded && attempt.cause != ErrorCause::no_connection) return false;
-  constexpr std::array<std::string_view, 3> texts{"looked up", "DNS resolution failed", "errors resolving"};
-  return std::ranges::any_of(texts, [&](auto text) { return attempt.detail.find(text) != std::string::npos; });
+/// Whether a valid address is neither an IP address nor a path.
+bool has_host_name(std::string_view node) {
+  if (node.starts_with('[') || node.starts_with("unix:")) return false;
+  return node.find_first_not_of("0123456789.:") != std::string_view::npos;
 }
 
-/// The latest attempt, if its lookup has failed; otherwise null. The deadline usually ends the very last attempt before
-/// `attempt_timeout`, when it does not have a cause yet. Then the one before it counts.
-const Attempt* latest_failed_lookup(const Error& error, const Target& target) {
-  if (error.attempts.empty()) return nullptr;
-  const Attempt& last = error.attempts.back();
-  if (is_failed_lookup(last)) return &last;
-  const bool is_cut_short =
-      last.outcome == ErrorCode::deadline_exceeded && last.duration <= target.base.retry.attempt_timeout;
-  if (!is_cut_short || error.attempts.size() < 2) return nullptr;
-  const Attempt& previous = error.attempts[error.attempts.size() - 2];
-  return is_failed_lookup(previous) ? &previous : nullptr;
+/// The command can't always tell a silent server from a lookup that does not end, so it names both.
+std::string no_answer_message(const Error& error, const Target& target) {
+  const bool needs_lookup =
+      error.node.empty() ? std::ranges::any_of(target.nodes, has_host_name) : has_host_name(error.node);
+  const std::string_view who = error.node.empty() ? std::string_view{"the cluster"} : std::string_view{error.node};
+  const std::string_view advice =
+      needs_lookup ? "check the server and the DNS lookup of its name" : "check that it is running";
+  return fmt::format("no answer from {} within {}: {}, or allow more time with --timeout", who, to_text(target.timeout),
+                     advice);
 }
 
 std::string timeout_message(const Error& error, const Target& target) {
@@ -85,17 +81,9 @@ std::string timeout_message(const Error& error, const Target& target) {
     return fmt::format("the server has answered, but the operation did not end in time ({}): allow more with --timeout",
                        error.message);
   }
-  if (const Attempt* const attempt = latest_failed_lookup(error, target)) {
-    return fmt::format(
-        "the name of {} could not be looked up within {}: check the name and the DNS server, or allow more time with "
-        "--timeout",
-        attempt->node, to_text(target.timeout));
-  }
   if (shows_no_silence(error, target.timeout))
     return fmt::format("the operation did not end within {}: allow more time with --timeout", to_text(target.timeout));
-  const std::string_view who = error.node.empty() ? std::string_view{"the cluster"} : std::string_view{error.node};
-  return fmt::format("no answer from {} within {}: check that it is running, or allow more time with --timeout", who,
-                     to_text(target.timeout));
+  return no_answer_message(error, target);
 }
 
 /// The shard has no number here: the client has computed it from a number of shards that may be wrong.

@@ -120,23 +120,18 @@ TEST_CASE("a timeout names the duration and the node") {
   CHECK(contains(client_failure(error, target).message, "no answer from 127.0.0.1:7447 within 5s"));
 }
 
-TEST_CASE("a timeout names the lookup of the name, unless a later attempt has reached the server") {
-  const auto timed_out = [](std::string detail, Duration duration) {
-    return Attempt{"127.0.0.1:7447", ErrorCode::deadline_exceeded, std::move(detail), duration};
+TEST_CASE("a timeout names the lookup as a possible cause, but only for a host name") {
+  const auto message = [](std::string node, std::vector<std::string> nodes) {
+    Error error = error_of(ErrorCode::deadline_exceeded);
+    error.node = std::move(node);
+    return client_failure(error, {std::move(nodes), "--nodes", 1024, 5s}).message;
   };
-  const Attempt cut_short = timed_out("no answer yet", 800ms);
-  for (const Attempt& lookup :
-       {timed_out("The node's name was not looked up in time", 1s),
-        timed_out("Not sent in time: db is still being looked up", 1s),
-        not_connected("DNS resolution failed for db:7447"), not_connected("errors resolving db:7447")}) {
-    CAPTURE(lookup.detail);
-    const std::string advice = "the name of 127.0.0.1:7447 could not be looked up within 5s";
-    CHECK(message_for(ErrorCause::none, {lookup}).starts_with(advice));
-    CHECK(message_for(ErrorCause::none, {lookup, cut_short}).starts_with(advice));
-    CHECK(message_for(ErrorCause::none, {lookup, timed_out("no answer yet", 4s)}).starts_with("no answer"));
-    CHECK(message_for(ErrorCause::none, {lookup, timed_out("No connection in time", 1s), cut_short})
-              .starts_with("no answer"));
-  }
+  CHECK(message("db:7447", {"db:7447"}) ==
+        "no answer from db:7447 within 5s: check the server and the DNS lookup of its name, or allow more time with "
+        "--timeout");
+  CHECK(contains(message("", {"10.0.0.1:7447", "db:7447"}), "DNS lookup"));
+  CHECK(contains(message("10.0.0.1:7447", {"10.0.0.1:7447", "db:7447"}), "check that it is running"));
+  CHECK(contains(message("", {"10.0.0.1:7447", "[::1]:7447", "unix:/run/norikv"}), "check that it is running"));
 }
 
 TEST_CASE("a timeout after answers does not say that the server is silent") {
