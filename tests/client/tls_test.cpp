@@ -124,7 +124,7 @@ TEST_CASE("A server that does not hold the expected name is reported with that n
 
 TEST_CASE("A client certificate of another authority is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().foreign_client),
-                "may not know the authority of TlsOptions::certificate");
+                "may refuse TlsOptions::certificate (CA, revocation, clientAuth)");
 }
 TEST_CASE("An expired client certificate is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().expired_client),

@@ -5,6 +5,7 @@
 
 #include "core/operations/error_report.hpp"
 #include "support/catch.hpp"
+#include "transport/grpc/texts.hpp"
 
 // Pure: gRPC's texts in, explanations out. That gRPC says these texts is shown by security_test.cpp.
 namespace norikv::transport::connect_failure_test {
@@ -25,10 +26,6 @@ std::string failed(const std::string& why) {
 const std::string verify =
     "Ssl handshake failed: SSL_ERROR_SSL: error:0A000086:SSL routines::certificate verify failed";
 const std::string version = "Ssl handshake failed: SSL_ERROR_SSL: error:0A00010B:SSL routines::wrong version number";
-const std::string required =
-    "Ssl handshake failed: SSL_ERROR_SSL: error:0A00045C:SSL routines::tlsv13 alert certificate required";
-const std::string unknown_ca =
-    "Ssl handshake failed: SSL_ERROR_SSL: error:0A000418:SSL routines::tlsv1 alert unknown ca";
 const std::string refused =
     "Ssl handshake failed: SSL_ERROR_SSL: error:0A000410:SSL routines::sslv3 alert handshake failure";
 const std::string old_version =
@@ -62,14 +59,11 @@ const std::vector<Case>& cases() {
       // A server without TLS.
       {own_ca, version, {"speaks no TLS"}, {"certificate"}},
       {with_certificate, version, {"speaks no TLS"}, {"certificate"}},
-      // A client's certificate: the server says what is wrong, or closes.
-      {own_ca, required, {"asks for a client certificate", "TlsOptions::certificate has none"}, {"no TLS"}},
-      {with_certificate, unknown_ca, {"does not accept TlsOptions::certificate"}, {"expired", "no TLS"}},
-      {with_ended, unknown_ca, {"does not accept TlsOptions::certificate", "expired"}, {"no TLS"}},
+      // A client's certificate: the server closes without an alert.
       {own_ca, "Socket closed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
-      {with_certificate, "Socket closed", {"may not know the authority", "speaks no TLS"}, {"expired", "has none"}},
+      {with_certificate, "Socket closed", {"CA, revocation, clientAuth", "speaks no TLS"}, {"expired", "has none"}},
       {with_ended, "Socket closed", {"TlsOptions::certificate, which has expired", "speaks no TLS"}, {"has none"}},
-      {with_certificate, "recvmsg:Connection reset by peer", {"may not know the authority"}, {}},
+      {with_certificate, "recvmsg:Connection reset by peer", {"may refuse TlsOptions::certificate"}, {}},
       {own_ca, "Endpoint read failed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
       {own_ca, "Unwrap failed", {"may ask for a client certificate"}, {"expired"}},
       // Failed negotiation of cipher, version, protocol or name.
@@ -101,6 +95,30 @@ TEST_CASE("A connection that failed is explained by the causes that the configur
     CHECK(explained.ends_with(" (" + one.why + ")"));
     CHECK(cause.size() < 180);  // it must survive the truncation of error details
   }
+}
+
+TEST_CASE("A refused client certificate is explained with the server's alert") {
+  const auto explained = [](const std::string& alert, const SecurityFacts& facts) {
+    const std::string why = "Ssl handshake failed: SSL_ERROR_SSL: error:0A000418:SSL routines::" + alert;
+    return explain_connect_failure(failed(why), facts);
+  };
+  CHECK(explained("tlsv13 alert certificate required", own_ca) ==
+        "the server asks for a client certificate, and TlsOptions::certificate has none (alert certificate required)");
+  CHECK(explained("tlsv1 alert unknown ca", with_ended) ==
+        "the server does not accept TlsOptions::certificate, which has expired (alert unknown ca)");
+  CHECK(explained("sslv3 alert certificate revoked", with_certificate) ==
+        "the server does not accept TlsOptions::certificate (alert certificate revoked): check its authority, dates, "
+        "revocation and key usage (clientAuth)");
+}
+
+TEST_CASE("An error has room for the alert about a client certificate, and with a short address for all causes") {
+  const std::string alert = "ssl/tls alert unsupported certificate";  // the longest one
+  const auto quoted = [&](const std::string& address) {
+    const std::string message = "No connection to " + address + ": " + refused_certificate(with_certificate, alert);
+    return message.substr(0, core::max_detail);
+  };
+  CHECK(quoted("192.168.100.100:7447").ends_with("(clientAuth)"));
+  CHECK(holds(quoted("norikv-0.norikv.production.svc.cluster.local:7447"), "(" + alert + ")"));
 }
 
 TEST_CASE("A connection that ends in silence may have met a proxy, and an error has room for all of its causes") {
@@ -145,6 +163,12 @@ TEST_CASE("A GOAWAY counts only at the start of the text, in the forms of all ve
   CHECK(incident("GOAWAY received") == core::Incident::goaway);
   CHECK(incident("Stream removed (GOAWAY received; Error code: 0; Debug Text: )") == core::Incident::goaway);
   CHECK(incident("Stream removed (Socket closed (GOAWAY received; Error code: 0))") == core::Incident::none);
+}
+
+TEST_CASE("A GOAWAY after which the transport has closed is one, and does not exclude the call") {
+  const char* const text = "Stream removed (Transport closed (Socket closed (GOAWAY received; Error code: 0)))";
+  CHECK(incident_in(core::grpc_status::unavailable, text) == core::Incident::goaway);
+  CHECK_FALSE(says(text, Says::goaway_excludes));
 }
 
 TEST_CASE("A version of gRPC that hides the status of a page is not said to have seen 200") {

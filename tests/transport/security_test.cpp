@@ -158,7 +158,7 @@ TEST_CASE("tls: a client without the certificate that the server asks for") {
 
 TEST_CASE("tls: a client whose certificate is of an authority the server does not know") {
   check_refusal(serving(certificates().server, certificates().ca), known_as(certificates().foreign_client), silent_end,
-                "may not know the authority of TlsOptions::certificate");
+                "may refuse TlsOptions::certificate (CA, revocation, clientAuth)");
 }
 
 TEST_CASE("tls: a client whose certificate has expired") {

@@ -80,11 +80,11 @@ TEST_CASE("tls: a server that wants a certificate takes a good one, with either 
   check_success(both(with_client_auth, {version}), known_as(certificates().client));
 }
 
-TEST_CASE("tls: an alert about the client's certificate is explained as an unknown authority or as expiry") {
+TEST_CASE("tls: an alert about the client's certificate is explained by its possible causes, or as expiry") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   const char* const version = GENERATE("-tls1_2", "-tls1_3");
   check_refusal(both(with_client_auth, {version}), known_as(certificates().foreign_client), "alert unknown ca",
-                "it is signed by an authority that the server does not know");
+                "check its authority, dates, revocation and key usage (clientAuth)");
   TlsMaterial expired = known_as(certificates().expired_client);
   expired.certificate_ends = std::chrono::system_clock::now() - 24h;
   check_refusal(both(with_client_auth, {version}), expired, "alert certificate expired", "which has expired");

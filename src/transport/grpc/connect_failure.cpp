@@ -18,7 +18,6 @@ std::string cause(std::string_view text, const SecurityFacts& facts) {
     if (says(text, Says::wrong_name)) return name_mismatch(facts);
     if (says(text, Says::unverified_certificate)) return bad_server_certificate(facts);
     if (says(text, Says::no_tls)) return std::string(speaks_no_tls);
-    if (says(text, Says::certificate_refused)) return refused_certificate(facts);
     if (says(text, Says::handshake_refused)) return std::string(refused_handshake);
     if (says(text, Says::old_tls)) return std::string(speaks_old_tls);
     if (says(text, Says::no_alpn)) return std::string(speaks_no_http2);
@@ -72,6 +71,7 @@ std::string explain_proxy_answer(int http_status, std::string_view text, int min
 }
 
 std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts) {
+  if (facts.tls && says(text, Says::certificate_refused)) return refused_certificate(facts, tls_alert(text));
   std::string explained = cause(text, facts);
   if (explained.empty()) return std::string(text);
   return explained.append(" (").append(last_error(text)).append(")");

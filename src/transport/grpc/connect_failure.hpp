@@ -25,7 +25,8 @@ namespace norikv::transport {
 [[nodiscard]] std::string explain_proxy_answer(int http_status, std::string_view text, int minor_version);
 
 /// Returns gRPC's text for a connection failure, preceded by an explanation if TLS is the likely cause. Where gRPC has
-/// one text for several causes, lists those that are possible with the configuration.
+/// one text for several causes, lists those that are possible with the configuration. If the client's certificate was
+/// refused, only the TLS alert remains of gRPC's text.
 [[nodiscard]] std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts);
 
 }  // namespace norikv::transport

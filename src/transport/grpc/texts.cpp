@@ -14,6 +14,7 @@ struct KnownText {
 };
 
 constexpr std::string_view stream_removed = "Stream removed";
+constexpr std::string_view goaway_then_closed = "Stream removed (Transport closed (Socket closed (GOAWAY received";
 
 // The versions are those whose Python packages, which contain the same core, have the text. Sampled: 1.51, 1.59, 1.70,
 // 1.80, 1.81, 1.83 and 1.86. gRPC passes on the texts of the system and of its TLS library.
@@ -56,6 +57,7 @@ constexpr KnownText known_texts[] = {
   {Says::handshake_failed,       Where::anywhere, "SSL_ERROR"},                           // 1.51 to 1.86
 
   {Says::goaway,                 Where::start,    "GOAWAY received"},                     // 1.51 to 1.80
+  {Says::goaway,                 Where::start,    goaway_then_closed},                    // 1.83
   // For a call that was taken, these versions name the failure of the connection before the GOAWAY.
   {Says::goaway_excludes,        Where::start,    "Stream removed (GOAWAY received"},     // 1.81 to 1.86
   {Says::stream_reset,           Where::anywhere, "Received RST_STREAM"},                 // 1.51 to 1.86
@@ -94,6 +96,14 @@ std::string_view last_error(std::string_view text) noexcept {
     if (end != std::string_view::npos) text.remove_prefix(end + 2);
   }
   return text;
+}
+
+// "Ssl handshake failed: SSL_ERROR_SSL: error:0A000418:SSL routines::tlsv1 alert unknown ca" -> "alert unknown ca"
+std::string_view tls_alert(std::string_view text) noexcept {
+  const std::size_t at = text.rfind("alert ");
+  if (at == std::string_view::npos) return last_error(text);
+  text.remove_prefix(at);
+  return text.substr(0, text.find_first_of(":;)"));
 }
 
 }  // namespace norikv::transport

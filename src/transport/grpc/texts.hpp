@@ -27,7 +27,7 @@ enum class Says : std::uint8_t {
   alert_hidden,
   handshake_failed,
   // How a call on a connection has ended.
-  goaway,           ///< Nearly always it excludes the call; but also a call that was taken, before a protocol error.
+  goaway,           ///< The call was probably not taken, but the text does not prove it.
   goaway_excludes,  ///< A GOAWAY names the call as not taken.
   stream_reset,
   too_large,
@@ -44,5 +44,8 @@ enum class Says : std::uint8_t {
 
 /// The cause at the end of a text about a failed connection, without the status and the address before it.
 [[nodiscard]] std::string_view last_error(std::string_view text) noexcept;
+
+/// The TLS alert in a text about a failed connection, or `last_error` if it has none.
+[[nodiscard]] std::string_view tls_alert(std::string_view text) noexcept;
 
 }  // namespace norikv::transport

@@ -57,15 +57,17 @@ std::string bad_server_certificate(const SecurityFacts& facts) {
          ", has expired or is not valid yet";
 }
 
-std::string refused_certificate(const SecurityFacts& facts) {
+std::string refused_certificate(const SecurityFacts& facts, std::string_view alert) {
+  const std::string reason = " (" + std::string(alert) + ")";
   switch (facts.certificate) {
     case SecurityFacts::Certificate::none:
-      return "the server asks for a client certificate, and TlsOptions::certificate has none";
+      return "the server asks for a client certificate, and TlsOptions::certificate has none" + reason;
     case SecurityFacts::Certificate::ended:
-      return "the server does not accept TlsOptions::certificate, which has expired";
+      return "the server does not accept TlsOptions::certificate, which has expired" + reason;
     case SecurityFacts::Certificate::valid:
-      return "the server does not accept TlsOptions::certificate: it is signed by an authority that the server does "
-             "not know, or is not valid by the server's clock";
+      // An error quotes 200 bytes. The alert comes before the possible causes, so that a long address cuts off those.
+      return "the server does not accept TlsOptions::certificate" + reason +
+             ": check its authority, dates, revocation and key usage (clientAuth)";
   }
   return {};
 }
@@ -81,7 +83,7 @@ std::string silent_end(const SecurityFacts& facts) {
     case SecurityFacts::Certificate::ended:
       return start + "may refuse TlsOptions::certificate, which has expired, or speaks no TLS";
     case SecurityFacts::Certificate::valid:
-      return start + "may not know the authority of TlsOptions::certificate, or speaks no TLS";
+      return start + "may refuse TlsOptions::certificate (CA, revocation, clientAuth), or speaks no TLS";
   }
   return {};
 }

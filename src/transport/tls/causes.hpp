@@ -27,8 +27,8 @@ struct SecurityFacts {
 /// dates.
 [[nodiscard]] std::string bad_server_certificate(const SecurityFacts& facts);
 
-/// The server sent a TLS alert that rejects the client's certificate, or the lack of one.
-[[nodiscard]] std::string refused_certificate(const SecurityFacts& facts);
+/// The server sent this TLS alert, which rejects the client's certificate, or the lack of one.
+[[nodiscard]] std::string refused_certificate(const SecurityFacts& facts, std::string_view alert);
 
 /// The connection closed without an alert. With TLS 1.3 the client completes its handshake before the server verifies
 /// the client's certificate. A server without TLS also often just closes the connection, and so does a
