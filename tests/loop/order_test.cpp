@@ -1,5 +1,7 @@
 #include <array>
 #include <atomic>
+#include <condition_variable>
+#include <mutex>
 #include <vector>
 
 #include "event_loop_fixture.hpp"
@@ -51,24 +53,33 @@ TEST_CASE("Tasks of one thread run in the order in which it posted them", "[orde
 }
 
 TEST_CASE("Posts that are ordered between threads run in that order", "[order]") {
+  // A loop that runs during the posts may never have two tasks at once, so it also starts after them.
+  const bool runs_meanwhile = GENERATE(true, false);
   LoopFixture host;
   EventLoopFixture events(host);
   events.settle();
   constexpr int rounds = 1000;
   std::vector<int> ran;
-  std::atomic<int> turn = 0;
+  // The threads sleep until their turn. On a busy machine, each `yield` would cost a whole time slice.
+  std::mutex mutex;
+  std::condition_variable changed;
+  int turn = 0;
   const auto post_every_second = [&](int first) {
+    std::unique_lock lock(mutex);
     for (int i = first; i < rounds; i += 2) {
-      while (turn != i) std::this_thread::yield();
+      changed.wait(lock, [&] { return turn == i; });
       static_cast<void>(events->post([&ran, i] { ran.push_back(i); }));
       turn = i + 1;
+      changed.notify_one();
     }
   };
+  const auto all_have_run = [&] { return ran.size() == rounds; };
   std::thread even([&] { post_every_second(0); });
   std::thread odd([&] { post_every_second(1); });
-  CHECK(host.run_until([&] { return ran.size() == rounds; }));
+  if (runs_meanwhile) CHECK(host.run_until(all_have_run));
   even.join();
   odd.join();
+  CHECK(host.run_until(all_have_run));
   CHECK(ran == numbers(rounds));
 }
 
