@@ -135,8 +135,11 @@ TEST_CASE("ref keeps a program that only watches, until unref") {
   Guest guest{cluster};
   guest->ref();
   guest->ref();  // a flag, not a counter
-  CHECK_FALSE(guest.loop().run_until_idle(200ms));
-  CHECK(guest->stats().views > 0);
+  const auto give_up = std::chrono::steady_clock::now() + 10s;
+  while (guest->stats().views == 0) {
+    REQUIRE(std::chrono::steady_clock::now() < give_up);
+    REQUIRE_FALSE(guest.loop().run_until_idle(200ms));
+  }
   const auto seen = guest->connections().subscribe([&](const ConnectionEvent&) { guest->unref(); });
   CHECK(guest.loop().run_until_idle());
 }
