@@ -1,4 +1,5 @@
 #include "client/guest.hpp"
+#include "core/operations/error_report.hpp"
 #include "support/lateness.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
@@ -61,11 +62,14 @@ TEST_CASE("With all nodes unreachable an operation ends within its time and list
   for (const Error& error : {written.error(), found.error()}) {
     INFO(error.describe());
     CHECK((error.code == ErrorCode::unavailable || error.code == ErrorCode::deadline_exceeded));
-    REQUIRE_FALSE(error.attempts.empty());
     CHECK(error.attempts.size() <= 16);
     CHECK(error.attempts_made >= error.attempts.size());
     CHECK_FALSE(error.maybe_applied);  // nothing was sent
     CHECK(error.advice() == Advice::retry_later);
+    // After a pause the deadline can pass before a node's refusal is read, and the error then rightly omits it. Half of
+    // the client's threshold is enough, because its loop and gRPC's thread can each be delayed.
+    if (lateness.worst() >= core::noticeable_delay / 2) continue;
+    REQUIRE_FALSE(error.attempts.empty());
     CHECK(error.cause == ErrorCause::connection_refused);
     CHECK(error.describe().starts_with("nothing listens at 127.0.0.1:"));
     for (const RawPeer* peer : {&one, &two}) CHECK(error.describe().find(peer->address()) != std::string::npos);

@@ -178,21 +178,29 @@ TEST_CASE("a peer that is frozen for a while keeps its connection and the calls 
   CHECK(peer.accepted() <= 3);  // the next one would follow after ten seconds
 }
 
+// With gRPC the guard is a grace period, which a longer pause of gRPC's threads defeats.
 TEST_CASE("a call that ends right after its start is not reset before its headers, which would end the connection") {
   constexpr int headers = 1, rst_stream = 3;
-  std::atomic<int> early_resets{0};
+  constexpr Duration grace = 25ms;  // `time_to_write_headers`
+  std::atomic<TimePoint> began{};
+  std::atomic<int> early_resets{0}, early_resets_after_grace{0};
   RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
     connection.write_frame(settings, 0, 0);
     unsigned opened = 0;
     while (const std::optional<int> type = connection.read_frame()) {
       if (type == headers) opened = connection.stream();
       if (type == data && !connection.payload().empty()) answer_ok(connection, connection.stream());
-      if (type == rst_stream && connection.stream() > opened) ++early_resets;
+      if (type != rst_stream || connection.stream() <= opened) continue;
+      ++early_resets;
+      if (std::chrono::steady_clock::now() - began.load() >= grace) ++early_resets_after_grace;
     }
   });
-  TestClient client(each_kind(), {peer.address()});
+  const TransportKind kind = each_kind();
+  TestClient client(kind, {peer.address()});
   REQUIRE(client.call(peer.address()).status == 0);
+  const Lateness lateness;
   for (int round = 0; round < 5; ++round) {
+    began = std::chrono::steady_clock::now();
     std::vector<core::CallId> calls;
     for (int i = 0; i < 16; ++i) {
       calls.push_back(client.start(peer.address(), {.body = "x"}));
@@ -200,7 +208,8 @@ TEST_CASE("a call that ends right after its start is not reset before its header
     }
     for (const core::CallId call : calls) client.reply_of(call);
   }
-  CHECK(early_resets == 0);
+  const bool was_paused = is_grpc(kind) && 10 * lateness.worst() >= grace;
+  CHECK(early_resets == (was_paused ? early_resets_after_grace.load() : 0));
 }
 
 // The peer sends nothing while it hangs. resets_test.cpp has peers that do.
