@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <string>
 
 #include "support/catch.hpp"
@@ -11,6 +12,8 @@ namespace {
 namespace status = core::grpc_status;
 
 bool holds(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
+
+bool is_empty(const wire::LeaderView& view) { return view.epoch == 0 && view.nodes.empty() && view.shards.empty(); }
 
 struct Row {
   int http_status;
@@ -48,24 +51,23 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
     CHECK(end.status == row.status);
     CHECK(end.http_status == row.http_status);
     CHECK(end.message == reply.message);
-    CHECK(client.views[stream].empty());
+    CHECK(std::ranges::all_of(client.views[stream], is_empty));
   }
 }
 
 // gRPC reports a page as an empty message if it arrives before the stream's first read. That is a race, so the test
-// opens many streams.
+// opens many streams. The transport can only make it rare, and the client drops such a message without an event, as
+// "An empty topology message is no view" shows.
 TEST_CASE("a proxy's page is never a view") {
   const int http_status = GENERATE(200, 401, 502);
   RawPeer proxy(Form::ipv4, answering({{":status", std::to_string(http_status)}, {"content-type", "text/html"}},
                                       "<html>Down</html>"));
   TestClient client(each_kind(), {proxy.address()});
-  std::size_t views = 0;
   for (int i = 0; i < 200; ++i) {
     const core::WatchId stream = client.watch(proxy.address());
     REQUIRE(client.end_of(stream).http_status == http_status);
-    views += client.views[stream].size();
+    REQUIRE(std::ranges::all_of(client.views[stream], is_empty));
   }
-  CHECK(views == 0);
 }
 
 TEST_CASE("an answer with grpc-status keeps it, whatever its HTTP status") {
