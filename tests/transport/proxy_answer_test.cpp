@@ -55,19 +55,24 @@ TEST_CASE("an answer without grpc-status is a proxy's, and its message names sta
   }
 }
 
-// gRPC reports a page as an empty message if it arrives before the stream's first read. That is a race, so the test
-// opens many streams. The transport can only make it rare, and the client drops such a message without an event, as
-// "An empty topology message is no view" shows.
+// gRPC reports a page as an empty message if it arrives before the stream's first read. The client drops that message
+// without an event, as "An empty topology message is no view" shows. It is a race, so the test opens many streams.
 TEST_CASE("a proxy's page is never a view") {
-  const int http_status = GENERATE(200, 401, 502);
-  RawPeer proxy(Form::ipv4, answering({{":status", std::to_string(http_status)}, {"content-type", "text/html"}},
-                                      "<html>Down</html>"));
-  TestClient client(each_kind(), {proxy.address()});
-  for (int i = 0; i < 200; ++i) {
-    const core::WatchId stream = client.watch(proxy.address());
-    REQUIRE(client.end_of(stream).http_status == http_status);
-    REQUIRE(std::ranges::all_of(client.views[stream], is_empty));
+  const TransportKind kind = each_kind();
+  std::size_t empty_messages = 0;
+  for (const int http_status : {200, 401, 502}) {
+    RawPeer proxy(Form::ipv4, answering({{":status", std::to_string(http_status)}, {"content-type", "text/html"}},
+                                        "<html>Down</html>"));
+    TestClient client(kind, {proxy.address()});
+    for (int i = 0; i < 200; ++i) {
+      const core::WatchId stream = client.watch(proxy.address());
+      REQUIRE(client.end_of(stream).http_status == http_status);
+      REQUIRE(std::ranges::all_of(client.views[stream], is_empty));
+      empty_messages += client.views[stream].size();
+    }
   }
+  // Corked headers make the race very rare. Without them, more than one stream in a hundred loses it.
+  CHECK(empty_messages <= (is_grpc(kind) ? 2U : 0U));
 }
 
 TEST_CASE("an answer with grpc-status keeps it, whatever its HTTP status") {
