@@ -203,8 +203,9 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
     readiness_.on_refused(call->node);
   if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness(now);
-  if (reply.status == 0) tokens_.on_accepted(call->token);
-  if (reply.status == grpc_status::unauthenticated) tokens_.on_refused(call->token, now, env_.random.unit());
+  if (reply.status == 0) tokens_.on_accepted(call->token, call->node);
+  if (reply.status == grpc_status::unauthenticated)
+    tokens_.on_refused(call->token, call->node, now, env_.random.unit());
   if (op != nullptr) {
     postpone_deadline(op->request(), now);
     handle_reply(*op, *call, reply, now);

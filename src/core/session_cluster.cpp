@@ -32,7 +32,7 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   if (!node) return;
   constexpr std::size_t entry_bytes = 64;  // more than a node or a shard takes in the message
   stalls_.link(*node).on_message((view.nodes.size() + view.shards.size()) * entry_bytes);
-  tokens_.on_accepted(streams_.token(*node));
+  tokens_.on_accepted(streams_.token(*node), *node);
   lockouts_.forget(*node);
   // A server that is stopping refuses new connections, and goes on sending views on an old one.
   if (outages_.find(*node) != nullptr) return streams_.on_view(*node, now);
@@ -77,7 +77,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
     topology_.on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
-    tokens_.on_refused(streams_.token(*node), now, env_.random.unit());
+    tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
     readiness_.on_refused(*node);
   }
   if (const auto report = streams_.on_end(*node, end, topology_.cluster().health(*node), now))

@@ -80,15 +80,15 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   facts.shard_may_not_exist = shard_knowledge().may_not_exist(op.shard());
   if (shard_knowledge().needs_correction() && env_.options.shard_count != ShardCount::unknown)
     facts.wrong_shards = total_shards_;
+  facts.lacks_token = !token_waiters_.empty() && facts.phase != Phase::sent;
   const bool is_refused = ending == Ending::attempt_failed && verdict.code == ErrorCode::unauthenticated;
-  if (is_refused || (ending == Ending::out_of_time && op.waits() == Waits::token))
-    facts.token_failure = tokens_.failure();
+  const bool awaits_token = op.waits() == Waits::token || facts.lacks_token;  // perhaps behind another operation
+  if (is_refused || (ending == Ending::out_of_time && awaits_token)) facts.token_failure = tokens_.failure();
   if (has_only_outages() && !outages_.has_any_connection()) {
     Verdict outage = outages_.verdict();
     facts.outage = Obstacle{outage.cause, std::move(outage.detail)};
   }
   facts.has_only_down_nodes = cluster.count_nodes(NodeHealth::down) == cluster.node_count();
-  facts.lacks_token = !token_waiters_.empty() && facts.phase != Phase::sent;
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
   facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;

@@ -182,7 +182,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   learn_about_node(call, verdict, now);
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) {
-      tokens_.on_accepted(call.token);
+      tokens_.on_accepted(call.token, call.node);
       if (readiness_.on_accepted(call.node)) update_readiness(now);
     }
     on_node_answer(call.node, now);

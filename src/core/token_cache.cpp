@@ -37,7 +37,7 @@ const TokenCache::Usable* TokenCache::use(TimePoint now, std::uint64_t refused) 
     ask(TokenReason::refused, now);
     // Waiting for a source that works only delays a caller, and limits the requests with a token that was revoked.
     // Waiting for a source that fails would end the caller's operation.
-    const bool is_accepted = current_->accepted || (current_->accepted_earlier && !failure().empty());
+    const bool is_accepted = current_->accepted || (!current_->accepting.empty() && !failure().empty());
     if (!is_accepted || current_->usable.generation == refused) return nullptr;
   } else if (current_->refresh_at <= now) {
     ask(TokenReason::expiring, now);
@@ -78,7 +78,7 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
   // At least half of the lifetime passes first, so that a short-lived token is not refreshed constantly.
   if (answer->expires) renewed.refresh_at = std::max(ends - options_.refresh_before, now + (ends - now) / 2);
   if (current_ && current_->refused && current_->usable.value == renewed.usable.value) {
-    renewed.accepted_earlier = current_->accepted || current_->accepted_earlier;
+    renewed.accepting = std::move(current_->accepting);
     renewed.earlier_failure = std::move(earlier_failure);
   }
   current_ = std::move(renewed);
@@ -112,14 +112,16 @@ void TokenCache::pause(std::uint32_t retry, TimePoint now, double fraction) {
   not_before_ = now + backoff_delay(failing_source, retry, fraction);
 }
 
-void TokenCache::on_accepted(std::uint64_t generation) {
+void TokenCache::on_accepted(std::uint64_t generation, std::size_t node) {
   if (!current_ || current_->usable.generation != generation) return;
   current_->accepted = true;
+  current_->accepting.insert(node);
   failures_ = 0;
 }
 
-void TokenCache::on_refused(std::uint64_t generation, TimePoint now, double fraction) {
+void TokenCache::on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction) {
   if (!current_ || current_->usable.generation != generation) return;  // already replaced
+  current_->accepting.erase(node);
   if (std::exchange(current_->refused, true)) return;
   refusals_ = now - latest_refusal_ < refusals_forgotten ? refusals_ + 1 : 0;
   latest_refusal_ = now;

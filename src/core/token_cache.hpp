@@ -1,8 +1,10 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -30,7 +32,8 @@ class TokenCache {
   /// Returns the token to send, and starts a request to the source if one is due. On null, wait for `on_answer` or
   /// `next_step`. `refused`: the generation that was refused for this caller; 0 = none. Other callers keep using a
   /// refused token until its renewal if some node has accepted it, so that one node cannot block requests to the
-  /// others. While the source fails, that includes a node that accepted the token before the source repeated it.
+  /// others. While the source fails, that includes a node that accepted the token before the source repeated it, unless
+  /// that node has refused it since.
   [[nodiscard]] const Usable* use(TimePoint now, std::uint64_t refused = 0);
   [[nodiscard]] const std::string& metadata_key() const { return options_.metadata_key; }
 
@@ -53,10 +56,10 @@ class TokenCache {
   };
   /// Handles the source's reply. `fraction` is a random number in (0, 1].
   [[nodiscard]] Step on_answer(AskId id, tl::expected<Token, std::string> answer, TimePoint now, double fraction);
-  /// A server accepted a request with this token.
-  void on_accepted(std::uint64_t generation);
-  /// A server refused a request because of this token.
-  void on_refused(std::uint64_t generation, TimePoint now, double fraction);
+  /// The node accepted a request with this token.
+  void on_accepted(std::uint64_t generation, std::size_t node);
+  /// The node refused a request because of this token.
+  void on_refused(std::uint64_t generation, std::size_t node, TimePoint now, double fraction);
 
   /// Replaces the current and recent tokens in a server's or transport's text with a placeholder.
   void redact(std::string& text) const;
@@ -72,10 +75,10 @@ class TokenCache {
     Usable usable;
     TimePoint refresh_at;
     TimePoint ends;
-    bool accepted = false;          // by some node
-    bool refused = false;           // by some node
-    bool accepted_earlier = false;  // by some node, before the source repeated this token
-    std::string earlier_failure{};  // of the source, just before it repeated this token
+    bool accepted = false;              // by some node
+    bool refused = false;               // by some node
+    std::set<std::size_t> accepting{};  // the nodes whose latest answer accepted it; kept if the source repeats it
+    std::string earlier_failure{};      // of the source, just before it repeated this token
   };
   struct Asked {
     AskId id{};

@@ -49,8 +49,8 @@ class Tokens {
     return cache_.on_answer(id, std::move(token), now, 1.0);
   }
   Step fail(std::string why) { return cache_.on_answer(last, tl::unexpected(std::move(why)), now, 1.0); }
-  void refuse(std::uint64_t generation) { cache_.on_refused(generation, now, 1.0); }
-  void accept(std::uint64_t generation) { cache_.on_accepted(generation); }
+  void refuse(std::uint64_t generation, std::size_t node = 0) { cache_.on_refused(generation, node, now, 1.0); }
+  void accept(std::uint64_t generation) { cache_.on_accepted(generation, 0); }
   TokenCache& cache() { return cache_; }
 
   TimePoint now = start;
@@ -87,13 +87,14 @@ TEST_CASE("A source's failure stands while it repeats the refused token, until t
   CHECK(tokens.cache().failure().empty());
 }
 
-TEST_CASE("That a repeated token was accepted earlier counts only while the source fails, and only for that token") {
+TEST_CASE(
+    "That another node has accepted a repeated token counts only while the source fails, and only for that token") {
   Tokens tokens = given("old");
   tokens.accept(tokens.generation());
   std::uint64_t refused = 0;
   const auto refuse = [&] {
     refused = tokens.generation();
-    tokens.refuse(refused);
+    tokens.refuse(refused, 1);
   };
   const auto ask_again = [&] {
     tokens.now += 1min;

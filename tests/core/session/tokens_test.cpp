@@ -221,10 +221,25 @@ TEST_CASE("If a source fails and then repeats the refused token, errors still na
   REQUIRE(second.failed_with(ErrorCode::unauthenticated));
   CHECK(second.error().message == "the token source failed: can't renew <token>; who are you?");
   const auto impatient = script.get(1, {.timeout = 1ms});
-  script.answer(script.expect(a_get), unauthenticated());
+  CHECK(script.quiet());  // The only node that had accepted the token has refused it since.
   script.wait(1ms);
   REQUIRE(impatient.failed_with(ErrorCode::deadline_exceeded));
   CHECK(impatient.error().message.starts_with("the token source failed"));
+}
+
+TEST_CASE("An operation that times out behind a search without a token names the source's failure") {
+  Running script{"one", {}, 2};
+  const auto first = script.get(1);
+  script.answer(script.expect(a_get), unauthenticated());
+  script.refuse_token("no file");
+  REQUIRE(first.failed_with(ErrorCode::unauthenticated));
+  const auto searcher = script.get(2);
+  const auto follower = script.get(2, {.timeout = 1ms});
+  script.answer(script.expect(a_get), unauthenticated());
+  script.wait(1ms);
+  REQUIRE(follower.failed_with(ErrorCode::deadline_exceeded));
+  CHECK(follower.error().phase == Phase::awaiting_leader);
+  CHECK(follower.error().message.starts_with("the token source failed: no file"));
 }
 
 TEST_CASE("A search for a leader that gets no token ends for all who wait for it") {
