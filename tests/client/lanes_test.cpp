@@ -69,9 +69,9 @@ class Burst {
   Subscription warnings_;
 };
 
-/// Abandons a write in flight and sends another to its shard. Returns the peak of overlapping writes on the server.
-std::uint32_t overlap_after(Duration lane_settle, const std::function<void(const Operation&)>& give_up,
-                            PutOptions abandoned_options) {
+/// Abandons a write in flight and sends another to its shard. Checks the peak of overlapping writes on the server.
+void check_overlap(Duration lane_settle, const std::function<void(const Operation&)>& give_up,
+                   PutOptions abandoned_options, std::uint32_t expected) {
   const Cluster cluster = start({.commit_delay = true, .election = 5ms});
   ClientOptions options = cluster.client_options();
   options.writes.lane_settle = lane_settle;
@@ -79,18 +79,25 @@ std::uint32_t overlap_after(Duration lane_settle, const std::function<void(const
   const auto keys = keys_of(0, 2);
   REQUIRE(ended(guest.get(keys[0])) == "ok");  // the leader is known, the connection is there
   const PutOutcome abandoned, next;
+  // The write must arrive within its timeout, and be abandoned before it commits, which can take only 50 ms. A few
+  // delays of 10 ms can prevent either. The writes then overlap less, but never more.
+  const Lateness lateness;
+  const auto was_paused = [&] { return lateness.worst() >= 10ms; };
+  const auto has_arrived = [&] { return cluster.max_overlapping_writes(0) == 1; };
   const Operation operation = guest->put(keys[0], "one", std::move(abandoned_options), abandoned.callback());
-  REQUIRE(guest.loop().run_until([&] { return cluster.max_overlapping_writes(0) == 1; }));  // it has arrived
+  REQUIRE(guest.loop().run_until([&] { return has_arrived() || (abandoned.came() && was_paused()); }));
   give_up(operation);
   guest->put(keys[1], "two", next.callback());
   REQUIRE(guest.wait(next));
   REQUIRE(guest.wait(abandoned));
   CHECK(ended(next) == "ok");
+  CHECK(cluster.stored(keys[1]) == "two");
+  CHECK(cluster.max_overlapping_writes(0) <= expected);
+  if (was_paused()) return;
+  CHECK(cluster.max_overlapping_writes(0) == expected);
   CHECK_FALSE(abandoned.result().has_value());
   CHECK(abandoned.error().maybe_applied);
   CHECK(abandoned.error().phase == Phase::sent);
-  CHECK(cluster.stored(keys[1]) == "two");
-  return cluster.max_overlapping_writes(0);
 }
 
 }  // namespace
@@ -143,14 +150,14 @@ TEST_CASE("A write that ran out of time does not overlap the next one of its sha
   // Real time: the first write is on the server for up to 150 ms, longer than its time-out. Without the lane's settling
   // the second one overlaps it, or this test could not fail.
   const auto wait = [](const Operation&) {};
-  CHECK(overlap_after(500ms, wait, {.timeout = 30ms}) == 1);
-  CHECK(overlap_after(0ms, wait, {.timeout = 30ms}) == 2);
+  check_overlap(500ms, wait, {.timeout = 30ms}, 1);
+  check_overlap(0ms, wait, {.timeout = 30ms}, 2);
 }
 
 TEST_CASE("A write that was cancelled does not overlap the next one of its shard on the server") {
   const auto cancel = [](const Operation& operation) { operation.cancel(); };
-  CHECK(overlap_after(500ms, cancel, {}) == 1);
-  CHECK(overlap_after(0ms, cancel, {}) == 2);
+  check_overlap(500ms, cancel, {}, 1);
+  check_overlap(0ms, cancel, {}, 2);
 }
 
 TEST_CASE("Writes of one shard take effect in the order of submission") {
