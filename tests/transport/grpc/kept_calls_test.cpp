@@ -18,11 +18,18 @@ using namespace std::chrono_literals;
 
 RawPeer::Script error_page() { return answering({{":status", "502"}}, "<html>Down</html>"); }
 
-/// Answers with a message of 100 bytes that is marked as compressed, but is not.
-RawPeer::Script broken_gzip() {
+/// Answers with a message of 100 bytes that is marked as compressed, but is not. The stream stays open, because gRPC
+/// 1.83 can report its end without the failure to decompress.
+void answer_with_broken_gzip(RawConnection& connection) {
+  constexpr int data = 0, headers = 1, settings = 4, end_headers = 4;
+  const std::string block =
+      header_block({{":status", "200"}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"}});
   const std::string prefix("\1\0\0\0\x64", 5);
-  return answering({{":status", "200"}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"}},
-                   prefix + std::string(100, 'x'));
+  connection.write_frame(settings, 0, 0);
+  while (connection.read_until_frame(headers)) {
+    connection.write_frame(headers, end_headers, connection.stream(), block);
+    connection.write_frame(data, 0, connection.stream(), prefix + std::string(100, 'x'));
+  }
 }
 
 /// Makes a call and opens a stream, and returns how many of the two were kept.
@@ -45,7 +52,7 @@ TEST_CASE("grpc: a call and a stream are kept after a message that is too large"
 }
 
 TEST_CASE("grpc: a call and a stream are kept after a message that can't be decompressed") {
-  const RawPeer peer(Form::ipv4, broken_gzip());
+  const RawPeer peer(Form::ipv4, answer_with_broken_gzip);
   CHECK(kept_of_two(peer.address()) == 2);
 }
 
