@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -82,8 +83,10 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
     facts.wrong_shards = total_shards_;
   facts.lacks_token = !token_waiters_.empty() && facts.phase != Phase::sent;
   const bool is_refused = ending == Ending::attempt_failed && verdict.code == ErrorCode::unauthenticated;
-  const bool awaits_token = op.waits() == Waits::token || facts.lacks_token;  // perhaps behind another operation
-  if (is_refused || (ending == Ending::out_of_time && awaits_token)) facts.token_failure = tokens_.failure();
+  // An operation can also wait behind another one, such as a search, that has no token or whose token was refused.
+  const bool needs_token = op.waits() == Waits::token || facts.lacks_token ||
+                           std::ranges::count(facts.attempts, ErrorCode::unauthenticated, &Attempt::outcome) > 0;
+  if (is_refused || (ending == Ending::out_of_time && needs_token)) facts.token_failure = tokens_.failure();
   if (has_only_outages() && !outages_.has_any_connection()) {
     Verdict outage = outages_.verdict();
     facts.outage = Obstacle{outage.cause, std::move(outage.detail)};

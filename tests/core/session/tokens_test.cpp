@@ -234,12 +234,16 @@ TEST_CASE("An operation that times out behind a search without a token names the
   script.refuse_token("no file");
   REQUIRE(first.failed_with(ErrorCode::unauthenticated));
   const auto searcher = script.get(2);
-  const auto follower = script.get(2, {.timeout = 1ms});
+  const auto follower = script.get(2, {.timeout = 101ms});
   script.answer(script.expect(a_get), unauthenticated());
+  script.wait(100ms);
+  const bool is_token_repeated = GENERATE(false, true);  // The search then goes on, and nothing waits for a token.
+  if (is_token_repeated) script.give_token("one");
   script.wait(1ms);
   REQUIRE(follower.failed_with(ErrorCode::deadline_exceeded));
+  INFO(follower.error().describe());
   CHECK(follower.error().phase == Phase::awaiting_leader);
-  CHECK(follower.error().message.starts_with("the token source failed: no file"));
+  CHECK(follower.error().message.find("the token source failed: no file") != std::string::npos);
 }
 
 TEST_CASE("A search for a leader that gets no token ends for all who wait for it") {
