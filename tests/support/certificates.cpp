@@ -48,6 +48,10 @@ dated future_server 20400101000000Z 20410101000000Z
 signed client ca DNS:client
 signed renewed_client ca DNS:client
 signed foreign_client other_ca DNS:client
+# This copy of `ca` keeps its name and key identifier, so a server finds the authority, but the signature is wrong.
+key former_ca
+openssl x509 -in ca.pem -signkey former_ca.key -out former_ca.pem
+signed former_client former_ca DNS:client
 signed expired_client ca DNS:client
 dated expired_client 20200101000000Z 20200201000000Z
 signed intermediate_ca ca "DNS:intermediate_ca
@@ -82,6 +86,7 @@ Certificates make() {
           identity(folder, "client"),
           identity(folder, "renewed_client"),
           identity(folder, "foreign_client"),
+          identity(folder, "former_client"),
           identity(folder, "expired_client"),
           folder.read("encrypted.key"),
           folder.read("intermediate_ca.pem"),

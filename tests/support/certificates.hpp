@@ -22,6 +22,7 @@ struct Certificates {
   Identity client;              ///< Signed by `ca`.
   Identity renewed_client;      ///< Signed by `ca` too.
   Identity foreign_client;      ///< Signed by `other_ca`.
+  Identity former_client;       ///< Signed by an untrusted authority that has the same name as `ca`.
   Identity expired_client;      ///< Signed by `ca`, expired yesterday.
   std::string encrypted_key;    ///< The key of `client`, encrypted with a passphrase.
   std::string intermediate_ca;  ///< An intermediate authority, signed by `ca`.

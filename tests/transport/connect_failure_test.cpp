@@ -37,6 +37,8 @@ const std::string no_such_name =
     "Ssl handshake failed: SSL_ERROR_SSL: error:0A000458:SSL routines::tlsv1 unrecognized name";
 const std::string other_handshake =
     "Ssl handshake failed: SSL_ERROR_SSL: error:0A000432:SSL routines::tlsv1 alert decode error";
+const std::string decrypt_error =
+    "Ssl handshake failed: SSL_ERROR_SSL: error:0A00041B:SSL routines::tlsv1 alert decrypt error";
 const std::string name = "Peer name node.test is not in peer certificate";
 
 struct Case {
@@ -78,6 +80,7 @@ const std::vector<Case>& cases() {
       {plaintext, "recvmsg:Connection reset by peer", {"may want TLS"}, {"certificate"}},
       // Other handshake errors.
       {own_ca, other_handshake, {"the TLS handshake failed"}, {"expired", "certificate"}},
+      {own_ca, decrypt_error, {"the TLS handshake failed"}, {"certificate"}},
   };
   return table;
 }
@@ -109,6 +112,8 @@ TEST_CASE("A refused client certificate is explained with the server's alert") {
   CHECK(explained("sslv3 alert certificate revoked", with_certificate) ==
         "the server does not accept TlsOptions::certificate (alert certificate revoked): check its authority, dates, "
         "revocation and key usage (clientAuth)");
+  CHECK(explained("tlsv1 alert decrypt error", with_certificate)
+            .starts_with("the server does not accept TlsOptions::certificate (alert decrypt error): check its"));
 }
 
 TEST_CASE("An error has room for the alert about a client certificate, and with a short address for all causes") {

@@ -14,7 +14,7 @@
 namespace norikv::test::tls_alert_test {
 namespace {
 
-using namespace std::chrono_literals;
+using namespace std::literals;
 using core::Sent;
 using core::TlsMaterial;
 using Options = std::vector<std::string>;
@@ -88,6 +88,27 @@ TEST_CASE("tls: an alert about the client's certificate is explained by its poss
   TlsMaterial expired = known_as(certificates().expired_client);
   expired.certificate_ends = std::chrono::system_clock::now() - 24h;
   check_refusal(both(with_client_auth, {version}), expired, "alert certificate expired", "which has expired");
+}
+
+TEST_CASE("tls: a certificate from a former authority of the same name is explained as refused") {
+  if (!OpensslServer::available()) return skip("the command openssl is missing");
+  const char* const version = GENERATE("-tls1_2", "-tls1_3");
+  check_refusal(both(with_client_auth, {version}), known_as(certificates().former_client), "alert decrypt error",
+                "the server does not accept TlsOptions::certificate");
+}
+
+TEST_CASE("tls: the alert decrypt error is not about a certificate if the client has none") {
+  const TransportKind kind = each_kind();
+  const RawPeer peer(Form::ipv4, [](RawConnection& connection) {
+    connection.write("\x15\x03\x03\x00\x02\x02\x33"sv);  // a TLS record with the fatal alert 51
+    connection.read_to_end();
+  });
+  TestClient client(kind, {peer.address()}, {}, without_certificate());
+  const core::Reply reply = client.call(peer.address());
+  INFO(kind.name << ": " << reply.message);
+  CHECK(reply.sent == Sent::not_sent);
+  CHECK_FALSE(holds(reply.message, "certificate"));
+  if (!is_grpc(kind)) CHECK(holds(reply.message, "the TLS handshake failed (tlsv1 alert decrypt error)"));
 }
 
 TEST_CASE("tls: a server that only has old versions of TLS") {

@@ -13,6 +13,11 @@ constexpr std::string_view refused_handshake =
     "the server refuses the TLS handshake: it may ask for another client certificate, or the two sides may have no "
     "cipher, curve or signature in common";
 
+bool refuses_certificate(std::string_view text, const SecurityFacts& facts) {
+  if (says(text, Says::decrypt_error)) return facts.certificate != SecurityFacts::Certificate::none;
+  return says(text, Says::certificate_refused);
+}
+
 std::string cause(std::string_view text, const SecurityFacts& facts) {
   if (facts.tls) {
     if (says(text, Says::wrong_name)) return name_mismatch(facts);
@@ -71,7 +76,7 @@ std::string explain_proxy_answer(int http_status, std::string_view text, int min
 }
 
 std::string explain_connect_failure(std::string_view text, const SecurityFacts& facts) {
-  if (facts.tls && says(text, Says::certificate_refused)) return refused_certificate(facts, tls_alert(text));
+  if (facts.tls && refuses_certificate(text, facts)) return refused_certificate(facts, tls_alert(text));
   std::string explained = cause(text, facts);
   if (explained.empty()) return std::string(text);
   return explained.append(" (").append(last_error(text)).append(")");

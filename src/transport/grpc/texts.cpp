@@ -46,6 +46,7 @@ constexpr KnownText known_texts[] = {
   {Says::certificate_refused,    Where::anywhere, "alert certificate"},                   // OpenSSL
   {Says::certificate_refused,    Where::anywhere, "alert unknown ca"},                    // OpenSSL
   {Says::certificate_refused,    Where::anywhere, "alert unsupported certificate"},       // OpenSSL
+  {Says::decrypt_error,          Where::anywhere, "alert decrypt error"},                 // OpenSSL
   {Says::handshake_refused,      Where::anywhere, "alert handshake failure"},             // OpenSSL
   {Says::old_tls,                Where::anywhere, "alert protocol version"},              // OpenSSL
   {Says::old_tls,                Where::anywhere, "unsupported protocol"},                // OpenSSL

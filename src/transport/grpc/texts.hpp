@@ -20,6 +20,7 @@ enum class Says : std::uint8_t {
   unverified_certificate,
   no_tls,
   certificate_refused,
+  decrypt_error,  ///< OpenSSL's alert for a wrong signature, as in a certificate from another CA of the same name.
   handshake_refused,
   old_tls,
   no_alpn,
