@@ -122,6 +122,19 @@ class Options(unittest.TestCase):
                    fails=True)
         self.assertIn("its servers need gRPC", said[-1000:])
 
+    def test_prometheus(self):
+        """a project that asks for norikv-prometheus is told why it is missing, and that is no warning"""
+        (self.folder / "subprojects").mkdir()
+        (self.folder / "subprojects" / "norikv").symlink_to(ROOT)
+        (self.folder / "meson.build").write_text(
+            "project('user', 'cpp')\n"
+            "meson.override_dependency('prometheus-cpp-core', dependency('', required: false))\n"
+            "dependency('norikv-prometheus', fallback: 'norikv')\n")
+        for choice, why in (("auto", "it needs prometheus-cpp"), ("disabled", "-Dnorikv:prometheus=disabled is set")):
+            said = run("meson", "setup", self.folder / choice, self.folder, "--force-fallback-for=norikv", "-Dnorikv:grpc=disabled",
+                       f"-Dnorikv:prometheus={choice}", fails=True)
+            self.assertIn(f"Message: There is no dependency norikv-prometheus: {why}", said[-1000:])
+
     def test_no_transport(self):
         """without any transport the configuration fails"""
         said = run("meson", "setup", self.folder, ROOT, "-Dgrpc=disabled", "-Dh2=disabled", fails=True)
