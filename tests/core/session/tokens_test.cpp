@@ -89,33 +89,38 @@ TEST_CASE("A stream that is refused the token does not keep requests to other no
   CHECK(script.stream_token(1) == "Bearer two");
 }
 
-/// Node 0 has accepted the token "one", and node 1 refuses it on every stream.
+/// One of two nodes has accepted the token "one", and the other refuses it on every stream.
 class OneRefuses : public Script {
  public:
-  OneRefuses() : Script(with_tokens(watched_nodes(2))) {
+  explicit OneRefuses(std::size_t accepting)
+      : Script(with_tokens(watched_nodes(2))), accepting_(accepting), refusing_(1 - accepting) {
     give_token("one");
-    claims(0, {0});
-    end_stream(1, 16, "who are you?");
+    claims(accepting_, {0});
+    end_stream(refusing_, 16, "who are you?");
   }
   void wait_for_ask() {
     for (const std::size_t before = asked.size(); asked.size() == before;) pass_time();
   }
-  /// The source repeats the token, and node 1 refuses it again before node 0 gets a request.
+  /// The source repeats the token, and the same node refuses it again before the other one gets a request.
   void repeat_token() {
     give_token("one");
-    while (!streaming(1)) pass_time();
-    end_stream(1, 16, "who are you?");
+    while (!streaming(refusing_)) pass_time();
+    end_stream(refusing_, 16, "who are you?");
   }
 
  private:
   void pass_time() {
     wait(10ms);
-    claims(0, {0});
+    claims(accepting_, {0});
   }
+
+  std::size_t accepting_;
+  std::size_t refusing_;
 };
 
 TEST_CASE("A node that refuses the token blocks no reads on another while the source fails and repeats it in turn") {
-  OneRefuses script;
+  const std::size_t accepting = GENERATE(0U, 1U);
+  OneRefuses script{accepting};
   for (int round = 0; round < 3; ++round) {
     script.wait_for_ask();
     script.refuse_token("no file");
@@ -123,19 +128,46 @@ TEST_CASE("A node that refuses the token blocks no reads on another while the so
     script.repeat_token();
   }
   const auto read = script.get(0);
-  script.answer(script.expect(a_get, 0), found("x"));
+  script.answer(script.expect(a_get, accepting), found("x"));
   CHECK(read.succeeded());
 }
 
 TEST_CASE("A read that waits because another node has refused the token is sent if the source begins to fail") {
-  OneRefuses script;
+  const std::size_t accepting = GENERATE(0U, 1U);
+  OneRefuses script{accepting};
   script.wait_for_ask();
   script.repeat_token();
   const auto read = script.get(0);
   REQUIRE(script.quiet());
   script.wait_for_ask();
   script.refuse_token("no file");
-  script.answer(script.expect(a_get, 0), found("x"));
+  script.answer(script.expect(a_get, accepting), found("x"));
+  CHECK(read.succeeded());
+}
+
+TEST_CASE("Replies show which node accepts a token and which refuses it, as topology streams do") {
+  const std::size_t accepting = GENERATE(0U, 1U);
+  const std::size_t refusing = 1 - accepting;
+  const Answer acceptance = GENERATE(found("x"), status(3, "invalid key"));
+  Script script{with_tokens(watched_nodes(2))};
+  script.give_token("only for the streams", 1s);
+  script.claims(accepting, {0});
+  script.claims(refusing, {1});
+  script.wait(1s);
+  static_cast<void>(script.get(0));
+  script.give_token("one");
+  script.answer(script.expect(a_get, accepting), acceptance);
+  const auto refused = script.get(1);
+  script.answer(script.expect(a_get, refusing), unauthenticated());
+  script.give_token("one");
+  script.answer(script.expect(a_get, refusing), unauthenticated());
+  REQUIRE(refused.failed_with(ErrorCode::unauthenticated));
+
+  const auto read = script.get(0);
+  REQUIRE(script.quiet());
+  script.wait(100ms);
+  script.refuse_token("no file");
+  script.answer(script.expect(a_get, accepting), found("x"));
   CHECK(read.succeeded());
 }
 
@@ -243,6 +275,19 @@ TEST_CASE("An operation that times out behind a search without a token names the
   REQUIRE(follower.failed_with(ErrorCode::deadline_exceeded));
   INFO(follower.error().describe());
   CHECK(follower.error().phase == Phase::awaiting_leader);
+  CHECK(follower.error().message.find("the token source failed: no file") != std::string::npos);
+}
+
+TEST_CASE("A write that times out behind another without a token names the source's failure, without any refusal") {
+  Script script{with_tokens(nodes(1))};
+  static_cast<void>(script.get(1));
+  script.refuse_token("no file");
+  static_cast<void>(script.put(1));
+  const auto follower = script.put(1, {.timeout = 1ms});
+  script.wait(1ms);
+  REQUIRE(follower.failed_with(ErrorCode::deadline_exceeded));
+  INFO(follower.error().describe());
+  CHECK(follower.error().phase == Phase::queued);
   CHECK(follower.error().message.find("the token source failed: no file") != std::string::npos);
 }
 
