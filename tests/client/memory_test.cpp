@@ -1,5 +1,7 @@
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <fstream>
 #include <functional>
 #include <memory>
@@ -46,17 +48,23 @@ int run_gets(Guest& guest, int count, int in_flight) {
 
 }  // namespace
 
-TEST_CASE("100,000 gets at 64 in flight, twice: no error, and no more memory after the second time", "[slow]") {
+// A leak adds memory in every run. A single step, such as the stack and heap of a new thread, does not move the median.
+TEST_CASE("Runs of 100,000 gets at 64 in flight: no error, and no steady growth of memory", "[slow]") {
   const Cluster cluster = start();
   Guest guest{cluster};
   REQUIRE(ended(guest.put("key", std::string(100, 'v'))) == "ok");
-  constexpr int count = memory_is_ours ? 100'000 : 5'000;
-  CHECK(run_gets(guest, count, 64) == 0);
-  const double first = resident();
-  CHECK(run_gets(guest, count, 64) == 0);
-  const double second = resident();
-  INFO("resident after the first run " << first / 1e6 << " MB, after the second " << second / 1e6 << " MB");
-  if (memory_is_ours) CHECK(second < first * 1.05);
+  constexpr int count = memory_is_ours ? 100'000 : 2'000;
+  CHECK(run_gets(guest, count, 64) == 0);  // fills the pools and buffers
+  std::array<double, 5> growth_per_get{};
+  for (double& growth : growth_per_get) {
+    const double before = resident();
+    CHECK(run_gets(guest, count, 64) == 0);
+    growth = (resident() - before) / count;
+  }
+  CAPTURE(growth_per_get);
+  std::ranges::sort(growth_per_get);
+  const double median = growth_per_get[growth_per_get.size() / 2];
+  if (memory_is_ours) CHECK(median < sizeof(void*));  // less than one pointer for each get
 }
 
 TEST_CASE("A flood of 1,000,000 puts of 1 MiB against a blocked loop: bounded memory, each callback once", "[slow]") {
