@@ -226,7 +226,7 @@ class Client {
   /// `ClusterView::total_shards_in_doubt` is set, it can name shards that the server does not have.
   [[nodiscard]] NORIKV_EXPORT Observable<LeadershipEvent> leadership() const;
   /// Changes in the cluster's membership, as reported by the client's nodes. Subscribing opens no connection to the
-  /// members. A subscriber can rely on the following:
+  /// members. There are no events without `ConnectionOptions::watch_topology`. A subscriber can rely on the following:
   /// - A subscription starts with one replay event for each known member. A new client knows no members until a node
   ///   sends its topology, so existing members then arrive as changes. Until a node is reached, there are no events.
   /// - Each change raises one event, when the first node reports it, regardless of how many nodes report it later.
@@ -281,8 +281,10 @@ class Client {
   /// nodes, and does not wait for running callbacks. A closed client returns its final values, a moved-from one zeros.
   [[nodiscard]] NORIKV_EXPORT Stats stats() const;
 
-  /// `ref` keeps the loop alive even while no operation is pending, for programs that only watch events; `unref` undoes
-  /// it. As in libuv, they set a flag and are not counted.
+  /// `ref` keeps the loop alive even while no operation is pending; `unref` undoes it. As in libuv, they set a flag and
+  /// are not counted. On your own loop, call `ref` if you use subscriptions, key watches or `cluster()`, even if you
+  /// run the loop with `UV_RUN_NOWAIT` or `UV_RUN_ONCE`. Unless something keeps the loop alive, libuv neither polls nor
+  /// runs timers, so these get no updates.
   NORIKV_EXPORT void ref();
   NORIKV_EXPORT void unref();
 

@@ -174,6 +174,7 @@ struct ConnectionOptions {
   bool use_http_proxy = false;
   /// Keep a topology stream open to every node. Without streams, leaders are found only by sending requests: if a node
   /// that led many shards hangs, the new leaders are found a few at a time, as requests to that node time out.
+  /// Without streams, `Client::members` reports nothing, not even `failed`, and there is no warning.
   bool watch_topology = true;
   /// A stream without a message for this long is reported as silent, and another one is opened after a pause as in
   /// `reconnect`. A node is down after twice this time without a message or an answer, or later if the new stream would

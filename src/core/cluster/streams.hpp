@@ -70,6 +70,10 @@ class Streams {
   /// A node with a silent stream is down after twice `ConnectionOptions::silence` without a view or an answer, but not
   /// before a new stream has been tried. Once the stream is silent, pauses of the loop do not count, so the silence is
   /// added up in short steps.
+  ///
+  /// Only complete messages count, although large replies on a slow link can then make a healthy node down. Excusing
+  /// slow transfers hides real failures: puts can fill the link to a proxy whose server is frozen. So does counting
+  /// received bytes, because a proxy can keep sending error pages.
   [[nodiscard]] std::optional<Report> on_silence_timer(std::size_t node, TimePoint now);
   /// `health`: the node's current one. `back_off` follows once the report has been published.
   [[nodiscard]] std::optional<Report> on_end(std::size_t node, const StreamEnd& end, NodeHealth health, TimePoint now);
