@@ -113,27 +113,27 @@ class Options(unittest.TestCase):
         run("meson", "setup", self.folder, ROOT, "-Ddefault_library=static", "-Dtests=disabled")
         run("ninja", "-C", self.folder, "-n")
 
+    def failure_of_parent(self, lines: str, *options: str) -> str:
+        """The end of Meson's output for a parent project with these lines, whose configuration must fail."""
+        parent = Path(tempfile.mkdtemp(dir=self.folder))
+        (parent / "subprojects").mkdir()
+        (parent / "subprojects" / "norikv").symlink_to(ROOT)
+        (parent / "meson.build").write_text("project('user', 'cpp')\n" + lines)
+        said = run("meson", "setup", parent / "build", parent, "--force-fallback-for=norikv", "-Dnorikv:grpc=disabled", *options,
+                   fails=True)
+        return said[-1000:]
+
     def test_testing(self):
         """a project that asks for norikv-testing without gRPC is told why it is missing"""
-        (self.folder / "subprojects").mkdir()
-        (self.folder / "subprojects" / "norikv").symlink_to(ROOT)
-        (self.folder / "meson.build").write_text("project('user', 'cpp')\ndependency('norikv-testing', fallback: 'norikv')\n")
-        said = run("meson", "setup", self.folder / "build", self.folder, "--force-fallback-for=norikv", "-Dnorikv:grpc=disabled",
-                   fails=True)
-        self.assertIn("its servers need gRPC", said[-1000:])
+        self.assertIn("its servers need gRPC", self.failure_of_parent("dependency('norikv-testing', fallback: 'norikv')\n"))
 
     def test_prometheus(self):
         """a project that asks for norikv-prometheus is told why it is missing, and that is no warning"""
-        (self.folder / "subprojects").mkdir()
-        (self.folder / "subprojects" / "norikv").symlink_to(ROOT)
-        (self.folder / "meson.build").write_text(
-            "project('user', 'cpp')\n"
-            "meson.override_dependency('prometheus-cpp-core', dependency('', required: false))\n"
-            "dependency('norikv-prometheus', fallback: 'norikv')\n")
+        lines = ("meson.override_dependency('prometheus-cpp-core', dependency('', required: false))\n"
+                 "dependency('norikv-prometheus', fallback: 'norikv')\n")
         for choice, why in (("auto", "it needs prometheus-cpp"), ("disabled", "-Dnorikv:prometheus=disabled is set")):
-            said = run("meson", "setup", self.folder / choice, self.folder, "--force-fallback-for=norikv", "-Dnorikv:grpc=disabled",
-                       f"-Dnorikv:prometheus={choice}", fails=True)
-            self.assertIn(f"Message: There is no dependency norikv-prometheus: {why}", said[-1000:])
+            said = self.failure_of_parent(lines, f"-Dnorikv:prometheus={choice}")
+            self.assertIn(f"Message: There is no dependency norikv-prometheus: {why}", said)
 
     def test_no_transport(self):
         """without any transport the configuration fails"""
