@@ -73,6 +73,22 @@ TEST_CASE_METHOD(Part, "The version of a confirmed write is the one that was rea
   CHECK(finding.version == found.version);
 }
 
+// With too few shards, the offset of one shard of the client may have come from another shard of the server.
+TEST_CASE_METHOD(Part, "An offset from before a change of the number of shards leaves no write unconfirmed") {
+  put.request().conditional.emplace();
+  WriteHistory history;
+  history.before = Before{};
+  history.sent = history.at = start;
+  history.answered = true;
+  history.version = {0, 5};
+  const auto fate_at = [&](Version found) {
+    return confirmer.judge(put.request(), history, Entry{"new", found}, start).fate;
+  };
+  for (int i = 0; i < 3; ++i) REQUIRE(fate_at({0, 5}) == Fate::kept);
+  confirmer.forget_shards();
+  CHECK(fate_at({0, 105}) == Fate::kept);
+}
+
 // A missing entry proves no loss here: the write may have been stored and then removed.
 TEST_CASE_METHOD(Part, "A write whose read-back shows that the shard stores writes does not count as a loss") {
   WriteHistory history;

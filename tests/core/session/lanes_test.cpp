@@ -181,10 +181,12 @@ TEST_CASE("A write that ran out of time keeps its lane until it completed and se
   CHECK(script.expect(a_put).is_about(next));
 }
 
-TEST_CASE("A write that was cancelled but completed with a definite answer frees its lane at once") {
+TEST_CASE("A write that was cancelled but completed with a definite answer frees its lane and its slot at once") {
+  ClientOptions options = with_writes({.in_flight_per_shard = 1});
+  options.limits.in_flight_per_node = 1;
   for (const Answer& answer : {written(3), not_leader("elsewhere"), not_sent()}) {
     INFO(answer.message);
-    Led script;
+    Led script{options};
     const auto first = script.put(0);
     const auto next = script.put(0);
     const auto request = script.expect(a_put);

@@ -55,14 +55,15 @@ TEST_CASE("A node opens at most 16 shards at once, and each answer lets the olde
   CHECK(script.quiet());
 }
 
-TEST_CASE("Openings are not limited at a node that answers and refuses its topology stream") {
+TEST_CASE("Openings are not limited at a node that answers, if its topology stream is refused or stays silent") {
   ClientOptions options = watched_nodes(1);
   options.total_shards = 64;
   Script script{options};
   for (std::uint32_t shard = 10; shard < 40; ++shard) script.get(shard);
   REQUIRE(script.unanswered().size() == 16);
   script.answer(script.expect(a_get), missing());
-  script.end_stream(0, 12, "unimplemented");
+  SECTION("refused") { script.end_stream(0, 12, "unimplemented"); }
+  SECTION("silent") { script.wait(options.connection.silence); }
   CHECK(script.unanswered().size() == 29);
 }
 

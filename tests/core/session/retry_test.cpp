@@ -338,6 +338,18 @@ TEST_CASE("A slow read is waited for if there is no time for a further attempt")
   CHECK(read.succeeded());
 }
 
+TEST_CASE("The error of a read that the retry budget ends also lists its slow attempt") {
+  ClientOptions options = watched_nodes(1);
+  options.retry.budget = {.burst = 1, .per_second = 1};
+  Led script{options};
+  const auto read = script.get(0, {.timeout = 1100ms});
+  script.reach_deadline(script.expect(a_get));
+  script.wait(50ms);
+  script.answer(script.expect(a_get), status(13, "disk error"));
+  REQUIRE(read.error().attempts.size() == 2);
+  CHECK(read.error().attempts[1].outcome == ErrorCode::deadline_exceeded);
+}
+
 TEST_CASE("A slow read gives way to a request to the shard's new leader") {
   Led script{2};
   const auto read = script.get(0);

@@ -19,8 +19,8 @@ namespace {
 /// A client that trusts 16 shards, and a server with one, whose reads answer at once.
 class OneShard {
  public:
-  explicit OneShard(WriteOptions writes = {.confirm = Confirm::never})
-      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1) {
+  explicit OneShard(WriteOptions writes = {.confirm = Confirm::never}, ShardCount count = ShardCount::automatic)
+      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes, .shard_count = count}, 1) {
     session_.start(now_);
     settle();
     show_view();
@@ -43,14 +43,15 @@ class OneShard {
     settle();
   }
   /// A client from a URL, which gets no views.
-  enum class Stream { refused, turned_off };
+  enum class Stream { refused, silent, turned_off };
   explicit OneShard(Stream stream) : session_(from_url(stream), 1) {
     session_.start(now_);
     settle();
     if (stream == Stream::refused) refuse_stream();
   }
-  void refuse_stream() {
-    session_.on_stream_end({stream_, 12, "unimplemented"}, now_);
+  void refuse_stream() { end_stream(12, "unimplemented"); }
+  void end_stream(int status, const std::string& message) {
+    session_.on_stream_end({stream_, status, message}, now_);
     settle();
   }
 
@@ -60,6 +61,13 @@ class OneShard {
       std::string key = "key " + std::to_string(i);
       if (shard_of(key, 16) == shard && shard_of(key, 2) == 1) return key;
     }
+  }
+
+  /// An answer for this key proves only that the server has at most 5 shards.
+  static std::string vague_key() {
+    std::string key = "vague";
+    while (shard_of(key, 16) != 5 || shard_of(key, 5) != 0) key += '+';
+    return key;
   }
 
   core::OpId put(const std::string& key, const std::string& value, bool ordered_by_key = false) {
@@ -133,7 +141,7 @@ class OneShard {
     ClientOptions options{.nodes = {"a:1"}, .timeout = 1min, .writes = pipelined};
     options.shard_count = ShardCount::unknown;
     options.writes.confirm = Confirm::never;
-    options.connection.watch_topology = stream == Stream::refused;
+    options.connection.watch_topology = stream != Stream::turned_off;
     return options;
   }
 
@@ -221,10 +229,7 @@ TEST_CASE("A write that the server may still apply holds its key across a change
 
 TEST_CASE("A request in flight when the shard count becomes unknown counts as the opening of its possible shards") {
   OneShard client;
-  // An answer for this key proves only that the server has at most 5 shards.
-  std::string vague = "vague";
-  while (shard_of(vague, 16) != 5 || shard_of(vague, 5) != 0) vague += '+';
-  client.put(vague, "first");
+  client.put(OneShard::vague_key(), "first");
   client.acknowledge("first");
   client.put(OneShard::key_of(5), "opens");
   client.show_proof();
@@ -235,6 +240,20 @@ TEST_CASE("A request in flight when the shard count becomes unknown counts as th
   client.acknowledge("opens");
   client.wait(20ms);
   CHECK(client.in_flight() == "waits");
+}
+
+TEST_CASE("A wrong number of shards raises only one warning, even if it is corrected after that warning") {
+  OneShard client{{.confirm = Confirm::never}, ShardCount::trusted};
+  client.put(OneShard::vague_key(), "first");
+  client.acknowledge("first");
+  client.answer_to_reads = test::status(7, "this token only writes");
+  for (int i = 0; i < 120; ++i) client.show_proof();  // The warning is due after 30 s.
+  REQUIRE(client.warnings.size() == 1);
+  client.answer_to_reads = test::missing();
+  client.put(OneShard::key_of(5), "proof");
+  client.acknowledge("proof");
+  client.correct_number();
+  CHECK(client.warnings.size() == 1);
 }
 
 TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is not listed") {
@@ -256,6 +275,15 @@ TEST_CASE("Writes are no longer kept apart once the topology stream is refused, 
   script.refuse_stream();
   script.wait(10ms);
   CHECK(script.in_flight() == "1 2 3 4 5 6 7 8 9");
+}
+
+TEST_CASE("A silent topology stream stops keeping writes apart, until it breaks and the next one may bring views") {
+  OneShard script{OneShard::Stream::silent};
+  script.wait(ConnectionOptions{}.silence);
+  const bool breaks = GENERATE(false, true);
+  if (breaks) script.end_stream(14, "connection reset");
+  for (std::uint32_t shard = 1; shard <= 3; ++shard) script.put(OneShard::key_of(shard), std::to_string(shard));
+  CHECK(script.in_flight() == (breaks ? "1" : "1 2 3"));
 }
 
 TEST_CASE("Once the topology stream is refused, queued writes of one shard follow each other as the options say") {

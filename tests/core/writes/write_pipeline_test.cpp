@@ -169,6 +169,22 @@ TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
   CHECK(paced.of_shard == 33);
 }
 
+TEST_CASE("Slow writes of some seconds ago no longer hold back other writes") {
+  Writes writes{{.in_flight_per_shard = 1}};
+  static_cast<void>(writes.enter(1, start));
+  writes.measure(500ms);
+  const TimePoint later = start + 10s;
+  SECTION("A queued write is sent although it has less time than they took") {
+    REQUIRE(writes.enter(2, start, later + 400ms) == Enter::queued);
+    writes.leave(1, later);
+    CHECK(writes.ready(later) == Started{op(2)});
+  }
+  SECTION("The queues of other shards regain their depth") {
+    static_cast<void>(writes.pipeline.enter({op(2), {2, 2}}, later));
+    CHECK(writes.pipeline.depth(4500ms).of_shard == 10);
+  }
+}
+
 TEST_CASE("A slow write without a queue lowers the depth to that of a new client, and no further") {
   Writes writes;
   const std::size_t initial = writes.pipeline.depth(4500ms).of_key;
@@ -222,6 +238,15 @@ TEST_CASE("A write is refused if those before it take longer than it has, as wri
     static_cast<void>(writes.pipeline.enter({op(8), {2, 8}}, start));
     CHECK(writes.pipeline.enter({op(9), {2, 9}, start + 1ms}, start) == Enter::queued);
   }
+}
+
+TEST_CASE("No write is refused because of a settling one that has moved to another lane") {
+  Writes writes{{.in_flight_per_shard = 1, .lane_settle = 500ms}};
+  for (std::uint64_t i = 1; i <= 3; ++i) static_cast<void>(writes.enter(i, start));
+  writes.leave(1, start, Leave::settle);
+  REQUIRE(writes.enter(4, start, start + 400ms) == Enter::misses_deadline);
+  writes.pipeline.move_settling(16);
+  CHECK(writes.enter(4, start, start + 400ms) == Enter::queued);
 }
 
 TEST_CASE("More writes in flight shorten the estimate") {
