@@ -41,6 +41,10 @@ class Tree:
         output("ninja", "-C", self.build, target)
         return self.build / target
 
+    def has_target(self, target: str) -> bool:
+        """Whether the build is configured with it, and so has found its optional dependencies."""
+        return f"\nbuild {target}: " in (self.build / "build.ninja").read_text()
+
     def command(self) -> Path:
         """Builds the command, and with it the libraries that it uses."""
         return self.make("src/cli/norikv")

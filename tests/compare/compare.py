@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """Compares today's code with a release, and prints what is worse now. Exit code 1: something is.
 
-  programs  the release's examples and tests run unchanged against today's code
+  programs  the release's examples and documented snippets work with today's code, after the steps of tests/compare/upgrade.py
   inputs    generated URLs, lists of keys and tables go through both commands
   work      one program runs with both libraries; on the real server if NORIKV_SERVER names its program
 
 Intended differences are listed in tests/compare/exceptions.txt. Builds and logs are kept in build-compare/.
-With NORIKV_TEST_TRANSPORT=h2, the C++ tests and the work use that transport.
+With NORIKV_TEST_TRANSPORT=h2, the work uses that transport.
 """
 
 import argparse
@@ -25,7 +25,7 @@ PARTS = ["programs", "inputs", "work"]
 
 def main() -> int:
     parser = argparse.ArgumentParser("./dev compare", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("commit", metavar="COMMIT", nargs="?", help="0.4.0 or later [the last release in CHANGELOG.md]")
+    parser.add_argument("commit", metavar="COMMIT", nargs="?", help="the last release in CHANGELOG.md, which is the default, or a later commit")
     parser.add_argument("--part", action="append", choices=PARTS, help="only this part; may be repeated")
     parser.add_argument("--seed", type=int, default=1, help="for the inputs [1]")
     arguments = parser.parse_args()
@@ -41,7 +41,7 @@ def main() -> int:
     if "work" in parts:
         found += work.compare(release)
 
-    worse = findings.report(found, release.version, release.log("findings"))
+    worse = findings.report(found, release.log("findings"))
     print(f"{', '.join(parts)}: {worse} worse than in {release.version}, {len(found) - worse} excepted "
           f"({time.monotonic() - start:.0f} s; details in {release.log('findings')})")
     return 1 if worse else 0

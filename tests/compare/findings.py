@@ -5,6 +5,8 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from pathlib import Path
 
+EXCEPTIONS = Path(__file__).with_name("exceptions.txt")
+
 
 @dataclass(frozen=True)
 class Finding:
@@ -16,19 +18,18 @@ class Finding:
         return f"{self.part}: {self.subject}: {self.detail}"
 
 
-def reason_for(finding: Finding, version: str) -> str | None:
-    """Why this difference from that release is intended, if exceptions.txt says so."""
-    for paragraph in Path(__file__).with_name("exceptions.txt").read_text(encoding="utf-8").split("\n\n")[1:]:
-        heading, *patterns = paragraph.strip().splitlines()
-        versions, reason = heading.split(": ", 1)
-        if version in versions.split() and any(re.match(pattern.strip(), str(finding)) for pattern in patterns):
+def reason_for(finding: Finding) -> str | None:
+    """Why this difference from the release is intended, if exceptions.txt says so."""
+    for paragraph in EXCEPTIONS.read_text(encoding="utf-8").split("\n\n")[1:]:
+        reason, *patterns = paragraph.strip().splitlines()
+        if any(re.match(pattern.strip(), str(finding)) for pattern in patterns):
             return reason
     return None
 
 
-def report(found: list[Finding], version: str, log: Path) -> int:
+def report(found: list[Finding], log: Path) -> int:
     """Prints the exceptions that apply and a table of the other findings, whose number it returns."""
-    reasons = [reason_for(finding, version) for finding in found]
+    reasons = [reason_for(finding) for finding in found]
     log.write_text("".join(f"{'excepted' if reason else 'worse'}: {finding}\n" for finding, reason in zip(found, reasons)))
     for text, count in Counter(filter(None, reasons)).items():
         print(f"excepted ({count}): {text}")

@@ -1,31 +1,29 @@
-"""Runs a release's examples and its tests of the public API, of the command and of Node against today's code."""
+"""Runs a release's examples and documented snippets against today's code, after the steps of upgrade.py.
+
+The release's own tests of these programs judge them.
+"""
 
 import os
 import re
-import shlex
-import shutil
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import upgrade
 from builds import ENVIRONMENT, ROOT, TODAY, Programs, Release, has_package, note, output
-from findings import Finding, reason_for
+from findings import Finding
 
-# The folders of tests/ that test the public API, by the program that they are linked into.
-FOLDERS = {"client": ["client", "connect", "url"], "conformance": ["conformance"], "public": ["public", "prometheus"]}
-HELPERS = ["tests/support/allocations.cpp", "tests/support/certificates.cpp", "tests/support/paths.cpp", "tests/client/process.cpp",
-           "tests/transport/raw_peer.cpp", "tests/transport/scripted_server.cpp", "src/testing/port.cpp",
-           "src/testing/server/rpc_server.cpp"]
-PACKAGES = ["libuv", "fmt", "catch2", "grpc++", "prometheus-cpp-core", "openssl", "libnghttp2", "zlib", "protobuf", "libxxhash"]
 EXAMPLE_PACKAGES = {"metrics": ["prometheus-cpp-pull"], "glib_loop": ["glib-2.0"],
                     "tracing": ["opentelemetry_trace", "opentelemetry_exporter_ostream_span"]}
-LIBRARIES = "-lnorikv-prometheus -lnorikv-testing -lnorikv"
-# These files also call a few internal functions, which only the static libraries of the layers have.
-WITH_INTERNALS = ["client/silence_test.cpp", "client/tls_test.cpp", "client/validation_test.cpp", "url/parse_test.cpp"]
-# The cases with each of these tags need a process of their own, because gRPC starts only once in a process.
-SEPARATE_TAGS = {"signals_test.cpp": ["[client]", "[cluster]"]}
+LIBRARIES = "-lnorikv-testing -lnorikv"
+QUOTED_CASE = """
+TEST_CASE("Test {number} of docs/testing.md passes") {{
+  using namespace std::chrono_literals;
+  auto cluster = norikv::testing::Cluster::start().value();
+  norikv::ClientOptions options = cluster.client_options();
+{body}}}
+"""
 
 # How each kind of program names what has failed.
 CATCH = r"^-{79}\n((?:.+\n)+?)-{79}\n(?:(?!-{79}).*\n)*?.*FAILED:"
@@ -58,104 +56,114 @@ class Suite:
         return [Finding("programs", self.name, name) for name in sorted(failed)]
 
 
-def add_examples(release: Release, programs: Programs) -> Suite:
-    folder = release.source / "examples"
-    sources = {source.stem: source for source in sorted(folder.glob("*.cpp"))}
-    if (folder / "guide").exists():
-        sources |= {"collector": folder / "guide/main.cpp", "collector_test": folder / "guide/collector_test.cpp"}
-    for name, source in sources.items():
-        if all(map(has_package, EXAMPLE_PACKAGES.get(name, []))):
-            programs.add("norikv-demo" if name == "demo" else f"example_{name}", [source], LIBRARIES)
-        else:
+def add_examples(source: Path, programs: Programs) -> list[Suite]:
+    for file in sorted(source.glob("examples/*.cpp")):
+        name, libraries = file.stem, LIBRARIES
+        if not all(map(has_package, EXAMPLE_PACKAGES.get(name, []))):
             note(f"the example {name} is left out: it needs {' and '.join(EXAMPLE_PACKAGES[name])}")
-    script = "tests/examples/examples.py"
-    return Suite(script, [sys.executable, script, programs.folder, TODAY.command()], UNITTEST, release.source)
+            continue
+        if name == "metrics":
+            TODAY.make(f"src/package/libnorikv-prometheus.so.{TODAY.version}")
+            libraries = f"-lnorikv-prometheus {LIBRARIES}"
+        programs.add("examples/norikv-demo" if name == "demo" else f"examples/example_{name}", [file], libraries)
+    command: list[str | Path] = [sys.executable, "tests/examples/examples.py", programs.folder / "examples", TODAY.command()]
+    return [Suite("examples", command, UNITTEST, source)]
 
 
-def test_files(tests: Path) -> dict[str, list[Path]]:
-    """By the program that they are linked into."""
-    files = {"internals": [tests / name for name in WITH_INTERNALS]}
-    for program, folders in FOLDERS.items():
-        in_folders = {file for folder in folders for file in (tests / folder).glob("*_test.cpp")}
-        files[program] = sorted(in_folders.difference(files["internals"]))
-    return files
+def add_http_service(source: Path, programs: Programs) -> list[Suite]:
+    if not TODAY.has_target("examples/example_http_service"):
+        note("the example http_service is left out: it needs llhttp or http-parser")
+        return []
+    folder = source / "examples/http_service"
+    mains = {"examples/example_http_service": folder / "main.cpp", "service_test": folder / "service_test.cpp",
+             "tests/examples/throwing_service": source / "tests/examples/throwing_service.cpp"}
+    parts = programs.unit("http_service", sorted(set(folder.glob("*.cpp")).difference(mains.values())))
+    for name, main in mains.items():
+        programs.add(name, [main, parts], LIBRARIES if has_package("libllhttp") else f"{LIBRARIES} -lhttp_parser")
+    # The script looks for these programs and for the command at their places in a build.
+    (programs.folder / "src").unlink(missing_ok=True)
+    (programs.folder / "src").symlink_to(TODAY.build / "src")
+    script: list[str | Path] = [sys.executable, "tests/examples/http_service_test.py"]
+    return [Suite("HTTP service", script, UNITTEST, source, {"NORIKV_TEST_BUILD": str(programs.folder)}),
+            Suite("handlers of the HTTP service", [programs.folder / "service_test"], CATCH, source)]
 
 
-def cpp_suites(release: Release) -> tuple[list[Suite], list[Finding]]:
-    """The examples and a suite for each file of tests; and the findings about what can't be compiled."""
-    TODAY.make(f"src/package/libnorikv-prometheus.so.{TODAY.version}")
-    source, tests = release.source, release.source / "tests"
-    packages = PACKAGES + [name for names in EXAMPLE_PACKAGES.values() for name in names if has_package(name)]
-    metrics = next(page for page in ("docs/metrics-reference.md", "docs/metrics.md") if (source / page).exists())
-    flags = [f"-I{tests}", f"-I{source / 'src'}", "-DNORIKV_WITH_TESTING", '-DNORIKV_TEST_DATA="tests/data"',
-             '-DNORIKV_DESCRIPTORS=""', f'-DNORIKV_METRICS_DOCUMENT="{metrics}"']
+def add_recipes(source: Path, programs: Programs) -> list[Suite]:
+    """The example of a project with tests, whose main function also runs the cases that the manual quotes."""
+    # This page quotes the body of a test whose file also uses internals.
+    bodies = re.findall(r"^<!-- tests/client/\S+ -->\n```cpp\n(.*?)^```", (source / "docs/testing.md").read_text(encoding="utf-8"),
+                        re.MULTILINE | re.DOTALL)
+    quoted = source / "tests/examples/quoted_test.cpp"
+    cases = [QUOTED_CASE.format(number=number, body=body) for number, body in enumerate(bodies, 1)]
+    quoted.write_text("".join(['#include "recipes_test.cpp"\n', *cases]), encoding="utf-8")
+    files = [*sorted(source.glob("examples/testing-project/*.cpp")), quoted]
+    if TODAY.has_target("tests/examples/asio_adapter_test"):
+        files.append(source / "tests/examples/asio_adapter_test.cpp")
+    else:
+        note("the adapter for Asio is left out: it needs an Asio that has coroutines with this compiler")
+    return [Suite("recipes", [programs.add("recipes", files, LIBRARIES)], CATCH, source)]
+
+
+def compiled_suites(release: Release, source: Path) -> tuple[list[Suite], list[Finding]]:
+    """The suites that need compiled programs, or else the compiler's errors."""
+    optional = ["catch2-with-main", "libllhttp", *(name for names in EXAMPLE_PACKAGES.values() for name in names)]
+    packages = ["libuv", "catch2", *filter(has_package, optional)]
+    flags = [f"-I{source / 'tests'}"]
+    if "libllhttp" in packages:
+        flags.append("-DWITH_LLHTTP")
+    if "catch2-with-main" not in packages:
+        flags.append("-DCATCH2_IS_A_HEADER")
     programs = Programs(release.folder / "programs", TODAY, packages, flags)
-    common = [tests / "support/main.cpp", programs.unit("helpers", [source / name for name in HELPERS])]
-    suites, found = [add_examples(release, programs)], []
-    layers = shlex.join(str(file) for folder in ("src", "proto") for file in sorted((TODAY.build / folder).rglob("*.a")))
-    platform = shlex.quote(str(TODAY.build / "src/platform/libnorikv_platform.a"))  # for rpc_server.cpp among the helpers
-    for program, files in test_files(tests).items():
-        sources = [tests / "conformance/endpoint.cpp"] if program == "conformance" else []
-        libraries = f"-Wl,--start-group {layers} -Wl,--end-group" if program == "internals" else platform
-        for file in files:
-            name = str(file.relative_to(source))
-            left_out = Finding("programs", name, "not run")
-            if reason_for(left_out, release.version):
-                found.append(left_out)
-            else:
-                sources.append(file)
-                for tag in SEPARATE_TAGS.get(file.name, [""]):
-                    command = [programs.folder / program, "--filenames-as-tags", f"[#{file.stem}]{tag}~[.]"]
-                    suites.append(Suite(name + tag, command, CATCH, source))
-        programs.add(program, [programs.unit(program, sources), *common], f"{LIBRARIES} {libraries}")
-        (programs.folder / program).unlink(missing_ok=True)  # Ninja does not see whether the layers have changed.
+    suites = add_examples(source, programs) + add_http_service(source, programs) + add_recipes(source, programs)
     try:
         programs.make()
     except subprocess.CalledProcessError as error:
         release.log("compiler").write_text(error.stdout)
         errors = re.findall(COMPILER, error.stdout) or [str(error)]
-        return [], found + [Finding("programs", "C++ does not compile, and is not run", text) for text in errors]
-    return suites, found
+        return [], [Finding("programs", "the examples do not compile, and are not run", text) for text in errors]
+    return suites, []
 
 
-def command_suites(release: Release) -> list[Suite]:
-    scripts = {"tests/cli/end_to_end.py": [release.source / "tests/data"], "tests/cli/many_keys.py": []}
-    return [Suite(script, [sys.executable, script, TODAY.command(), *more], UNITTEST, release.source) for script, more in scripts.items()]
+def snippets_suite(source: Path) -> Suite:
+    """Compiles the C++ snippets that are not quoted from a file. The script takes the headers from its own tree."""
+    for name in ("include", "subprojects"):
+        (source / name).symlink_to(TODAY.source / name)
+    cases = ["Snippets.test_readme", "Snippets.test_compiled"]
+    return Suite("C++ snippets", [sys.executable, "tests/examples/documents.py", *cases], COMPILER, source)
 
 
-def node_suites(release: Release) -> list[Suite]:
-    """Installs today's package beside the release's tests."""
-    package, app = release.folder.parent / "package", release.folder / "app"
+def node_suites(release: Release, source: Path) -> list[Suite]:
+    """Installs today's package beside the release's tests, with the release's README, from which they take the programs."""
+    package, app = release.folder.parent / "package", source / "node/test"
     packed = output(sys.executable, ROOT / "node/package.py", package, TODAY.make("node/norikv_node.node"))
-    shutil.rmtree(app, ignore_errors=True)
-    shutil.copytree(release.source / "node/test", app)
     (app / "package.json").write_text("{}")
     output("npm", "install", "--offline", "--no-audit", "--no-fund", "--silent", packed, cwd=app)
+    readme = (source / "node/README.md").read_text(encoding="utf-8")
+    (app / "node_modules/norikv/README.md").write_text(readme, encoding="utf-8")
+    typed = "".join(re.findall(r"^```ts\n(.*?)^```", readme, re.MULTILINE | re.DOTALL))
+    (app / "readme.mts").write_text(f"declare const client: import('norikv').Client;\n{typed}", encoding="utf-8")
+
     folders = [app / "node_modules/.bin", TODAY.command().parent, package / "node_modules/.bin", os.environ["PATH"]]
     variables = {"PATH": os.pathsep.join(map(str, folders))}
-    types: list[str | Path] = ["tsc", "--noEmit", "--strict", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck", "--module", "node16",
-                              "--target", "es2022", "--lib", "es2022,esnext.disposable", "--typeRoots", package / "node_modules/@types"]
-    tests = [Suite(f"node/test/{file.name}", ["node", "--test-reporter=tap", file], TAP, app, variables) for file in sorted(app.glob("*.test.mjs"))]
-    return [*tests, Suite("node/test/*.mts", [*types, *app.glob("*.mts")], COMPILER, app, variables)]
+    types: list[str | Path] = ["tsc", "--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022",
+                              "--lib", "es2022,esnext.disposable,dom", "--typeRoots", package / "node_modules/@types", "readme.mts"]
+    tests = [Suite(f"Node's README in {file.name}", ["node", "--test-reporter=tap", "--test-name-pattern=README", file], TAP, app, variables)
+             for file in sorted(app.glob("*.test.mjs")) if "README.md" in file.read_text(encoding="utf-8")]
+    return [*tests, Suite("TypeScript of Node's README", types, COMPILER, app, variables)]
 
 
 def compare(release: Release) -> list[Finding]:
     note(f"programs: compiling those of {release.version}")
-    suites = command_suites(release)
-    if shutil.which("node"):
-        suites += node_suites(release)
+    source = release.folder / "upgraded"
+    upgrade.copy_with_steps(release.source, source, upgrade.STEPS)
+    suites, found = compiled_suites(release, source)
+    suites.append(snippets_suite(source))
+    if TODAY.has_target("node/norikv_node.node"):
+        suites += node_suites(release, source)
     else:
-        note("the tests of Node are left out: it is not installed")
-    compiled, found = cpp_suites(release)
-    suites += compiled
-    note(f"programs: running {len(suites)} suites")
-    with ThreadPoolExecutor((os.cpu_count() or 1) + 4) as pool:  # They mostly wait.
-        results = list(pool.map(lambda suite: suite.run(release.log(suite.name)), suites))
-    for suite, failed in zip(suites, results):
-        if all(reason_for(finding, release.version) for finding in failed):
-            found += failed
-        else:
-            # A released test that depends on the machine's load can't be corrected any more.
-            note(f"programs: {suite.name} has failed, and runs again alone; see {release.log(suite.name)}")
-            found += suite.run(release.log(suite.name + " alone"))
+        note("the programs for Node are left out: it is not installed with its headers")
+    # They run one at a time, because the example back_pressure needs a fast event loop.
+    for suite in suites:
+        note(f"programs: {suite.name}")
+        found += suite.run(release.log(suite.name))
     return found

@@ -1,67 +1,23 @@
 #!/usr/bin/env python3
-"""Released functions keep their types, and `./dev compare` judges rightly. Needs neither a build nor the git history.
+"""`./dev compare` judges rightly. Needs neither a build nor the git history."""
 
-usage: quick_test.py COMPILER...
-"""
-
-import re
-import subprocess
 import sys
+import tempfile
 import unittest
 from collections import Counter
-from itertools import takewhile
+from pathlib import Path
+from unittest import mock
 
+import findings
 import inputs
+import upgrade
 import work
-from builds import ROOT, released_commits
+from builds import ROOT
 from findings import Finding, reason_for
 from generators import Case
-from record_signatures import RECORD, all_headers
 
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 import report  # noqa: E402
-
-compiler = sys.argv[1:]
-del sys.argv[1:]
-
-
-def changed(declarations: str, lines: list[str]) -> list[str]:
-    """The compiler's errors about those lines of signatures.txt that the declarations contradict."""
-    source = f"#include <type_traits>\n{declarations}\ntemplate <class F> using Function = F;\n"
-    for line in lines:
-        name, pointer = line.split(": ")
-        namespace = "::".join(takewhile(str.islower, name.split("::")[:-1]))
-        condition = f"sizeof(&{name}) > 0" if pointer == "any" else f"std::is_same_v<decltype(&{name}), {pointer}>"
-        source += f'#line 1 "{name}"\nnamespace {namespace} {{ static_assert({condition}); }}\n'
-    done = subprocess.run([*compiler, "-std=c++20", "-fsyntax-only", f"-I{ROOT / 'include'}", "-xc++", "-"], input=source,
-                          capture_output=True, text=True, check=False)
-    return [] if done.returncode == 0 else re.findall(r".*error: .*", done.stderr) or [done.stderr]
-
-
-class Signatures(unittest.TestCase):
-    def test_kept(self) -> None:
-        """a public function that was released without overloads keeps its exact type"""
-        promised = []
-        for paragraph in RECORD.read_text().split("\n\n")[1:]:
-            heading, *lines = paragraph.splitlines()
-            promised += [line for line in lines if not reason_for(Finding("signatures", *line.split(": ")), heading.split()[0])]
-        self.assertGreater(len(promised), 100)
-        errors = changed(all_headers(ROOT / "include"), promised)
-        if errors:
-            self.fail("\n".join(["these differ from signatures.txt; give the new function a name of its own", *errors]))
-
-    def test_noticed(self) -> None:
-        """an overload, a further parameter and another result each change a function's type"""
-        line = "A::f: Function<void (int)> A::*"
-        self.assertEqual(changed("struct A { void f(int); };", [line]), [])
-        for members in ("void f(int); void f();", "void f(int, int = 0);", "int f(int);"):
-            self.assertTrue(changed(f"struct A {{ {members} }};", [line]), members)
-
-    def test_recorded(self) -> None:
-        """the functions of every release whose commit is in the changelog are recorded"""
-        self.assertTrue(released_commits())
-        missing = [commit for commit in released_commits() if commit not in RECORD.read_text()]
-        self.assertEqual(missing, [], "run tests/compare/record_signatures.py COMMIT")
 
 
 class Judgement(unittest.TestCase):
@@ -76,7 +32,7 @@ class Judgement(unittest.TestCase):
     def test_confirmation(self) -> None:
         """a lower rate is reported only if every round shows it"""
         def subjects(rates: list[int]) -> list[str]:
-            found = work.confirmed(work.Scenario(("gets",), False), lambda side: Counter(gets=rates.pop(0) if side == "new" else 100), "")
+            found = work.confirmed(work.Scenario(("gets",), False), lambda side: Counter(gets=rates.pop(0) if side == "new" else 100))
             return [finding.subject for finding in found]
 
         self.assertEqual(subjects([50] * work.ROUNDS), ["gets on loopback: gets"])
@@ -85,7 +41,7 @@ class Judgement(unittest.TestCase):
     def failure_is_reported(self, old: list[int], new: list[int]) -> bool:
         """The judgement on runs with these numbers of failures. It must use all of them, and no more."""
         left = {"old": old.copy(), "new": new.copy()}
-        found = work.confirmed(work.Scenario(("puts",), True), lambda side: Counter(failures=left[side].pop(0)), "")
+        found = work.confirmed(work.Scenario(("puts",), True), lambda side: Counter(failures=left[side].pop(0)))
         self.assertEqual(left, {"old": [], "new": []})
         return [finding.subject for finding in found] == ["puts at a distance: failures"]
 
@@ -113,10 +69,22 @@ class Judgement(unittest.TestCase):
         self.assertIn("code 2 after writing", str(inputs.difference(case, old, inputs.Outcome(2, "", [], {"k": "v"}))))
 
     def test_exceptions(self) -> None:
-        """an exception applies only to the releases that it names"""
-        finding = Finding("programs", "tests/connect/shard_search_test.cpp", "not run")
-        self.assertIsNotNone(reason_for(finding, "0.4.0"))
-        self.assertIsNone(reason_for(finding, "0.3.0"))
+        """an exception applies only to the findings that it matches"""
+        with mock.patch.object(findings, "EXCEPTIONS") as file:
+            file.read_text.return_value = "The introduction.\n\nA reason: it is safer.\n  work: puts .*: requests\n"
+            self.assertEqual(reason_for(Finding("work", "puts on loopback: requests", "")), "A reason: it is safer.")
+            self.assertIsNone(reason_for(Finding("work", "puts on loopback: failures", "")))
+
+    def test_upgrade(self) -> None:
+        """an upgrade step changes the files that it names, in a copy that lacks the release's headers"""
+        with tempfile.TemporaryDirectory() as folder:
+            source, copy = Path(folder, "source"), Path(folder, "copy")
+            for name in ("docs/a.md", "examples/a.cpp", "include/a.hpp"):
+                (source / name).parent.mkdir(parents=True)
+                (source / name).write_text("old();")
+            upgrade.copy_with_steps(source, copy, [upgrade.Step("docs/*.md", "old", "new")])
+            self.assertEqual({file.name: file.read_text() for file in copy.glob("*/*")}, {"a.md": "new();", "a.cpp": "old();"})
+            self.assertEqual((source / "docs/a.md").read_text(), "old();")
 
 
 if __name__ == "__main__":

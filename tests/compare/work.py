@@ -83,7 +83,7 @@ def counts_of(pairs: list[Pair], side: str, name: str) -> list[int]:
     return [pair[side][name] for pair in pairs]
 
 
-def confirmed(scenario: Scenario, measure: Callable[[str], Counts], version: str) -> list[Finding]:
+def confirmed(scenario: Scenario, measure: Callable[[str], Counts]) -> list[Finding]:
     """Measures "old" and "new", each of them first in turns, as long as some count has been worse every time."""
     def measure_pair(number: int) -> Pair:
         return {side: measure(side) for side in (("new", "old") if number % 2 else ("old", "new"))}
@@ -97,7 +97,7 @@ def confirmed(scenario: Scenario, measure: Callable[[str], Counts], version: str
         first.append(measure_pair(number))
         always_worse = set.intersection(*(worse(pair["old"], pair["new"]) for pair in first))
         found = {name: finding(name, first) for name in sorted(always_worse)}
-        if all(reason_for(each, version) for each in found.values()):
+        if all(reason_for(each) for each in found.values()):
             return list(found.values())
 
     if "failures" in found and sum(counts_of(first, "new", "failures")) < FEW_FAILURES:
@@ -142,7 +142,7 @@ def run(scenario: Scenario, programs: dict[str, Path], release: Release) -> list
             return Counter(json.loads(counts))
 
         try:
-            return confirmed(scenario, measure, release.version)
+            return confirmed(scenario, measure)
         except subprocess.SubprocessError as error:
             return [Finding("work", f"{scenario}: the program crashes or hangs", str(error))]
 

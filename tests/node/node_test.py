@@ -26,8 +26,8 @@ import report  # noqa: E402
 norikv, folder, *addon = (Path(argument).resolve() for argument in sys.argv[1:])
 del sys.argv[1:]
 
-# For each release that has changed the types, a program that uses them; see record_types.cjs.
-RELEASES = ROOT / "tests" / "node" / "releases"
+# A program that uses all public types; see record_types.cjs.
+RECORD = ROOT / "tests" / "node" / "recorded_types.mts"
 
 # A line of the TAP protocol that tells a test's end, and the indented details that follow it.
 END = re.compile(r"^(not )?ok \d+ - (.*?)( # SKIP.*)?$((?:\n  .*)*)", re.MULTILINE)
@@ -38,7 +38,7 @@ def install():
     app = folder / "app"
     shutil.rmtree(app, ignore_errors=True)
     shutil.copytree(ROOT / "node" / "test", app)
-    shutil.copytree(RELEASES, app / "releases")
+    shutil.copy(RECORD, app)
     (app / "package.json").write_text("{}")
     file = package.make(folder / "package", *addon)
     subprocess.run(["npm", "install", "--offline", "--no-audit", "--no-fund", "--silent", file], cwd=app, check=True)
@@ -73,10 +73,10 @@ def types(app):
     """Compiles the programs that use the types."""
     modules = folder / "package" / "node_modules"
     options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022,esnext.disposable", "--typeRoots", modules / "@types"]
-    programs = sorted([*app.glob("*.mts"), *app.glob("releases/*.mts")])
+    programs = sorted(app.glob("*.mts"))
     command = [modules / ".bin" / "tsc", "--noEmit", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck", *options, *programs]
     done = subprocess.run(command, check=False, cwd=app, capture_output=True, text=True)
-    return "TypeScript accepts what the types of today and of each release allow, and nothing else", done.returncode == 0, done.stdout
+    return "TypeScript accepts what the types allow, and nothing else", done.returncode == 0, done.stdout
 
 
 def readme_types(app):
@@ -161,11 +161,10 @@ class Packaging(unittest.TestCase):
         self.assertEqual([path for path in packed_documents.linked_files()
                           if not any(path.is_relative_to(entry) or path.match(entry) for entry in root["files"])], [])
 
-    def test_release(self):
-        """today's types are those of the newest record"""
-        newest = max(RELEASES.glob("*.mts"), key=lambda record: [int(part) for part in record.stem.split(".")])
-        today = subprocess.check_output(["node", RELEASES.parent / "record_types.cjs", folder / "package"], text=True)
-        self.assertEqual(today.splitlines(), newest.read_text().splitlines(), "see tests/node/record_types.cjs")
+    def test_record(self):
+        """today's types are the recorded ones"""
+        today = subprocess.check_output(["node", RECORD.parent / "record_types.cjs", folder / "package"], text=True)
+        self.assertEqual(today.splitlines(), RECORD.read_text().splitlines(), "see tests/node/record_types.cjs")
 
     def test_links(self):
         """every link in the installed package leads to a file in it, and to a heading there"""

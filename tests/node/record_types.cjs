@@ -1,11 +1,10 @@
-// Prints the program that holds the types of a release against later ones. The test `node` fails while that program
-// differs from the newest record. Then run this, with the version of the coming release:
+// Prints a snapshot of the package's types, so that a change of them shows in the diff. The test `node` fails while the
+// types differ from the recorded ones. Then run this:
 //
-//   node tests/node/record_types.cjs build/node/package > tests/node/releases/VERSION.mts
+//   node tests/node/record_types.cjs build/node/package > tests/node/recorded_types.mts
 //
-// The program has the release's public declarations, and uses the package as they allow: it makes each type, calls each
-// signature, reads each property, and overrides the client's methods. Enumerations may gain members. If a later
-// release has to correct a type, mark the line with `@ts-expect-error` and the reason.
+// The snapshot is a program that makes each type, calls each signature, reads each property, and overrides the client's
+// methods. So if the old snapshot no longer compiles, the change may break users' programs.
 const { join, resolve } = require('node:path');
 
 const folder = resolve(process.argv[2]);
@@ -97,6 +96,6 @@ function usesOf(symbol) {
   return [...(symbol.flags & ts.SymbolFlags.Value ? usesOfClass : usesOfType)(symbol, today)];
 }
 
-console.log('// What the types of this release allow; written by record_types.cjs. Compiled, but never run.');
+console.log('// What the types allow; written by record_types.cjs. Compiled, but never run.');
 console.log("import type { EventEmitter } from 'node:events';\nimport * as norikv from 'norikv';\nimport * as testing from 'norikv/testing';");
 for (const uses of Array.from(symbols, usesOf)) if (uses.length > 0) console.log(`\n${uses.join('\n')}`);

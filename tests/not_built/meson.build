@@ -14,7 +14,7 @@ optional_tests = [
   [has_http_service, ['real service over grpc', 'real service over h2'], ['real', 'long'], no_http_service],
   [examples_enabled and has_asio, ['Asio adapter'], ['examples'],
    f'it needs @option_prefix@examples=enabled, and an Asio that has coroutines with this compiler'],
-  [prometheus_enabled, ['prometheus', 'released functions'], [], f'they need prometheus-cpp and @option_prefix@prometheus=enabled'],
+  [prometheus_enabled, ['prometheus'], [], f'it needs prometheus-cpp and @option_prefix@prometheus=enabled'],
   [host_machine.system() == 'linux', ['start script', 'start script safety'], ['deploy'], 'the script needs Linux'],
   [without_sanitizer, ['exits', 'poll of macos'], [], 'they do not work with a sanitizer'],
   [without_sanitizer and host_machine.system() == 'linux', ['signals'], [], 'it needs Linux and no sanitizer'],

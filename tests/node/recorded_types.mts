@@ -1,4 +1,4 @@
-// What the types of this release allow; written by record_types.cjs. Compiled, but never run.
+// What the types allow; written by record_types.cjs. Compiled, but never run.
 import type { EventEmitter } from 'node:events';
 import * as norikv from 'norikv';
 import * as testing from 'norikv/testing';
