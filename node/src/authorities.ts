@@ -23,8 +23,6 @@ export function defaultAuthorities(variable: ProcessVariable): string {
   // As in OpenSSL, an empty variable selects no certificates.
   const bundle = variable('SSL_CERT_FILE') ?? systemBundles.find((path) => isDenied(path) || existsSync(path)) ?? '';
   const directories = (variable('SSL_CERT_DIR') ?? systemDirectory).split(delimiter);
-  // The library can't add Node's list to the certificates that it chooses.
-  if (listed.length === 0 && needsLibrary(variable, [bundle, ...directories])) return '';
   const files = [bundle, ...directories.flatMap(hashedFiles)];
   // The sources mostly hold the same certificates, and parsing them blocks the event loop.
   const stored = new Map(files.flatMap(certificatesIn).map((pem) => [withoutWhitespace(pem), pem]));
@@ -52,13 +50,6 @@ function usesOpensslStore(): boolean {
 function listsOnly(...parts: ('bundled' | 'extra')[]): boolean {
   if (getCACertificates === undefined) return true;
   return getCACertificates('default').join() === parts.flatMap((part) => getCACertificates(part)).join();
-}
-
-/** The library trusts gRPC's file alone, and it can read the paths that JavaScript may not. */
-function needsLibrary(variable: ProcessVariable, paths: string[]): boolean {
-  if (variable('GRPC_DEFAULT_SSL_ROOTS_FILE_PATH')) return true;
-  // The library would use the system's certificates in place of an empty variable.
-  return paths.some(isDenied) && variable('SSL_CERT_FILE') !== '' && variable('SSL_CERT_DIR') !== '';
 }
 
 /** Whether Node's permission model forbids reading the path. Even `existsSync` would throw then. */

@@ -18,7 +18,7 @@ import type {
   JsonOptions, KeyList, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source,
   TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
 } from './options';
-import { connectOptions, constructorOptions } from './settings';
+import { Converted, connectOptions, constructorOptions } from './settings';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { traced } from './tracing';
 import { update } from './update';
@@ -46,7 +46,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   readonly #events: Events;
   #closed: Promise<void> | undefined;
 
-  constructor(target: string | URL | WithEncoding<ClientOptions>, options?: WithEncoding<UrlClientOptions>) {
+  /** @internal */
+  constructor(target: string | URL | WithEncoding<ClientOptions> | Converted, options?: WithEncoding<UrlClientOptions>) {
     super();
     const settings = constructorOptions(target, options);
     this.#calls = new Calls(settings);
@@ -61,12 +62,12 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   }
 
   static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
-    const native = connectOptions(options);
+    const settings = connectOptions(options);
     checkOptions('connect', how);
-    const settings = { ...options };
     // The program may detach the prefix during the search.
     settings.keyPrefix &&= copy(settings.keyPrefix);
-    return new Client({ ...settings, totalShards: await findTotalShards(native, how) });
+    const totalShards = await findTotalShards(settings, how);
+    return new Client(new Converted({ ...settings, totalShards }));
   }
 
   /**
@@ -75,7 +76,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    */
   get<T extends JsonOf<Default> = JsonOf<Default>>(
     key: Bytes, options?: BufferOptions<GetOptions>): Promise<ValueOf<Default, T> | null>;
-  get(key: Bytes, options: RawOptions<GetOptions, Default>): Promise<Buffer | null>;
+  get(key: Bytes, options: RawOptions<GetOptions>): Promise<Buffer | null>;
   get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>;
   get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>;
   get(key: Bytes, options?: GetOptions): Promise<ValueOf<Default> | string | null>;
@@ -89,7 +90,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   /** The key's value with its version; null if it is missing. */
   getEntry<T extends JsonOf<Default> = JsonOf<Default>>(
     key: Bytes, options?: BufferOptions<GetOptions>): Promise<Entry<ValueOf<Default, T>> | null>;
-  getEntry(key: Bytes, options: RawOptions<GetOptions, Default>): Promise<Entry | null>;
+  getEntry(key: Bytes, options: RawOptions<GetOptions>): Promise<Entry | null>;
   getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>;
   getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>;
   getEntry(key: Bytes, options?: GetOptions): Promise<Entry<ValueOf<Default> | string> | null>;
@@ -102,7 +103,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
   getMany<T extends JsonOf<Default> = JsonOf<Default>>(
     keys: KeyList, options?: BufferOptions<GetOptions>): Promise<(ValueOf<Default, T> | null)[]>;
-  getMany(keys: KeyList, options: RawOptions<GetOptions, Default>): Promise<(Buffer | null)[]>;
+  getMany(keys: KeyList, options: RawOptions<GetOptions>): Promise<(Buffer | null)[]>;
   getMany(keys: KeyList, options: TextOptions<GetOptions>): Promise<(string | null)[]>;
   getMany<T = unknown>(keys: KeyList, options: JsonOptions<GetOptions>): Promise<(T | null)[]>;
   getMany(keys: KeyList, options?: GetOptions): Promise<(ValueOf<Default> | string | null)[]>;
@@ -118,7 +119,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   /** Stores a value. Writes of one key take effect in the order of the calls. */
   put(key: Bytes, value: unknown, options: JsonOptions<PutOptions>): Promise<Version>;
   put(key: Bytes, value: InputOf<Default>, options?: BufferOptions<PutOptions>): Promise<Version>;
-  put(key: Bytes, value: Bytes, options: RawOptions<PutOptions, Default>): Promise<Version>;
+  put(key: Bytes, value: Bytes, options: RawOptions<PutOptions>): Promise<Version>;
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>;
   async put(key: Bytes, value: unknown, options: WithEncoding<PutOptions> = {}): Promise<Version> {
     checkSingleKey(key, 'putMany');
@@ -155,7 +156,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    */
   putMany(entries: Source<readonly [Bytes, unknown]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>;
   putMany(entries: Source<readonly [Bytes, InputOf<Default>]>, options?: BufferOptions<PutManyOptions>): Promise<BulkResult>;
-  putMany(entries: Source<readonly [Bytes, Bytes]>, options: RawOptions<PutManyOptions, Default>): Promise<BulkResult>;
+  putMany(entries: Source<readonly [Bytes, Bytes]>, options: RawOptions<PutManyOptions>): Promise<BulkResult>;
   putMany(entries: Source<readonly [Bytes, Bytes]>, options?: PutManyOptions): Promise<BulkResult>;
   async putMany(entries: Source<unknown>, options: WithEncoding<PutManyOptions> = {}): Promise<BulkResult> {
     checkOptions('putMany', options);
@@ -187,7 +188,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     key: Bytes, change: (value: ValueOf<Default, T> | null) => InputOf<Default, T> | undefined,
     options?: BufferOptions<UpdateOptions>): Promise<Entry<ValueOf<Default, T>> | null>;
   update(key: Bytes, change: (value: Buffer | null) => Bytes | undefined,
-         options: RawOptions<UpdateOptions, Default>): Promise<Entry | null>;
+         options: RawOptions<UpdateOptions>): Promise<Entry | null>;
   update(key: Bytes, change: (value: ValueOf<Default> | string | null) => Bytes | undefined,
          options?: UpdateOptions): Promise<Entry<ValueOf<Default> | string> | null>;
   async update(key: Bytes, change: (value: never) => unknown,
@@ -236,7 +237,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    */
   watchKey<T extends JsonOf<Default> = JsonOf<Default>>(
     key: Bytes, options?: BufferOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<ValueOf<Default, T>>, void, undefined>;
-  watchKey(key: Bytes, options: RawOptions<WatchKeyOptions, Default>): AsyncGenerator<KeyEvent, void, undefined>;
+  watchKey(key: Bytes, options: RawOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent, void, undefined>;
   watchKey(key: Bytes, options: TextOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<string>, void, undefined>;
   watchKey<T = unknown>(key: Bytes, options: JsonOptions<WatchKeyOptions>): AsyncGenerator<KeyEvent<T>, void, undefined>;
   watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<ValueOf<Default> | string>, void, undefined>;

@@ -106,10 +106,7 @@ export interface Stats {
   reads: Latency;
   /** The same for writes. */
   writes: Latency;
-  /**
-   * The time in the queue of the calls that had to wait there, whatever their outcome. `Client.stats` always sets it;
-   * it is optional for programs that make a `Stats` themselves.
-   */
-  queueTime?: Latency;
+  /** The time in the queue of the calls that had to wait there, whatever their outcome. */
+  queueTime: Latency;
   nodes: { address: string; health: NodeHealth; inFlight: number }[];
 }

@@ -28,8 +28,7 @@ export interface Attempt {
 export interface NativeError {
   code: string;
   message: string;
-  /** Optional for programs that make errors themselves. */
-  reason?: ErrorReason | null | undefined;
+  reason: ErrorReason | null;
   node: string | null;
   shard: number | null;
   maybeApplied: boolean;
@@ -63,7 +62,7 @@ export class NorikvError extends Error {
   constructor(error: NativeError, options?: { cause?: unknown }) {
     super(error.message, options);
     this.code = codeOf(error.code);
-    this.reason = error.reason ?? null;
+    this.reason = error.reason;
     this.maybeApplied = error.maybeApplied;
     this.advice = error.advice;
     this.node = error.node;

@@ -21,7 +21,7 @@ export interface Host {
   clock: Clock;
   shardOf(key: Bytes): number;
   /** Asks the library for the error with which it is failing fast; null if it is not. Undefined without `failFast`. */
-  outage?(): Promise<Outage | null> | undefined;
+  outage(): Promise<Outage | null> | undefined;
 }
 
 /** Decides whether a call may wait, and is told what becomes of the calls. */
@@ -219,7 +219,7 @@ export class Gate {
    * keeps the calls in flight from making room. An answer is never kept, because it can change without an event.
    */
   #askForOutage(): Promise<Outage | null> | undefined {
-    this.#outage ??= this.host.outage?.()?.then((error) => {
+    this.#outage ??= this.host.outage()?.then((error) => {
       this.#outage = undefined;
       if (error !== null) this.withdrawAll(error, (call) => isOldEnough(call, error));
       return error;

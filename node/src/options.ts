@@ -167,12 +167,8 @@ export type BufferOptions<Options> = Options & { encoding?: undefined };
 export type TextOptions<Options> = Options & { encoding: 'utf8' };
 /** Options of a call whose values are JSON. */
 export type JsonOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'json' };
-/**
- * Options of a call that returns Buffers although its client has another default. Other clients have no need of them,
- * and so their subclasses need not accept them.
- */
-export type RawOptions<Options, Default extends DefaultEncoding> =
-  [Default] extends ['buffer'] ? BufferOptions<Options> : Omit<Options, 'encoding'> & { encoding: 'buffer' };
+/** Options of a call that returns Buffers, whatever the default of its client. */
+export type RawOptions<Options> = Omit<Options, 'encoding'> & { encoding: 'buffer' };
 export type AnyEncoding<Options> = Options | JsonOptions<Options>;
 
 export interface WriteOptions extends CallOptions {

@@ -8,8 +8,14 @@ import type { ClientOptions, TlsOptions } from './options';
 
 const urlForm = 'new Client(url, options)';
 
+/** Options that `Client.connect` has already converted, so that its search and its client use the same values. */
+export class Converted {
+  constructor(readonly options: NativeOptions) {}
+}
+
 /** Converts the arguments of the client's constructor for the add-on. Throws if they are invalid. */
 export function constructorOptions(target: unknown, options: unknown): NativeOptions {
+  if (target instanceof Converted) return target.options;
   if (isUrl(target)) {
     if (typeof options === 'string') throw invalid(`the options of ${urlForm} must be an object, not a string`);
     return nativeOptions(options ?? {}, String(target));

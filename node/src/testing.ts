@@ -15,25 +15,16 @@ import { clearTimeout, longestTimer, setTimeout } from './timers';
 export { type Server, startServer } from './server';
 export type * from './testing_options';
 
-/** An in-memory cluster in a child process. It stops when this process exits, at the latest. */
+/** An in-memory cluster in a child process. It stops when this process exits, at the latest. A `Server` fits this type too. */
 export interface Cluster {
+  /** `norikv://127.0.0.1:PORT,...`. A client from it finds the number of shards, as one in production does. */
+  plainUrl: string;
+  /** `norikv://127.0.0.1:PORT,...?shards=N`, which pins the number of shards. Append further parameters with `&`. */
+  url: string;
   /** Its nodes and shards as options. Unlike a client from a URL, one from these does not combine writes. */
   options: ClientOptions & { nodes: string[] };
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
-}
-
-// Each addition has a type of its own, so that a cluster which a program makes itself stays valid.
-
-export interface ServedCluster extends Cluster {
-  /** `norikv://127.0.0.1:PORT,...?shards=N`, which pins the number of shards. Append further parameters with `&`. */
-  url: string;
-}
-
-/** What `serve` returns. The result of `startServer` is one too. */
-export interface RunningCluster extends ServedCluster {
-  /** `norikv://127.0.0.1:PORT,...`. A client from it finds the number of shards, as one in production does. */
-  plainUrl: string;
 }
 
 function defaultCommand(): string {
@@ -52,7 +43,7 @@ function missingCommand(command: string, cause?: unknown): Error {
 }
 
 /** Starts `norikv serve` and resolves once its nodes answer. */
-export async function serve(options: ServeOptions = {}): Promise<RunningCluster> {
+export async function serve(options: ServeOptions = {}): Promise<Cluster> {
   checkOptions('serve', options);
   requirePosix();
   const { nodes: count = 1, totalShards = 16, profile = 'replicated', command = defaultCommand(), timeout = startTimeout } = options;
@@ -100,5 +91,5 @@ export async function serve(options: ServeOptions = {}): Promise<RunningCluster>
     kill();
     await ended;
   };
-  return { ...urlsOf(nodes, totalShards), options: { nodes, totalShards }, close, [asyncDispose]: close } as RunningCluster;
+  return { ...urlsOf(nodes, totalShards), options: { nodes, totalShards }, close, [asyncDispose]: close } as Cluster;
 }

@@ -141,14 +141,6 @@ test('connect keeps a key prefix that is detached during its search', async (t) 
   assert.equal(await prefixed(t, 'connect:').get('key'), 'value');
 });
 
-test('connect does not apply an inherited key prefix, so a program finds what it stored with 0.9.3', async (t) => {
-  const settings = Object.assign(Object.create({ keyPrefix: bytesOf('inherited:') }), options, { timeout: 60_000 });
-  const client = await Client.connect(settings, { timeout: 60_000 });
-  t.after(() => client.close());
-  await support.client(t, options).put('without a prefix', 'value');
-  assert.equal(await client.get('without a prefix', { encoding: 'utf8' }), 'value');
-});
-
 test('a getter of a class may return null as the key prefix', async (t) => {
   class Settings {
     get keyPrefix() {

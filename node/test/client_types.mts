@@ -1,6 +1,6 @@
 // Checks the types that depend on a client's default encoding. Compiled, but never run.
 import { Client, type ClientOptions, type Entry, type GetOptions, type KeyEvent } from 'norikv';
-import { type RunningCluster, type ServeOptions, serve, startServer } from 'norikv/testing';
+import { type Cluster, type ServeOptions, serve, startServer } from 'norikv/testing';
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? unknown : never;
 /** `is<Expected>()(value)` compiles only if the value has exactly that type. */
@@ -9,7 +9,7 @@ interface User { name: string }
 declare const anyOptions: GetOptions;
 declare const options: ClientOptions;
 
-const cluster: RunningCluster = await (Math.random() < 0.5 ? serve : startServer)({ profile: 'realistic' });
+const cluster: Cluster = await (Math.random() < 0.5 ? serve : startServer)({ profile: 'realistic' });
 const url = cluster.plainUrl;
 const bytes = new Client(url, { maxQueuedCalls: 1, maxQueuedBytes: undefined, encoding: undefined });
 const text = new Client({ ...options, encoding: 'utf8' });
@@ -22,6 +22,8 @@ is<Client<'json'>>()(await Client.connect({ ...options, encoding: 'json' }));
 is<Client<'json'>>()(await json.ref().ready());
 
 is<Buffer | null>()(await bytes.get('a'));
+is<Buffer | null>()(await bytes.get('a', { encoding: 'buffer' }));
+is<number>()(bytes.stats().queueTime.p99);
 is<string | null>()(await text.get('a', { timeout: 5 }));
 is<string | null>()(await text.get('a', anyOptions));
 is<Buffer | null>()(await text.get('a', { encoding: 'buffer' }));
@@ -89,5 +91,5 @@ export const declared: Client<'json'> = new Client(config.url, config.options);
 declare const shared: ServeOptions;
 declare const served: Awaited<ReturnType<typeof serve>>;
 await startServer(shared);
-is<RunningCluster>()(served);
-is<RunningCluster>()(await serve(shared));
+is<Cluster>()(served);
+is<Cluster>()(await serve(shared));

@@ -224,6 +224,20 @@ test('connect finds the number of shards', async () => {
   await client.close();
 });
 
+test('connect applies inherited options and getters, as the constructor does', async (t) => {
+  class Settings {
+    #encoding = 'utf8';
+    get encoding() {
+      return this.#encoding;
+    }
+  }
+  Settings.prototype.keyPrefix = 'inherited:';
+  const client = await Client.connect(Object.assign(new Settings(), options, { timeout: 60_000 }));
+  t.after(() => client.close());
+  await support.client(t, options).put('inherited:key', 'value');
+  assert.equal(await client.get('key'), 'value');
+});
+
 test('connect ends with an error, by a signal, and with its worker', async (t) => {
   const silent = { nodes: await support.silentNode(t), timeout: 600_000 };
   await assert.rejects(Client.connect({ nodes: 'no port' }), { code: 'INVALID_ARGUMENT' });

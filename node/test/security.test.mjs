@@ -162,23 +162,16 @@ test("an empty SSL_CERT_FILE or SSL_CERT_DIR does not select the system's certif
   assert.deepEqual(await trustWith({ SSL_CERT_FILE: 'missing.pem', SSL_CERT_DIR: '' }), refused);
 });
 
-test('GRPC_DEFAULT_SSL_ROOTS_FILE_PATH is trusted only if Node lists no certificates', support.onHost, async (t) => {
-  const options = await support.maybeSecure(t, true);
-  writeFileSync('grpc.pem', options.tls.ca);
-  const environment = { GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: 'grpc.pem' };
-  const trusts = async (listsBundled) => (await trustOf(options, ['--use-openssl-ca'], environment, newerNode({ listsBundled }))).norikv;
-  assert.equal(await trusts(false), true);
-  assert.equal(await trusts(true), false);
-});
-
 const withEmptyList = tls.getCACertificates ? '' : newerNode({ listsBundled: false });
 
-test("gRPC's file replaces OpenSSL's store if Node lists no certificates", support.onHost, async (t) => {
+test("gRPC's file does not replace OpenSSL's store, even if Node lists no certificates", support.onHost, async (t) => {
   const options = await support.maybeSecure(t, true);
-  writeFileSync('excluded.pem', options.tls.ca);
-  writeFileSync('pinned.pem', tls.rootCertificates[0]);
-  const environment = { SSL_CERT_FILE: 'excluded.pem', GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: 'pinned.pem' };
-  assert.deepEqual(await trustOf(options, ['--use-openssl-ca'], environment, withEmptyList), { node: true, norikv: false });
+  writeFileSync('signer.pem', options.tls.ca);
+  writeFileSync('stranger.pem', tls.rootCertificates[0]);
+  const trustWith = (store, grpc) =>
+    trustOf(options, ['--use-openssl-ca'], { SSL_CERT_FILE: store, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: grpc }, withEmptyList);
+  assert.deepEqual(await trustWith('signer.pem', 'stranger.pem'), trusted);
+  assert.deepEqual(await trustWith('stranger.pem', 'signer.pem'), refused);
 });
 
 test("a worker takes OpenSSL's variables from the process, and not from its own environment", support.onHost, async (t) => {
@@ -210,7 +203,7 @@ test("a certificate with trust settings counts in OpenSSL's store, but not in NO
 const knownFlags = (...flags) => flags.filter((flag) => process.allowedNodeEnvironmentFlags.has(flag));
 const hasPermissions = { skip: support.onHost.skip || (knownFlags('--allow-addons').length === 0 && 'this Node is too old') };
 
-test("a client connects although the permission model denies access to OpenSSL's store", hasPermissions, async (t) => {
+test("a part of OpenSSL's store that the permission model denies counts as empty", hasPermissions, async (t) => {
   const options = await support.maybeSecure(t, true);
   const hash = execFileSync('openssl', ['x509', '-noout', '-hash'], { input: options.tls.ca, encoding: 'utf8' }).trim();
   const denied = mkdtempSync(join(tmpdir(), 'norikv-'));
@@ -219,14 +212,10 @@ test("a client connects although the permission model denies access to OpenSSL's
   writeFileSync('allowed.pem', tls.rootCertificates[0]);
   const [permission] = knownFlags('--permission', '--experimental-permission');
   const flags = ['--no-warnings', '--use-openssl-ca', permission, `--allow-fs-read=${process.cwd()}`, ...knownFlags('--allow-addons', '--allow-net')];
-  for (const bundle of [undefined, 'allowed.pem']) {
-    const environment = { SSL_CERT_FILE: bundle, SSL_CERT_DIR: denied };
-    assert.deepEqual(await trustOf(options, flags, environment, withEmptyList), trusted);
-  }
-  // An empty variable excludes the system's certificates, so the library must not choose. It alone can read `denied`.
-  mkdirSync('allowed', { recursive: true });
-  writeFileSync('allowed/00000000.0', tls.rootCertificates[0]);
-  assert.equal((await trustOf(options, flags, { SSL_CERT_FILE: '', SSL_CERT_DIR: `allowed:${denied}` }, withEmptyList)).norikv, false);
+  const trustWith = (bundle) => trustOf(options, flags, { SSL_CERT_FILE: bundle, SSL_CERT_DIR: denied }, withEmptyList);
+  assert.deepEqual(await trustWith('allowed.pem'), { node: true, norikv: false });
+  // Without any certificate the library chooses, and it can read `denied`.
+  assert.deepEqual(await trustWith(undefined), trusted);
 });
 
 const canReplaceStore = { skip: support.onHost.skip || (!tls.setDefaultCACertificates && 'this Node is too old') };
