@@ -66,7 +66,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkOptions('connect', how);
     // The program may detach the prefix during the search.
     settings.keyPrefix &&= copy(settings.keyPrefix);
-    const totalShards = await findTotalShards(settings, how);
+    // `pinShards` applies to the number that is found.
+    const totalShards = await findTotalShards({ ...settings, pinShards: undefined }, how);
     return new Client(new Converted({ ...settings, totalShards }));
   }
 

@@ -12,7 +12,8 @@ export type ErrorCode =
 /** The likely cause of an error, where more is known than its code says. New ones may be added. */
 export type ErrorReason =
   | 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening'
-  | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked';
+  | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked'
+  | 'shard_count_unknown' | 'slow_loop';
 
 /** One request to one node. */
 export interface Attempt {
@@ -53,6 +54,7 @@ export class NorikvError extends Error {
   readonly advice: NativeError['advice'];
   /** The last node that was asked. */
   readonly node: string | null;
+  /** The key's shard; null while it is unknown. */
   readonly shard: number | null;
   /** The first and the latest requests. */
   readonly attempts: Attempt[];

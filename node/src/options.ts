@@ -59,11 +59,11 @@ export interface ClientOptions {
   /** `host:port`, `[::1]:7447` or `unix:/path`. */
   nodes: string | readonly string[];
   /**
-   * The server's number of shards; default 1024. The client corrects a number that the server proves too large. One
-   * from a URL finds any number by itself.
+   * A hint at the server's number of shards. The client checks it, and if it is too large or too small, corrects it and
+   * warns. Without a hint the client finds the number.
    */
   totalShards?: number | undefined;
-  /** The client never changes `totalShards`. */
+  /** Relies on `totalShards`, or on `shards` in the URL, without checking it; needs one of them. A wrong number can lose data. */
   pinShards?: boolean | undefined;
   /** Milliseconds for each call, retries included; default 5000. */
   timeout?: number | undefined;
@@ -82,7 +82,7 @@ export interface ClientOptions {
   repeatable?: boolean | undefined;
   /**
    * Sends the waiting writes of one key as one: of puts the last, updates applied in order. A write that a later one of
-   * its group has replaced gets a version that matches no key.
+   * its group has replaced gets a version that matches no key. Default true.
    */
   combineWrites?: boolean | undefined;
   /**

@@ -28,10 +28,10 @@ export interface ClientConstructor extends Omit<typeof EventEmitter, 'prototype'
    */
   prototype: Client;
 
-  /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */
+  /** `url`: such as `norikv://a:7447,b?timeout=2s`. */
   new <Default extends DefaultEncoding = 'buffer'>(url: string | URL, options: EncodedOptions<UrlClientOptions, Default>): Client<Default>;
   new <Default extends DefaultEncoding = 'buffer'>(options: EncodedOptions<ClientOptions, Default>): Client<Default>;
-  /** `url`: such as `norikv://a:7447,b?timeout=2s`. Such a client finds the number of shards, and combines its writes. */
+  /** `url`: such as `norikv://a:7447,b?timeout=2s`. */
   new (url: string | URL, options?: BufferOptions<UrlClientOptions>): Client;
   new (options: BufferOptions<ClientOptions>): Client;
 

@@ -39,9 +39,9 @@ command -p rm -rf "$1" || { command -p sleep 1; command -p rm -rf "$1"; }`;
 export class Server {
   /** `norikv://127.0.0.1:PORT`. A client from it finds the number of shards, as one in production does. */
   readonly plainUrl: string;
-  /** `norikv://127.0.0.1:PORT?shards=N`, which pins that number. Append further parameters with `&`. */
+  /** `norikv://127.0.0.1:PORT?shards=N`, with that number as a hint. Append further parameters with `&`. */
   readonly url: string;
-  /** Its address and shards as options. Unlike a client from `url`, one from these does not combine writes. */
+  /** Its address and shards as options. */
   readonly options: ClientOptions & { nodes: string[] };
   /** `host:port` of its /health and /metrics. */
   readonly httpAddress: string;

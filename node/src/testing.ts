@@ -19,9 +19,9 @@ export type * from './testing_options';
 export interface Cluster {
   /** `norikv://127.0.0.1:PORT,...`. A client from it finds the number of shards, as one in production does. */
   plainUrl: string;
-  /** `norikv://127.0.0.1:PORT,...?shards=N`, which pins the number of shards. Append further parameters with `&`. */
+  /** `norikv://127.0.0.1:PORT,...?shards=N`, with the number of shards as a hint. Append further parameters with `&`. */
   url: string;
-  /** Its nodes and shards as options. Unlike a client from a URL, one from these does not combine writes. */
+  /** Its nodes and shards as options. */
   options: ClientOptions & { nodes: string[] };
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

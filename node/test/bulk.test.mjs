@@ -70,7 +70,7 @@ test('a signal and close end a bulk call whose source waits', async (t) => {
 });
 
 test('a dead cluster stops a bulk call, which closes its endless source', async (t) => {
-  const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1 });
+  const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1, pinShards: true });
   const source = (function* () { for (let index = 0; ; index += 1) yield [`${index}`, '']; })();
   const { stopped, result } = await support.failure(client.putMany(source, { timeout: 50 }));
   assert.deepEqual([stopped, result.failed.length + result.notTried.length], [true, result.taken]);
@@ -88,7 +88,7 @@ test('a write whose connection is lost is sent again only if it is repeatable', 
 });
 
 test('combined updates need few requests, and each caller gets its own result', async (t) => {
-  const client = support.client(t, { ...options, combineWrites: true });
+  const client = support.client(t, options);
   const add = () => client.update('combined', (count) => count + 1, { encoding: 'json' });
   const first = Array.from({ length: 500 }, add);
   const throws = assert.rejects(client.update('combined', () => { throw new RangeError(); }), RangeError);

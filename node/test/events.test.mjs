@@ -224,6 +224,12 @@ test('connect finds the number of shards', async () => {
   await client.close();
 });
 
+test('connect with pinShards needs no number, because it finds one', async (t) => {
+  const client = await Client.connect({ nodes: options.nodes, pinShards: true });
+  t.after(() => client.close());
+  assert.deepEqual([client.totalShards, client.cluster().totalShardsInDoubt], [options.totalShards, false]);
+});
+
 test('connect applies inherited options and getters, as the constructor does', async (t) => {
   class Settings {
     #encoding = 'utf8';

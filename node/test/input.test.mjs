@@ -106,7 +106,7 @@ test('a stopped bulk call closes a readline interface', async (t) => {
 });
 
 test('a stopped bulk call lists every entry that it has taken from its source', async (t) => {
-  const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1, keyPrefix: 'p/' });
+  const client = support.client(t, { nodes: await support.silentNode(t), totalShards: 1, pinShards: true, keyPrefix: 'p/' });
   let given = 0;
   const endless = (function* () { for (;;) yield [`${given++}`, 'x'.repeat(5000)]; })();
   const { result } = await support.failure(client.putMany(endless, { timeout: 50 }));

@@ -51,7 +51,7 @@ async function unixRelay(t, node) {
 
 /** A client that has opened its shards and needs no read before a write, so that its writes are sent at once. */
 async function warmClient(t, node, options) {
-  const client = support.client(t, `norikv://${node}?shards=4&confirm=never`, { combineWrites: false, ...options });
+  const client = support.client(t, `norikv://${node}?shards=4&confirm=never`, { combineWrites: false, pinShards: true, ...options });
   await Promise.all(times(writesInFlight, (key) => client.put(key, 'old')));
   return client;
 }

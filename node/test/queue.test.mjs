@@ -37,7 +37,7 @@ test('a call beyond maxQueuedCalls ends unsent, and a call that leaves the queue
 
 test('a write that finds the queue full names an event loop whose long iterations limit its shard', async (t) => {
   // A server that loses no writes gets them without spacing, so this one must never answer.
-  const client = await stalled(t, { maxQueuedCalls: 0, timeout: 60_000, totalShards: 1 });
+  const client = await stalled(t, { maxQueuedCalls: 0, timeout: 60_000, totalShards: 1, pinShards: true });
   for (let iteration = 0; iteration < 10; ++iteration) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
     await settled();
@@ -54,7 +54,7 @@ test('maxQueuedBytes counts the bytes of keys and values', async (t) => {
 });
 
 test('the writes that wait for a busy key count as queued', async (t) => {
-  const client = support.client(t, { nodes: await support.silentNode(t), maxQueuedCalls: 10 });
+  const client = support.client(t, { nodes: await support.silentNode(t), maxQueuedCalls: 10, combineWrites: false });
   const refused = [];
   times(300, () => client.put('busy', '').catch(({ code }) => refused.push(code)));
   await settled();

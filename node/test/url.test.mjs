@@ -11,7 +11,7 @@ import * as support from './support.mjs';
 const { options } = await support.cluster();
 const url = `norikv://${options.nodes[0]}`;
 
-test('a client from a URL combines its writes, unless the URL or an option says otherwise', async (t) => {
+test('a client combines its writes, unless the URL or an option says otherwise', async (t) => {
   const attempts = async (client) => {
     await client.put('combined', '');
     const before = client.stats().attempts;
@@ -19,6 +19,7 @@ test('a client from a URL combines its writes, unless the URL or an option says 
     return client.stats().attempts - before;
   };
   assert.ok(await attempts(support.client(t, new URL(url))) < 20);
+  assert.ok(await attempts(support.client(t, { nodes: options.nodes })) < 20);
   assert.ok(await attempts(support.client(t, `${url}?writes=pipelined`)) >= 20);
   assert.ok(await attempts(support.client(t, url, { combineWrites: false })) >= 20);
 });
@@ -49,8 +50,9 @@ test('the parameters of a URL apply, and options override them', async (t) => {
 test('totalShards and shardOf follow the number that the server proves, unless it is pinned', async (t) => {
   const keys = Array.from({ length: 100 }, (_, index) => `${index}`);
   const right = support.client(t, options);
-  const pinned = [support.client(t, { nodes: options.nodes, pinShards: true }), support.client(t, `${url}?shards=1024`)];
-  const finding = [support.client(t, { nodes: options.nodes }), support.client(t, url)];
+  const clientsOf = (...targets) => targets.map((target) => support.client(t, target));
+  const pinned = clientsOf({ ...options, totalShards: 1024, pinShards: true }, `${url}?shards=1024&pin_shards=true`);
+  const finding = clientsOf({ nodes: options.nodes }, url, { ...options, totalShards: 2 }, `${url}?shards=1024`);
   for (const client of [...pinned, ...finding]) client.on('warning', () => {});
   for (const client of finding) {
     const watch = client.watchKey('followed', { interval: 3_600_000, encoding: 'utf8' });
@@ -72,6 +74,7 @@ test('a wrong URL, and options that contradict it, are errors that name the caus
     ['', {}, /^URL: it is empty/],
     [url, { nodes: 'a:1' }, /a URL or nodes/],
     [url, { shards: 4 }, /no option shards/],
+    [url, { pinShards: true }, /shards/i],
     ['norikvs://127.0.0.1:1', { tls: false }, /^tls is false/],
   ]) assert.throws(() => new Client(given, more), { code: 'INVALID_ARGUMENT', message });
   assert.throws(() => new Client(options, { timeout: 5 }), TypeError);
