@@ -136,7 +136,6 @@ void run_child(const Words& words) {
   const int count = std::stoi(words[5]);
   norikv::ClientOptions options{.nodes = {words[1]}, .total_shards = shards};
   if (words[2] == "h2") options.connection.transport = norikv::TransportKind::h2;
-  options.writes.combine = task == "burst" || task == "update";
   Client client = required(Client::create(options));
   for (int i = 0; i < 32; ++i) required(client.get(std::to_string(i), {.timeout = 30s}));  // opens all shards
   Figures figures;

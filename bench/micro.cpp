@@ -138,7 +138,7 @@ BENCHMARK(shard_of_textbook)->Arg(8)->Arg(32);
 
 /// Maps a key to the index of its leader node.
 void route(benchmark::State& state) {
-  core::ClusterState cluster({"10.0.0.1:7447", "10.0.0.2:7447", "10.0.0.3:7447"}, 1024, {});
+  core::ClusterState cluster({"10.0.0.1:7447", "10.0.0.2:7447", "10.0.0.3:7447"}, {.number = 1024, .is_pinned = true});
   const TimePoint now{std::chrono::hours{1}};
   for (std::uint32_t shard = 0; shard < 1024; ++shard) (void)cluster.on_leader_answer(shard, shard % 3, now, now);
   Keys keys{8};
@@ -206,7 +206,7 @@ BENCHMARK(view_decode)->Unit(benchmark::kMicrosecond);
 
 /// Each iteration applies a whole view, slice by slice. With argument 1, every leader changes.
 void view_apply(benchmark::State& state) {
-  core::ClusterState cluster{bench::addresses(3), many_shards};
+  core::ClusterState cluster{bench::addresses(3), {.number = many_shards, .is_pinned = true}};
   std::array views{wire::decode_leaders(bench::view_bytes(many_shards, 3, 1, 0)).value(),
                    wire::decode_leaders(bench::view_bytes(many_shards, 3, 1, 1)).value()};
   for (std::size_t node = 0; node < 3; ++node) {
@@ -226,7 +226,8 @@ BENCHMARK(view_apply)->Arg(0)->Arg(1)->Unit(benchmark::kMicrosecond);
 
 /// Moves one leader and publishes a snapshot. The argument is the number of shards.
 void leader_change(benchmark::State& state) {
-  core::ClusterState cluster{bench::addresses(3), static_cast<std::uint32_t>(state.range(0))};
+  core::ClusterState cluster{bench::addresses(3),
+                             {.number = static_cast<std::uint32_t>(state.range(0)), .is_pinned = true}};
   TimePoint now = bench::begin;
   std::size_t node = 0;
   for (auto _ : state) {

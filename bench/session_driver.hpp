@@ -54,7 +54,7 @@ class SessionDriver {
  public:
   SessionDriver(const ClientOptions& options, wire::Method method, const std::string& request, std::string reply)
       : session_(options, 1),
-        shards_(options.total_shards),
+        shards_(options.total_shards.value()),
         method_(method),
         payload_(std::make_shared<const std::string>(request)),
         reply_(std::move(reply)) {

@@ -159,7 +159,7 @@ class Workload {
 
 int serve() {
   const norikv::testing::Server server = required(norikv::testing::Server::start());
-  std::cout << server.address() << ' ' << server.client_options().total_shards << std::endl;
+  std::cout << server.address() << ' ' << server.client_options().total_shards.value() << std::endl;
   std::cin.ignore(std::numeric_limits<std::streamsize>::max());
   return 0;
 }
@@ -196,10 +196,8 @@ int main(int count, char** arguments) {
     return 2;
   }
   norikv::ClientOptions options = required(norikv::options_from_url(words[0]));
-  if (words[1] == "plain") {
-    options.writes = {};
-    options.shard_count = norikv::ClientOptions{}.shard_count;
-  }
+  if (words[1] == "plain")
+    options = {.nodes = options.nodes, .connection = {.transport = options.connection.transport}};
   uv_loop_t* const loop = uv_default_loop();
   norikv::Client client = required(norikv::Client::create(loop, std::move(options)));
   Figures figures;

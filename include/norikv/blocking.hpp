@@ -12,7 +12,6 @@
 #include <norikv/admin.hpp>
 #include <norikv/client.hpp>
 #include <norikv/detail/failed.hpp>
-#include <norikv/detail/found_shards.hpp>
 #include <norikv/future.hpp>
 #include <norikv/vectors.hpp>
 
@@ -106,7 +105,7 @@ class Client {
   [[nodiscard]] static Result<Client> connect(ClientOptions options, const ConnectOptions& how = {}) {
     Result<std::uint32_t> shards = norikv::Client::find_total_shards(options, how);
     if (!shards) return tl::make_unexpected(std::move(shards.error()));
-    norikv::detail::use_found_shards(options, *shards);
+    options.total_shards = *shards;
     return create(std::move(options));
   }
   /// Wraps `client`, which must outlive this object. Its loop must run on another thread; calls block for as long as

@@ -75,7 +75,7 @@ struct BulkProgress {
   std::uint64_t failed = 0;
 };
 
-/// Options of one `put_many` or `remove_many`. Fields are only ever appended.
+/// Options of one `put_many` or `remove_many`.
 struct BulkOptions {
   /// For each entry. It does not run while the entry waits for a shard that answers, while the process is suspended,
   /// or, for up to a minute, while a slow link moves bytes or the node opens shards. An entry that times out just

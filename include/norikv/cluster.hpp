@@ -87,11 +87,12 @@ struct ClusterView {
   PersistentVector<NodeView, 1> nodes;        ///< Unique; in `ClientOptions::nodes` order until the node set changes.
   PersistentVector<ShardView, 512> shards;    ///< Indexed by shard id; see `total_shards`.
   PersistentVector<MemberView, 1> members{};  ///< Sorted by id, without those that have left. See `Client::members`.
-  /// The number of shards that the client works with, and the one to pass to `shard_of`: `ClientOptions::total_shards`
-  /// until the server proves another (see `ShardCount`), which raises a `TopologyEvent`. `shards` never shrinks: it has
-  /// at least this many entries and at least the configured number. Those from `total_shards` on have no leader.
+  /// The number of shards that the client works with, and the one to pass to `shard_of`: `ClientOptions::total_shards`,
+  /// or else 1,024, until the server proves another, which raises a `TopologyEvent`. `shards` never shrinks, and those
+  /// from `total_shards` on have no leader.
   std::uint32_t total_shards = 0;
-  /// Whether the client still considers other numbers. A change of this field alone raises no event.
+  /// Whether the number is only a guess: none was given or the given one is wrong, and the client has not found the
+  /// right one yet. A change of this field alone raises no event.
   bool total_shards_in_doubt = false;
 
   /// The leader of a shard, or null if none is known. Lives as long as the view.
@@ -127,8 +128,7 @@ struct LeaderChange {
 /// knows no members, so the first event of `Client::members` can be a change.
 enum class EventKind : std::uint8_t { replay, change };
 
-/// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
-template <class = void>
+/// The enumerator's name.
 [[nodiscard]] constexpr std::string_view to_string(EventKind kind) noexcept {
   switch (kind) {
     case EventKind::replay:
@@ -223,6 +223,9 @@ enum class WarningKind : std::uint8_t {
   /// A node that is not down has had no topology stream for about 5 s, because the stream is refused or there is no
   /// token. Members and health are not being updated from that node. Reported once per node, until it sends a view.
   no_topology_stream,
+  /// The client can't check `ClientOptions::total_shards`, because topology streams or reads are refused. Reported
+  /// once.
+  shard_count_unchecked,
 };
 
 [[nodiscard]] NORIKV_EXPORT std::string_view to_string(WarningKind kind) noexcept;

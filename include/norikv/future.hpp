@@ -12,7 +12,6 @@
 #include <norikv/admin.hpp>
 #include <norikv/client.hpp>
 #include <norikv/detail/failed.hpp>
-#include <norikv/detail/found_shards.hpp>
 #include <norikv/vectors.hpp>
 
 /// The operations of a client with a `std::future` in the place of the callback:
@@ -65,7 +64,7 @@ template <class Outcome, class Submit>
 [[nodiscard]] inline std::future<Result<Client>> connect(ClientOptions options, ConnectOptions how = {}) {
   return std::async(std::launch::async, [options = std::move(options), how = std::move(how)]() mutable {
     return Client::find_total_shards(options, how).and_then([&](std::uint32_t shards) {
-      norikv::detail::use_found_shards(options, shards);
+      options.total_shards = shards;
       return Client::create(std::move(options));
     });
   });

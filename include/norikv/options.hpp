@@ -18,21 +18,21 @@
 namespace norikv {
 
 // Plain structs with a default on every field: name the ones you change with designated initialisers, in the order of
-// the struct. Fields are only ever appended.
+// the struct.
 
 /// How writes are ordered, spaced and confirmed. NoriKV 0.1.0 acknowledges and loses writes that reach one shard within
 /// a few milliseconds of each other, even from different clients. The client rewrites a lost write before it calls
 /// back.
 struct WriteOptions {
-  /// Maximum writes in flight per shard; 0 = unlimited. With 1 (the default), writes to a shard are applied in
-  /// submission order. With more, only writes to the same key are; `pipelined` is a good preset. A write whose
-  /// shard is uncertain, because the number of shards is in doubt, is ordered by its key only.
-  std::uint32_t in_flight_per_shard = 1;
+  /// Maximum writes in flight per shard; 0 = unlimited. Writes of one key always keep their order. With 1, so do all
+  /// writes to a shard, and none are combined, but NoriKV 0.1.0 then completes only about 6 per second and shard. A
+  /// write whose shard is uncertain, because the number of shards is in doubt, is ordered by its key only.
+  std::uint32_t in_flight_per_shard = 256;
   /// Minimum interval between the starts of two writes to one shard. With more than one write in flight, the client
   /// raises it automatically as needed.
   Duration spacing{0};
   /// Maximum queued writes per shard; further ones fail with `overloaded`, unless the number of shards is in doubt.
-  std::uint32_t queued_per_shard = 64;
+  std::uint32_t queued_per_shard = 4096;
   /// How long further writes of a key wait after a write with an unknown outcome. If `in_flight_per_shard` is 1, the
   /// rest of the shard's write queue (its "lane") waits too, unless either write is ordered by its key only. The lane
   /// also pauses this long before every snapshot. The default covers three commit ticks of the server. If
@@ -42,7 +42,7 @@ struct WriteOptions {
   /// Generates an idempotency key for every write that has none, as `IdempotencyKey{automatic}` does. Off by default,
   /// because NoriKV 0.1.0 never frees these keys.
   bool automatic_idempotency_keys = false;
-  Confirm confirm = Confirm::automatic;
+  Confirm confirm = Confirm::always;
   /// Repeats a put or remove after an unknown outcome, until its deadline. It may then be applied twice, and overwrite
   /// what another program has written in between. Never applies to conditional writes, updates, or writes with an
   /// idempotency key of your own. A single remove is also repeated if its read-back is late and finds a new value, so
@@ -50,19 +50,14 @@ struct WriteOptions {
   bool repeatable = false;
   /// Sends writes that wait for the same key as one. Of consecutive puts and removes the last is sent; consecutive
   /// updates run in order on each other's results, and become one conditional write. Writes with a precondition or an
-  /// idempotency key of your own are sent alone. Only the writes of one key keep their order.
+  /// idempotency key of your own are sent alone. It has no effect if `in_flight_per_shard` is 1.
   /// - Each keeps its own timeout, cancellation and result. An unknown outcome is reported to all in that write.
   /// - A value that was not sent itself has the version {0, 0}, in results and for the next update function.
   /// - If the server loses an update (docs/write-safety.md, "Exceptions"), all that were in that write are lost.
   /// - `stats` and observers see one operation, with the id of the first write. If that write has to start over, they
   ///   see its id again.
-  bool combine = false;
+  bool combine = true;
 };
-
-/// Preset for high write throughput: `options.writes = norikv::pipelined`. NoriKV 0.1.0 takes about 150 ms for a write,
-/// so the default of one in flight completes about 6 per second and shard. Writes of one key keep their order, those of
-/// different keys do not.
-inline constexpr WriteOptions pipelined{.in_flight_per_shard = 256, .queued_per_shard = 4096};
 
 /// Exponential back-off with full jitter: before the n-th retry, a random time in (0, min(cap, base * 2^(n-1))].
 struct Backoff {
@@ -167,8 +162,9 @@ struct ConnectionOptions {
   /// Keeps gRPC's threads awake: with gRPC up to 1.70 a reply that comes after a second of silence can be read up to
   /// 100 ms late. 0 = off. Ignored where gRPC does not need it.
   Duration heartbeat = std::chrono::milliseconds{500};
-  /// The largest reply accepted, in bytes. It is raised to at least 64 KiB plus 128 bytes per shard,
-  /// because topology views are replies too. A larger value can't be written either, since writes are read back.
+  /// The largest reply accepted, in bytes. Topology views are replies too, so it is raised to 64 KiB plus 128
+  /// bytes per shard, assuming at least 65,536 shards unless the number is pinned. A larger value can't be written
+  /// either, since writes are read back.
   std::size_t max_reply_size = 16 * 1024 * 1024;
   /// Whether to follow the environment's http:// proxy: grpc_proxy, https_proxy, http_proxy; no_grpc_proxy, no_proxy.
   bool use_http_proxy = false;
@@ -200,16 +196,13 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
   return "unknown";
 }
 
-/// The options of a client. Only `nodes` has no default.
-///
-/// The defaults send only one write to a shard at a time, so many writes of a burst can fail with `overloaded`. To keep
-/// many writes in flight, start from the result of `options_from_url` in norikv/url.hpp.
+/// The options of a client. Only `nodes` has no default. `options_from_url` in norikv/url.hpp reads them from a URL.
 struct ClientOptions {
   /// The nodes: "host:port", "1.2.3.4:7447", "[::1]:7447" or "unix:/path". At least one; no duplicates. Trimmed.
   std::vector<std::string> nodes{};
-  /// The server's number of shards, 1 to 1,048,576; see `shard_count`. A wrong number that stays sends requests to the
-  /// wrong nodes and breaks the order and the confirmation of writes.
-  std::uint32_t total_shards = 1024;
+  /// The server's number of shards, 1 to 1,048,576. It is a hint: the client checks it, and corrects a wrong one with
+  /// a warning. Without it the client finds the number as it works.
+  std::optional<std::uint32_t> total_shards{};
   /// Default timeout of an operation, including all attempts and queueing.
   Duration timeout = std::chrono::seconds{5};
   WriteOptions writes{};
@@ -238,7 +231,9 @@ struct ClientOptions {
   /// nodes discovered through them, list it. Called often, on the loop's thread: it should be fast and must not call
   /// the client.
   std::function<std::optional<std::string>(std::string_view id, std::string_view address)> address_translator{};
-  ShardCount shard_count = ShardCount::automatic;
+  /// Relies on `total_shards`, which must be set, without checking it. A wrong number can then lose data. A client
+  /// without `ConnectionOptions::watch_topology` can't check the number either.
+  bool pin_shards = false;
   /// Sent in front of every key, so that applications can share a server. It counts towards the limits on sizes.
   /// Results and errors name keys without it. Vectors are not affected.
   std::string key_prefix{};
@@ -264,8 +259,7 @@ struct PutOptions {
   /// Whether an attempt with an unknown outcome is repeated; overrides `WriteOptions::repeatable`, which explains the
   /// risk. `true` is invalid with a precondition or an idempotency key of your own.
   std::optional<bool> repeatable{};
-  /// Waits only for earlier writes of its key, as with `pipelined`, even if the client has one write in flight per
-  /// shard.
+  /// Waits only for earlier writes of its key, even if the client has one write in flight per shard.
   bool ordered_by_key = false;
 };
 
@@ -308,8 +302,7 @@ struct UpdateOptions {
 /// How many nodes `wait_ready` waits for.
 enum class Need : std::uint8_t { any_node, all_nodes };
 
-/// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
-template <class = void>
+/// The enumerator's name.
 [[nodiscard]] constexpr std::string_view to_string(Need need) noexcept {
   switch (need) {
     case Need::any_node:
@@ -337,5 +330,10 @@ struct CloseOptions {
   /// Time that pending operations get to finish. 0 = they fail with `closed` immediately.
   Duration grace{0};
 };
+
+namespace detail {
+/// The options as `name=value`. Certificates, keys and functions are only said to be set, so the text has no secrets.
+[[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const ClientOptions& options);
+}  // namespace detail
 
 }  // namespace norikv

@@ -9,7 +9,7 @@
 
 namespace norikv {
 
-/// Options of `token_from_file`. Fields are only ever appended.
+/// Options of `token_from_file`.
 struct TokenFileOptions {
   Duration wait = std::chrono::seconds{5};  ///< How long to wait for the writer of a pipe.
   std::string name = "the token file";      ///< Begins each error message. The path is not part of any.

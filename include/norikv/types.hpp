@@ -88,47 +88,23 @@ struct Precondition {
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
 /// writes, and reads it again to see whose value is stored. So two clients that create a key at the same moment can
 /// both succeed, and this write can undo a put that has given up (`Client::put`). If acknowledgements are trusted
-/// (`WriteOptions::confirm` is `never`, or the server's versions have a term) it does not read again, and overwrites
-/// what another client has written in between.
+/// (see `Confirm`) it does not read again, and overwrites what another client has written in between.
 inline constexpr Precondition absent{std::nullopt, true};
-
-/// What `ClientOptions::total_shards` means. Without `ConnectionOptions::watch_topology` the number never changes.
-enum class ShardCount : std::uint8_t {
-  /// The client corrects a number that the server proves too large. It takes 1,024, the default, as an upper bound and
-  /// trusts any other number. One that is too small stays, with a warning.
-  automatic,
-  pinned,   ///< The client never changes the number.
-  unknown,  ///< The client finds any number as it works; `total_shards` is only its first assumption.
-  /// The client trusts any number until the server disproves it, and proves it again after a restart. `Client::connect`
-  /// sets this with the number that it has found.
-  trusted,
-};
-
-/// The enumerator's name. It is a template so that a program's own function for this type takes precedence.
-template <class = void>
-[[nodiscard]] constexpr std::string_view to_string(ShardCount count) noexcept {
-  switch (count) {
-    case ShardCount::automatic:
-      return "automatic";
-    case ShardCount::pinned:
-      return "pinned";
-    case ShardCount::unknown:
-      return "unknown";
-    case ShardCount::trusted:
-      return "trusted";
-  }
-  return "unknown";
-}
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
 /// verify that the write was stored. In a series of repeatable writes, as in `put_many`, most do without the first
-/// read. A nonzero term does not prove that a server keeps its writes: use `always` unless you know that it does.
+/// read.
 enum class Confirm : std::uint8_t {
-  /// Confirm while acknowledgements carry term 0, as with NoriKV 0.1.0, which loses writes. With other terms, confirm
-  /// once two writes of this client have collided (`WarningKind::write_collision`).
+  /// Confirm only while acknowledgements carry term 0, as with NoriKV 0.1.0, or once two writes of this client have
+  /// collided (`WarningKind::write_collision`). A nonzero term does not prove that a server keeps its writes, so choose
+  /// this only if you know that yours does.
   automatic,
-  always,  ///< Confirm, pace and repeat writes regardless of the term.
-  never,   ///< Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost.
+  /// The default. Only the test cluster's profile `replicated` is trusted, because its replies say that it keeps
+  /// every write.
+  always,
+  /// Acknowledgements are trusted. With NoriKV 0.1.0 acknowledged writes get lost, and only
+  /// `WriteOptions::in_flight_per_shard = 1` keeps this client's own writes from colliding.
+  never,
 };
 
 /// The enumerator's name.

@@ -43,10 +43,11 @@ class UrlText {
 /// |---|---|
 /// | `timeout`, `connect_timeout` | a number and its unit, such as `500ms` or `2s` |
 /// | `transport` | `grpc` or `h2` |
-/// | `shards` | pins the number of shards; without it the client finds the number |
+/// | `shards` | `ClientOptions::total_shards`, a hint that the client checks |
+/// | `pin_shards` | `true` or `false`: `ClientOptions::pin_shards` |
 /// | `key_prefix` | `ClientOptions::key_prefix` |
-/// | `writes` | `combined`, the default: `pipelined` with `WriteOptions::combine`; `pipelined`; `ordered` per shard |
-/// | `confirm` | `automatic`, the default, `always` or `never`: see `Confirm` |
+/// | `writes` | `combined`, the default; `pipelined`, without `WriteOptions::combine`; `ordered` per shard |
+/// | `confirm` | `always`, the default, `automatic` or `never`: see `Confirm` |
 /// | `repeatable` | `true` or `false`: `WriteOptions::repeatable` |
 /// | `fail_fast` | `true` or `false`: `ClientOptions::fail_fast` |
 /// | `tls_ca`, `tls_cert`, `tls_key` | the files of `TlsOptions` |

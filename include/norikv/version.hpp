@@ -2,8 +2,8 @@
 
 #include <norikv/export.hpp>
 
-/// Semantic version of these headers. Before 1.0 a new minor version may break binary compatibility, and may need upgrade
-/// steps (docs/compatibility.md). The build checks these against the project's version.
+/// Semantic version of these headers. Before 1.0 a new minor version may break binary compatibility, and may need
+/// upgrade steps (docs/compatibility.md). The build checks these against the project's version.
 #define NORIKV_VERSION_MAJOR 0
 #define NORIKV_VERSION_MINOR 9
 #define NORIKV_VERSION_PATCH 11

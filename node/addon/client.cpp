@@ -42,7 +42,7 @@ std::optional<Precondition> precondition(napi_env env, napi_value given) {
 napi_value settings_of(napi_env env, const ClientOptions& options) {
   return Object{env}
       .set("timeout", options.timeout)
-      .set("combinesWrites", options.writes.combine)
+      .set("combinesWrites", options.writes.combine && options.writes.in_flight_per_shard != 1)
       .set("failsFast", options.fail_fast)
       .set("ordersWrites", options.writes.in_flight_per_shard == 1)
       .value();

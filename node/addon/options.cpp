@@ -95,8 +95,7 @@ Result<ClientOptions> invalid_options(std::string message) {
 /// The options before any but the URL or the nodes are applied.
 Result<ClientOptions> base_options(napi_env env, napi_value given) {
   const napi_value url = property(env, given, "url");
-  if (!is(env, url, napi_string))
-    return ClientOptions{.nodes = texts(env, property(env, given, "nodes")), .writes = pipelined};
+  if (!is(env, url, napi_string)) return ClientOptions{.nodes = texts(env, property(env, given, "nodes"))};
   Result<ClientOptions> options = options_from_url(text(env, url));
   if (options && options->connection.transport == TransportKind::grpc)
     return invalid_options("URL parameter transport: the package for Node has only h2");
@@ -106,13 +105,9 @@ Result<ClientOptions> base_options(napi_env env, napi_value given) {
 }
 
 void assign_shards(napi_env env, napi_value given, ClientOptions& options) {
-  const napi_value total = property(env, given, "totalShards");
-  assign(env, total, options.total_shards);
-  const bool pinned = flag(env, property(env, given, "pinShards")).value_or(options.shard_count == ShardCount::pinned);
-  if (pinned)
-    options.shard_count = ShardCount::pinned;
-  else if (is(env, total, napi_number) || options.shard_count == ShardCount::pinned)
-    options.shard_count = ShardCount::automatic;
+  if (const napi_value total = property(env, given, "totalShards"); is(env, total, napi_number))
+    assign(env, total, options.total_shards.emplace());
+  assign(env, property(env, given, "pinShards"), options.pin_shards);
 }
 
 /// A variable of the process's environment, or undefined. A worker's `process.env` may differ from that environment.
@@ -171,7 +166,7 @@ Result<ClientOptions> client_options(napi_env env, napi_value given) {
   // calls through at most, and bulk writes take up to a quarter of the limit.
   options.limits.operations = options.limits.queued_per_node = 16'384;
   options.limits.bytes = std::size_t{1} << 40;
-  options.writes.queued_per_shard = pipelined.queued_per_shard;
+  options.writes.queued_per_shard = WriteOptions{}.queued_per_shard;
   assign(env, property(env, given, "repeatable"), options.writes.repeatable);
   assign(env, property(env, given, "combineWrites"), options.writes.combine);
   assign(env, property(env, given, "failFast"), options.fail_fast);

@@ -50,7 +50,7 @@ Result<Client> Client::create(uv_loop_s* loop, ClientOptions options) {
 }
 
 Result<Client> Client::create(ClientOptions options) {
-  client::cap_unlimited_durations(options);
+  client::normalize(options);
   if (std::optional<Error> error = client::check(options)) return tl::make_unexpected(std::move(*error));
   int error = 0;
   std::unique_ptr<loop::LoopThread> thread = loop::LoopThread::create(error);

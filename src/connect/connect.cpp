@@ -6,7 +6,6 @@
 #include <uv.h>
 
 #include <norikv/client.hpp>
-#include <norikv/detail/found_shards.hpp>
 
 #include "client/client_core.hpp"
 #include "client/scope_state.hpp"
@@ -59,8 +58,8 @@ class ShardFinder {
       return finish(not_counted(ErrorCode::invalid_argument, "ConnectOptions::timeout must be positive"));
     if (!options.connection.watch_topology)
       return finish(not_counted(ErrorCode::invalid_argument, "ConnectionOptions::watch_topology is off"));
-    options.total_shards = 1;
-    options.shard_count = ShardCount::unknown;
+    options.total_shards.reset();
+    options.pin_shards = false;
     options.key_prefix.clear();
     options.log = {};
     options.observer = nullptr;
@@ -191,7 +190,7 @@ void Client::connect(uv_loop_s* loop, ClientOptions options, const ConnectOption
   auto then = [loop, options, callback = std::move(callback)](Result<std::uint32_t> shards) mutable {
     if (!callback) return;
     if (!shards) return callback(tl::make_unexpected(std::move(shards.error())));
-    detail::use_found_shards(options, *shards);
+    options.total_shards = *shards;
     callback(create(loop, std::move(options)));
   };
   find_total_shards(loop, std::move(options), how, std::move(then));

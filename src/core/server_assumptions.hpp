@@ -103,6 +103,10 @@ inline constexpr Duration shortest_restart = std::chrono::milliseconds{500};
 /// time for any shard.
 inline constexpr Duration longest_opening = std::chrono::seconds{60};
 
+/// A shard that has just been opened refuses requests for at least this long, which is its shortest election timeout.
+/// So a request that is served sooner has not opened its shard. Measured: 0.15 to 0.4 s.
+inline constexpr Duration shortest_election = std::chrono::milliseconds{150};
+
 /// How many shards a node can open at once. Measured on 2 processors: 15 openings after SIGKILL leave it responsive,
 /// but with 99 it sends nothing for so long that its connections count as dead, which cancels all of them.
 inline constexpr std::size_t max_openings = 16;

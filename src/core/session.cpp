@@ -197,7 +197,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
     op->in_flight.remove(reply.id);
     if (is_late && !takes_late_reply(*op, *call, reply, now)) op = nullptr;
   }
-  if (call->opens) end_opening(reply.id, *call);
+  if (call->opens) end_opening(reply, *call, now);
   // A refused token does not make a node unready while its topology stream is connected. That stream has already been
   // accepted, so if no further request went to the node, `wait_ready` would time out even with a renewed token.
   if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))

@@ -251,7 +251,7 @@ class Session {
 
   // openings/session_openings.cpp: requests that may be opening a shard
   void await_opening(Operation& op, TimePoint now);
-  void end_opening(CallId id, const CallRecord& call);
+  void end_opening(const Reply& reply, const CallRecord& call, TimePoint now);
   void resume_opening_waiters(std::uint32_t shard, std::set<OpId> others = {});
   void resume_opening_waiter(OpId id);
   void review_openings(TimePoint now);
@@ -344,7 +344,7 @@ class Session {
   RetryBudget budget_;
   Closing closing_;
   OpId search_read_{};                                      // the latest read of the search for the number of shards
-  std::uint32_t total_shards_ = env_.options.total_shards;  // under which the operations have their shards
+  std::uint32_t total_shards_ = shard_knowledge().total();  // under which the operations have their shards
   std::uint64_t shard_revision_ = 0;                        // of the `ShardKnowledge`, when it was last followed
 };
 

@@ -12,7 +12,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loo
       topology_(env_),
       streams_(env_),
       observer_(env_, topology_.cluster()),
-      operations_(options.total_shards, env_.out, &env_.memory),
+      operations_(shard_knowledge().total(), env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
       openings_(env_, shard_knowledge()),
       router_(env_, topology_.cluster(), calls_, openings_),

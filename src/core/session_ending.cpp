@@ -79,8 +79,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
         shard_knowledge().has_uncertain_openings() && has_only_recent_openings(*node, op.request());
   }
   facts.shard_may_not_exist = shard_knowledge().may_not_exist(op.shard());
-  if (shard_knowledge().needs_correction() && env_.options.shard_count != ShardCount::unknown)
-    facts.wrong_shards = total_shards_;
+  if (shard_knowledge().needs_correction() && env_.options.total_shards) facts.wrong_shards = total_shards_;
   facts.lacks_token = !token_waiters_.empty() && facts.phase != Phase::sent;
   const bool is_refused = ending == Ending::attempt_failed && verdict.code == ErrorCode::unauthenticated;
   // An operation can also wait behind another one, such as a search, that has no token or whose token was refused.

@@ -74,6 +74,8 @@ void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, 
     return on_failure(op, call, verdict, now);
   }
   if (!reply.body) return on_failure(op, call, malformed("the reply has no message", effect), now);
+  if (effect == Effect::write && (is_of_key(call.method) || call.method == wire::Method::vector_insert))
+    confirmer_.set_says_it_keeps_writes(call.node, wire::says_it_keeps_writes(*reply.body));
   wire::Decoded<Success> success = decode_success(call.method, call.shard, std::move(*reply.body));
   if (!success) return on_failure(op, call, malformed(success.error(), effect), now);
   on_success(op, call, std::move(*success), now);
@@ -180,6 +182,7 @@ void Session::learn_from_failure(const Operation& op, const CallRecord& call, co
   const std::uint32_t shard = op.shard();
   if (verdict.reconnecting) return calls_.on_dropped(call);
   learn_about_node(call, verdict, now);
+  if (op.id() == search_read_ && verdict.code == ErrorCode::permission_denied) topology_.on_search_refused(call.node);
   if (verdict.node_answered) {
     if (verdict.code != ErrorCode::unauthenticated) {
       tokens_.on_accepted(call.token, call.node);

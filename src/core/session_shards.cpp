@@ -13,7 +13,7 @@ namespace norikv::core {
 // --- while the shard count is unknown ---
 
 /// Whether the server may have the operation's key in another shard than the client assumes. That is possible with a
-/// trusted number too, because views take two seconds to disprove a wrong one.
+/// given number too, because views take two seconds to disprove a wrong one.
 bool Session::has_uncertain_shard(const Operation& op) const {
   const ShardRange possible = shard_knowledge().possible();
   return is_of_key(op.method()) &&

@@ -25,6 +25,7 @@ std::ostream& detail::print_text_to(std::ostream& stream, const Printable& value
 namespace detail {
 namespace {
 
+using util::in_quotes;
 using util::one_line;
 
 template <class T>
@@ -37,17 +38,6 @@ std::string listed(const Container& values) {
   std::string list;
   for (const auto& value : values) list.append(list.empty() ? "" : ", ").append(text(value));
   return "[" + list + "]";
-}
-
-/// A key or a value in quotes, with escapes for control characters.
-std::string in_quotes(std::string_view bytes) {
-  std::string line = "\"";
-  for (const char byte : bytes) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (byte == '"' || byte == '\\') line += '\\';
-    line += code < 0x20 || code == 0x7f ? fmt::format("\\x{:02x}", code) : std::string(1, byte);
-  }
-  return line + '"';
 }
 
 std::string in_brackets(std::string_view remark) { return remark.empty() ? "" : " (" + one_line(remark) + ")"; }

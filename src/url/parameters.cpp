@@ -12,11 +12,8 @@
 namespace norikv::url {
 namespace {
 
-constexpr WriteOptions combined = [] {
-  WriteOptions writes = pipelined;
-  writes.combine = true;
-  return writes;
-}();
+// NoriKV 0.1.0 completes about 6 ordered writes per second and shard, so a longer queue would only time out.
+constexpr std::uint32_t queued_ordered_writes = 64;
 
 constexpr const char* needs_tls = "it needs TLS: begin the URL with norikvs://";
 
@@ -51,7 +48,6 @@ Problem set_shards(Settings& settings, const std::string& value) {
            "; without the parameter the client finds the number";
   }
   settings.options.total_shards = number;
-  settings.options.shard_count = ShardCount::pinned;
   return std::nullopt;
 }
 
@@ -64,11 +60,12 @@ Problem set_key_prefix(Settings& settings, const std::string& value) {
 Problem set_writes(Settings& settings, const std::string& value) {
   if (value != "combined" && value != "pipelined" && value != "ordered")
     return "the value must be combined, pipelined or ordered";
-  WriteOptions preset = value == "combined" ? combined : value == "pipelined" ? pipelined : WriteOptions{};
-  // The parameters may come in any order.
-  preset.confirm = settings.options.writes.confirm;
-  preset.repeatable = settings.options.writes.repeatable;
-  settings.options.writes = preset;
+  WriteOptions& writes = settings.options.writes;
+  writes.combine = value == "combined";
+  if (value == "ordered") {
+    writes.in_flight_per_shard = 1;
+    writes.queued_per_shard = queued_ordered_writes;
+  }
   return std::nullopt;
 }
 
@@ -113,6 +110,10 @@ Problem set_token_in_plaintext(Settings& settings, const std::string& value) {
   return set_flag(settings.options.tokens.allow_plaintext, value);
 }
 
+Problem set_pin_shards(Settings& settings, const std::string& value) {
+  return set_flag(settings.options.pin_shards, value);
+}
+
 Problem set_repeatable(Settings& settings, const std::string& value) {
   return set_flag(settings.options.writes.repeatable, value);
 }
@@ -126,6 +127,7 @@ constexpr std::array all_parameters{
     Parameter{"connect_timeout", set_connect_timeout},
     Parameter{"transport", set_transport},
     Parameter{"shards", set_shards},
+    Parameter{"pin_shards", set_pin_shards},
     Parameter{"key_prefix", set_key_prefix, true},
     Parameter{"writes", set_writes},
     Parameter{"confirm", set_confirm},
@@ -143,14 +145,8 @@ constexpr std::array all_parameters{
 
 std::span<const Parameter> parameters() { return all_parameters; }
 
-Settings defaults() {
-  Settings settings;
-  settings.options.writes = combined;
-  settings.options.shard_count = ShardCount::unknown;
-  return settings;
-}
-
 Problem check_together(const Settings& settings) {
+  if (settings.options.pin_shards && !settings.options.total_shards) return about("pin_shards") + ": it needs shards";
   const std::optional<TlsOptions>& tls = settings.options.tls;
   if (tls && tls->certificate.file.empty() != tls->key.file.empty())
     return tls->key.file.empty() ? about("tls_cert") + ": it needs tls_key" : about("tls_key") + ": it needs tls_cert";

@@ -25,9 +25,6 @@ struct Parameter {
 
 [[nodiscard]] std::span<const Parameter> parameters();
 
-/// The settings of a URL without parameters, before its nodes are added.
-[[nodiscard]] Settings defaults();
-
 /// Checks the parameters that depend on each other. The problem is a whole message.
 [[nodiscard]] Problem check_together(const Settings& settings);
 

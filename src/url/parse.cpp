@@ -175,7 +175,7 @@ tl::expected<Settings, std::string> parse(std::string_view url) {
   url = util::trimmed(url);
   std::string_view nodes = url.substr(0, url.find('?'));
   const std::string_view query = url.substr(std::min(nodes.size() + 1, url.size()));
-  Settings settings = defaults();
+  Settings settings;
   Problem problem = check_characters(url);
   if (!problem) problem = take_scheme(nodes, settings);
   if (!problem) problem = read_nodes(nodes, settings);

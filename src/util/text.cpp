@@ -36,4 +36,14 @@ std::string one_line(std::string_view text, std::size_t limit) {
   return line;
 }
 
+std::string in_quotes(std::string_view bytes) {
+  std::string line = "\"";
+  for (const char byte : bytes) {
+    const auto code = static_cast<unsigned char>(byte);
+    if (byte == '"' || byte == '\\') line += '\\';
+    line += code < 0x20 || code == 0x7f ? fmt::format("\\x{:02x}", code) : std::string(1, byte);
+  }
+  return line + '"';
+}
+
 }  // namespace norikv::util

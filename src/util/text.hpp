@@ -16,4 +16,7 @@ namespace norikv::util {
 /// replaced by "...".
 [[nodiscard]] std::string one_line(std::string_view text, std::size_t limit = 200);
 
+/// A key or a value in quotes, with escapes for control characters.
+[[nodiscard]] std::string in_quotes(std::string_view bytes);
+
 }  // namespace norikv::util

@@ -183,6 +183,13 @@ Decoded<Version> decode_remove(std::string_view reply) {
   return decode_written<pb::DeleteResponse>(reader, reply, "DeleteResponse");
 }
 
+bool says_it_keeps_writes(std::string_view reply) {
+  if (!reply.ends_with(keeps_writes_field)) return false;
+  // The bytes are a field of their own only if the reply before them is complete.
+  reply.remove_suffix(keeps_writes_field.size());
+  return !any_field(reply, [](std::uint32_t) { return false; });
+}
+
 Decoded<std::optional<Entry>> decode_get(std::string reply) {
   if (std::optional<Entry> entry = plain_entry(reply)) return entry;
   pb::GetResponse message;

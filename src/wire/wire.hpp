@@ -100,6 +100,11 @@ using Decoded = tl::expected<T, std::string>;
 [[nodiscard]] Decoded<std::optional<Entry>> decode_get(std::string reply);
 [[nodiscard]] Decoded<Version> decode_remove(std::string_view reply);
 
+/// Appended to the acknowledgement of a write, this says that the server stores every write that it acknowledges. It is
+/// the field 1000 with the value 1, which is not part of the protocol: only the test cluster sends it.
+inline constexpr std::string_view keeps_writes_field = "\xc0\x3e\x01";
+[[nodiscard]] bool says_it_keeps_writes(std::string_view reply);
+
 struct Node {
   std::string id;
   std::string address;

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "client/guest.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::blocked_loop_test {
 
@@ -56,7 +57,7 @@ TEST_CASE("A loop that was blocked for longer than attempts may take repeats no 
 TEST_CASE("A put that a full client refuses names the slow loop that has filled the client") {
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   options.writes.spacing = 10ms;
   options.timeout = 1h;
   options.limits.operations = 100;

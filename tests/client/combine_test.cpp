@@ -18,14 +18,11 @@ auto append(std::string text) {
 struct Combining {
   Cluster cluster = start();
   int turns = 0;
-  Guest guest{{.nodes = cluster.addresses(),
-               .total_shards = 4,
-               .timeout = 30s,
-               .writes = {.combine = true},
-               .around_callbacks = [this](const auto& run) {
-                 ++turns;
-                 run();
-               }}};
+  Guest guest{
+      {.nodes = cluster.addresses(), .total_shards = 4, .timeout = 30s, .around_callbacks = [this](const auto& run) {
+         ++turns;
+         run();
+       }}};
 
   /// The node answers nothing until all that `submit` has submitted is waiting.
   template <class Submit>

@@ -11,6 +11,7 @@
 #include "client/outcome.hpp"
 #include "support/loop_fixture.hpp"
 #include "support/transport.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::test {
 
@@ -41,9 +42,7 @@ using testing::Profile;
 
 /// Makes the test run once for each value of the URL parameter `writes`: ordered, pipelined and combined.
 [[nodiscard]] inline WriteOptions each_write_mode() {
-  WriteOptions combined = pipelined;
-  combined.combine = true;
-  return GENERATE_COPY(WriteOptions{}, pipelined, combined);
+  return GENERATE(values({test::ordered_writes, test::pipelined_writes, WriteOptions{}}));
 }
 
 [[nodiscard]] inline ClientOptions with_each_write_mode(const Cluster& cluster) {

@@ -74,7 +74,7 @@ void check_overlap(Duration lane_settle, const std::function<void(const Operatio
                    PutOptions abandoned_options, std::uint32_t expected) {
   const Cluster cluster = start({.commit_delay = true, .election = 5ms});
   ClientOptions options = cluster.client_options();
-  options.writes.lane_settle = lane_settle;
+  options.writes = {.in_flight_per_shard = 1, .lane_settle = lane_settle};
   Guest guest{options};
   const auto keys = keys_of(0, 2);
   REQUIRE(ended(guest.get(keys[0])) == "ok");  // the leader is known, the connection is there
@@ -167,6 +167,33 @@ TEST_CASE("Writes of one shard take effect in the order of submission") {
   for (std::size_t i = 0; i < writes.size(); ++i) guest->put("key", std::to_string(i), writes[i].callback());
   REQUIRE(guest.wait(writes));
   CHECK(cluster.stored("key") == "39");
+}
+
+TEST_CASE("With one write in flight, a shard's writes keep their order from the first one on, also those of one key") {
+  const Cluster cluster = start({.election = 5ms, .opening = 20ms});
+  ClientOptions options = cluster.client_options();
+  options.writes.in_flight_per_shard = 1;
+  Guest guest{options};
+  const auto keys = keys_of(3, 5);
+  std::vector<PutOutcome> writes(10);
+  for (std::size_t i = 0; i < writes.size(); ++i) guest->put(keys[i / 2], std::to_string(i), writes[i].callback());
+  REQUIRE(guest.wait(writes));
+  for (std::size_t i = 0; i < writes.size(); ++i) CHECK(writes[i].result().value().version.index == i + 1);
+}
+
+TEST_CASE("With default options, a burst of puts is stored, and is read back unless the cluster keeps its writes") {
+  const Profile profile = GENERATE(Profile::norikv, Profile::replicated);
+  const Cluster cluster = start({.profile = profile, .commit_delay = true, .election = 5ms});
+  Guest guest{{.nodes = cluster.addresses(), .timeout = 60s, .writes = {.repeatable = true}}};
+  REQUIRE(guest.put("first", "value"));
+  const std::uint64_t confirmations = guest->stats().confirmations;
+  std::vector<PutOutcome> writes(400);
+  for (std::size_t i = 0; i < writes.size(); ++i) guest->put(std::to_string(i), "value", writes[i].callback());
+  REQUIRE(guest.wait(writes));
+  for (const PutOutcome& write : writes) CHECK(ended(write) == "ok");
+  CHECK(cluster.max_overlapping_writes(0) > 1);
+  // A write to a trusted node reads its key only while that may open a shard.
+  CHECK((guest->stats().confirmations - confirmations > writes.size()) == (profile == Profile::norikv));
 }
 
 }  // namespace norikv::lanes_test

@@ -103,7 +103,7 @@ TEST_CASE("The log names no shard that the server does not have, while the clien
   Lines lines;
   ClientOptions options = logging(cluster, lines, LogLevel::debug);
   options.total_shards = 1024;
-  options.shard_count = ShardCount::unknown;
+  options.total_shards.reset();
   Guest guest{options};
   for (int i = 0; i < 20; ++i) REQUIRE(guest.get("key" + std::to_string(i)));
   REQUIRE(guest.loop().run_until([&] { return guest->cluster()->total_shards == 4; }, 60s));

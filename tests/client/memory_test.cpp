@@ -241,7 +241,7 @@ TEST_CASE("An operation that is larger than the limit is refused for good, and t
 TEST_CASE("A lane that is full refuses with overloaded, and says which limit it was") {
   const Cluster cluster = start({.election = 10s});
   ClientOptions options = cluster.client_options();
-  options.writes.queued_per_shard = 2;
+  options.writes = {.in_flight_per_shard = 1, .queued_per_shard = 2};
   Guest guest{options};
   std::vector<PutOutcome> writes(4);
   for (const auto& write : writes) guest->put(key_of(1), "value", write.callback());

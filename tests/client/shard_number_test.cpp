@@ -27,21 +27,52 @@ bool finds(Guest& guest, std::uint32_t shards) {
 
 }  // namespace
 
-TEST_CASE("A client with the default number or none stores everything, and opens each shard once") {
+TEST_CASE("A client stores everything and opens each shard once, whatever its hint, and warns of a wrong one") {
   const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 50ms, .opening = 50ms});
-  const ShardCount mode = GENERATE(ShardCount::automatic, ShardCount::unknown);
-  Guest guest{{.nodes = cluster.addresses(), .writes = each_write_mode(), .shard_count = mode}};
-  store(guest, 300);
+  const auto hint = GENERATE(as<std::optional<std::uint32_t>>{}, std::nullopt, 1, 2, 7, 16);
+  CAPTURE(hint);
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = hint, .writes = each_write_mode()}};
+  store(guest, 100);
   REQUIRE(finds(guest, 7));
   CHECK(cluster.counters().openings == 6);
-  CHECK(guest->stats().shard_count_mismatches == (mode == ShardCount::unknown ? 0 : 1));
-  CHECK(guest->cluster()->shards.size() == 1024);
+  CHECK(guest->stats().shard_count_mismatches == (hint.value_or(7) == 7 ? 0 : 1));
+}
+
+TEST_CASE("The reads that check a hint use up no fault of the test cluster, and are not counted there") {
+  Cluster cluster = start({.total_shards = 64, .profile = Profile::replicated, .view_interval = 20ms});
+  Guest guest{cluster};
+  REQUIRE(guest.get("key"));
+  const testing::Fault fault = cluster.reply_with(testing::replies::unavailable(), {.times = 1});
+  REQUIRE(guest.loop().run_until([&] { return guest->stats().probes > 0; }));
+  const std::uint64_t views = guest->stats().views;
+  REQUIRE(guest.loop().run_until([&] { return guest->stats().views > views + 5; }));
+  CHECK(fault.hits() == 0);
+  CHECK(cluster.counters().gets == 1);
+}
+
+TEST_CASE("A client warns once if it can't check its hint, because topology streams or reads are refused") {
+  Cluster cluster = start({.total_shards = 64, .election = 5ms, .view_interval = 20ms});
+  const testing::Method refused = GENERATE(testing::Method::watch, testing::Method::get);
+  const testing::Fault fault = cluster.reply_with({.status = 7, .message = "denied"}, {.method = refused});
+  ClientOptions options = cluster.client_options();
+  options.writes.confirm = Confirm::never;
+  options.connection.reconnect = {.base = 20ms, .cap = 20ms};
+  Guest guest{options};
+  int warnings = 0;
+  const Subscription subscription = guest->warnings().subscribe(
+      [&](const WarningEvent& event) { warnings += event.kind == WarningKind::shard_count_unchecked ? 1 : 0; });
+  REQUIRE(guest.put("key", "value"));
+  REQUIRE(guest.loop().run_until([&] { return warnings > 0; }));
+  const std::uint64_t hits = fault.hits();
+  REQUIRE(guest.loop().run_until([&] { return refused == testing::Method::get || fault.hits() > hits + 3; }));
+  CHECK(guest.put("other", "value"));
+  CHECK(warnings == 1);
 }
 
 TEST_CASE("A client without a number finds more shards than it assumes, on several nodes") {
   const Cluster cluster = start(
       {.nodes = 3, .total_shards = 1500, .profile = Profile::replicated, .election = 5ms, .view_interval = 100ms});
-  Guest guest{{.nodes = cluster.addresses(), .writes = each_write_mode(), .shard_count = ShardCount::unknown}};
+  Guest guest{{.nodes = cluster.addresses(), .writes = each_write_mode()}};
   store(guest, 100);
   REQUIRE(finds(guest, 1500));
   CHECK(guest->cluster()->shards.size() == 1500);

@@ -9,6 +9,7 @@
 #include <norikv/subject.hpp>
 
 #include "client/guest.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::slow_loop_test {
 
@@ -219,7 +220,7 @@ TEST_CASE("Repeated turns send at most one paced write to a shard") {
 TEST_CASE("A client with its own thread does not advise a thread, even if its timers are late") {
   const Cluster cluster = start();
   ClientOptions options = cluster.client_options();
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   options.writes.spacing = 10ms;
   options.timeout = 1h;
   options.limits.operations = 100;

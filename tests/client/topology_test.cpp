@@ -334,6 +334,7 @@ TEST_CASE("A server with more shards than the client was told is reported") {
   const Cluster cluster = start({.total_shards = 16, .election = 1ms, .view_interval = 20ms});
   ClientOptions options = cluster.client_options();
   options.total_shards = 2;
+  options.pin_shards = true;
   std::string log;
   options.log = [&](LogLevel level, std::string_view line) {
     if (level == LogLevel::warning) log.append(line);

@@ -294,10 +294,12 @@ TEST_CASE("Any vector operation finds the leader if none is known") {
   CHECK(by_read.get("ns", "a").value() == Numbers{0, 0});
 }
 
-TEST_CASE("Vectors are written one after the other, and not behind the writes of keys") {
+TEST_CASE("Ordered writes of vectors go one after the other, and not behind the writes of keys") {
   // Real time: a write takes the server up to 150 ms to commit.
   const Cluster cluster = start({.commit_delay = true, .election = 5ms, .vectors = VectorService::working});
-  VectorGuest guest{cluster};
+  ClientOptions options = cluster.client_options();
+  options.writes = ordered_writes;
+  VectorGuest guest{options};
   REQUIRE(guest.create("ns"));
   std::vector<Outcome<VectorInserted>> inserts(4);
   for (std::size_t i = 0; i < inserts.size(); ++i)
@@ -319,7 +321,7 @@ TEST_CASE("A vector's operation can be cancelled, and can time out") {
   cluster.freeze(0);
   const Outcome<VectorInserted> on_wire, waiting;
   const Operation operation = guest.vectors.insert("ns", "a", origin, on_wire.callback());
-  guest.vectors.insert("ns", "b", origin, {.timeout = 50ms}, waiting.callback());
+  guest.vectors.insert("ns", "a", origin, {.timeout = 50ms}, waiting.callback());
   REQUIRE(guest.wait(waiting));
   CHECK(ended(waiting) == "deadline_exceeded");
   CHECK_FALSE(waiting.error().maybe_applied);

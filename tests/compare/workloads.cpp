@@ -1,4 +1,5 @@
-// The program that work.py compiles with each library, so it may use only what today's API shares with the last release.
+// The program that work.py compiles with each library, so it may use only what today's API shares with the last
+// release.
 //
 //   workloads DIRECT-URL                          stores the entries that the workloads read
 //   workloads DIRECT-URL URL SECONDS WORKLOAD...  runs them together on one new client, and prints its counts as JSON

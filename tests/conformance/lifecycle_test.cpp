@@ -12,11 +12,10 @@ TEST_CASE("(5) A client without nodes is refused") {
   CHECK(refused.error().message.find("nodes") != std::string::npos);
 }
 
-TEST_CASE("(5) A client needs only its nodes and the number of shards") {
-  Guest guest{{.nodes = endpoint().nodes(), .total_shards = endpoint().total_shards()}};
+TEST_CASE("(5) A client needs only its nodes") {
+  Guest guest{{.nodes = endpoint().nodes()}};
   CHECK(ended(guest.ready()) == "ok");
   CHECK(ended(guest.get(fresh_key())) == "ok");
-  CHECK(ClientOptions{}.total_shards == 1024);
   CHECK(ClientOptions{}.timeout == 5s);
 }
 

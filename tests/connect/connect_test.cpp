@@ -56,13 +56,13 @@ TEST_CASE("No handle has a data pointer, from the search to the end of the clien
   CHECK(with_data == 0);
 }
 
-TEST_CASE("A connected client does not doubt its number of shards, and keeps a pinned one") {
+TEST_CASE("A connected client has the number of shards that was found, and does not doubt it") {
   const Cluster cluster = start({.total_shards = 7, .election = 5ms, .view_interval = 20ms});
   ClientOptions options = without_count(cluster);
   options.total_shards = 9;
-  options.shard_count = GENERATE(ShardCount::unknown, ShardCount::pinned);
+  options.pin_shards = GENERATE(false, true);
   const auto view = blocking::Client::connect(options).value().client().cluster();
-  CHECK(view->total_shards == (options.shard_count == ShardCount::pinned ? 9 : 7));
+  CHECK(view->total_shards == 7);
   CHECK_FALSE(view->total_shards_in_doubt);
 }
 

@@ -1,4 +1,5 @@
 #include "flow/world.hpp"
+#include "support/write_modes.hpp"
 
 // A producer that follows `has_room`, on fast and slow loops.
 namespace norikv::flow_back_pressure_test {
@@ -52,7 +53,7 @@ struct Producer {
 TEST_CASE("No write fails on a slow loop if the producer follows has_room") {
   const auto [tick, timeout] = GENERATE(table<Duration, Duration>({{16ms, 1s}, {50ms, 2s}, {100ms, 5s}}));
   CAPTURE(tick / 1ms);
-  Producer producer{with_writes(pipelined, 4, timeout)};
+  Producer producer{with_writes(test::pipelined_writes, 4, timeout)};
   producer.world.tick = tick;
   constexpr int ticks = 300;
   // The second burst finds a high permitted rate, so the client must remember the achieved one.
@@ -65,7 +66,7 @@ TEST_CASE("No write fails on a slow loop if the producer follows has_room") {
 }
 
 TEST_CASE("Of ordered writes on a slow loop, only those fail that were queued before the first one ended") {
-  Producer producer{with_writes({})};
+  Producer producer{with_writes(test::ordered_writes)};
   producer.world.orders_by_key = false;
   producer.world.tick = 200ms;
   producer.run_for(6s);
@@ -77,7 +78,7 @@ TEST_CASE("Of ordered writes on a slow loop, only those fail that were queued be
 }
 
 TEST_CASE("A producer on a fast loop is soon as fast as before a disturbance") {
-  Producer producer{with_writes(pipelined, 1)};
+  Producer producer{with_writes(test::pipelined_writes, 1)};
   producer.run_for(5s);  // The permitted rate reaches its maximum.
   const int before = producer.run_for(500ms);
   SECTION("a slow phase") {
@@ -102,7 +103,7 @@ TEST_CASE("has_room admits bursts in which most writes end at their first read")
   using Kind = core::Conditional::Kind;
   const Kind kind = GENERATE(Kind::update, Kind::absent);
   CAPTURE(kind);
-  World world{with_writes(pipelined, 1)};
+  World world{with_writes(test::pipelined_writes, 1)};
   Store store{world};
   const auto store_if_missing = [](const std::optional<Entry>& found) {
     return found ? Change::keep() : Change::store("value");
@@ -126,7 +127,7 @@ TEST_CASE("has_room admits bursts in which most writes end at their first read")
 
 TEST_CASE("A slow write for which no other write has waited does not limit the next burst") {
   const auto admitted_after = [](Duration pause) {
-    Producer producer{with_writes({}, 1)};
+    Producer producer{with_writes(test::ordered_writes, 1)};
     World& world = producer.world;
     world.orders_by_key = false;
     producer.freeze_server_for(pause);
@@ -139,7 +140,7 @@ TEST_CASE("A slow write for which no other write has waited does not limit the n
 }
 
 TEST_CASE("On a slow loop, later writes do not overtake one that waits for its send interval") {
-  Producer producer{with_writes(pipelined, 1)};
+  Producer producer{with_writes(test::pipelined_writes, 1)};
   producer.world.tick = 50ms;
   producer.run_for(1s);
   // The first read of one write takes a tick longer, so that two writes become ready in the same tick.

@@ -1,4 +1,5 @@
 #include "flow/world.hpp"
+#include "support/write_modes.hpp"
 
 // The errors of combined writes that run out of time behind other writes of their key.
 namespace norikv::flow_combined_errors_test {
@@ -9,7 +10,7 @@ namespace {
 
 ClientOptions combining() {
   ClientOptions options = one_node();
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   options.writes.combine = true;
   return options;
 }

@@ -1,4 +1,5 @@
 #include "flow/world.hpp"
+#include "support/write_modes.hpp"
 
 // Combined writes and bulk entries that another client replaces within their commit.
 namespace norikv::flow_combined_repetition_test {
@@ -9,7 +10,7 @@ namespace {
 
 ClientOptions combining() {
   ClientOptions options = one_node();
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   options.writes.combine = true;
   return options;
 }

@@ -174,7 +174,7 @@ class World {
 
   const ClientOptions options_{.nodes = {"a:1"},
                                .total_shards = 1,
-                               .writes = {.lane_settle = 20ms, .confirm = Confirm::never},
+                               .writes = {.lane_settle = 20ms, .confirm = Confirm::never, .combine = false},
                                .connection = {.watch_topology = false}};
   util::Random random_;
   const bool faults_;

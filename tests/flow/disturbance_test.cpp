@@ -1,4 +1,5 @@
 #include "flow/world.hpp"
+#include "support/write_modes.hpp"
 
 // Peaks, outages and long routes, as a client with the defaults of a URL meets them.
 namespace norikv::flow_disturbance_test {
@@ -10,7 +11,7 @@ namespace {
 
 ClientOptions combining() {
   ClientOptions options = one_node();
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   options.writes.combine = true;
   return options;
 }

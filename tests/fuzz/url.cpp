@@ -37,7 +37,8 @@ std::string written(const url::Settings& settings) {
   add("connect_timeout", in_milliseconds(options.connection.connect_timeout));
   if (options.connection.transport != TransportKind::automatic)
     add("transport", to_string(options.connection.transport));
-  if (options.shard_count == ShardCount::pinned) add("shards", std::to_string(options.total_shards));
+  if (options.total_shards) add("shards", std::to_string(*options.total_shards));
+  add("pin_shards", options.pin_shards ? "true" : "false");
   add("key_prefix", options.key_prefix);
   add("writes", options.writes.combine ? "combined" : options.writes.in_flight_per_shard > 1 ? "pipelined" : "ordered");
   add("confirm", to_string(options.writes.confirm));

@@ -23,8 +23,6 @@ requires std::is_enum_v<Enumeration> std::ostream& operator<<(std::ostream& stre
   return stream << "own " << static_cast<int>(value);
 }
 
-std::string_view to_string(norikv::Need) { return "own need"; }
-
 std::ostream& operator<<(std::ostream& stream, const std::variant<norikv::MemberEvent, norikv::LoadEvent>&) {
   return stream << "own event";
 }
@@ -37,8 +35,7 @@ std::string event_line() {
 
 std::string line() {
   std::ostringstream stream;
-  stream << norikv::Error{} << ", " << norikv::ErrorCode::closed << ", " << to_string(norikv::Need::any_node) << ", "
-         << norikv::Version{1, 2};
+  stream << norikv::Error{} << ", " << norikv::ErrorCode::closed << ", " << norikv::Version{1, 2};
   return stream.str();
 }
 
@@ -287,7 +284,6 @@ TEST_CASE("Errors, results, values and enumerators print to a stream") {
   const Error error = make(ErrorCode::closed, "gone");
   CHECK(streamed(error) == "closed: gone");
   CHECK(streamed(ErrorCode::deadline_exceeded) == "deadline_exceeded");
-  CHECK(streamed(ShardCount::pinned) == "pinned");
   CHECK(streamed(Version{3, 14}) == "3:14");
   CHECK(streamed(Entry{std::string("a\"\n\0", 4), {0, 5}}) == R"("a\"\x0a\x00" at version 0:5)");
   CHECK(streamed(Result<Written>{Written{{0, 5}}}) == "written at version 0:5");
@@ -316,8 +312,20 @@ TEST_CASE("Formatters print the same as streams, with the specifications of a st
 #endif
 }
 
+TEST_CASE("Printed options show the settings, and no secret, even one in the wrong field") {
+  ClientOptions options{.nodes = {"a:1", "user:SECRET@b:1", "c?token=SECRET"}, .total_shards = 4, .key_prefix = "\n"};
+  options.tls = TlsOptions{.ca = {.file = "SECRET"}, .key = {.text = "SECRET"}};
+  options.tokens = {.source = [](TokenReason, const TokenReply&) {}, .prefix = "SECRET"};
+  const std::string text = streamed(options);
+  CHECK(text.starts_with(R"(nodes=[a:1, (hidden), (hidden)], total_shards=4, pin_shards=false, key_prefix="\x0a")"));
+  CHECK(text.find("tls={ca=file, certificate=none, key=text,") != std::string::npos);
+  CHECK(text.find("confirm=always") != std::string::npos);
+  CHECK(text.find("SECRET") == std::string::npos);
+  CHECK(fmt::format("{}", options) == text);
+}
+
 TEST_CASE("A program's own operators and formatters take precedence") {
-  CHECK(own_printing::line() == "own error, own 2, own need, 1:2");
+  CHECK(own_printing::line() == "own error, own 2, 1:2");
   CHECK(own_printing::event_line() == "own event");
   CHECK(fmt::format("{}", Removed{}) == "7");
 }

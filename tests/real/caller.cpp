@@ -22,8 +22,8 @@ norikv::ClientOptions options_from(std::map<std::string, std::string> given) {
   if (given.contains("url")) options = norikv::options_from_url(given["url"]).value();
   if (given["transport"] == "h2") options.connection.transport = norikv::TransportKind::h2;
   if (given.contains("seconds")) options.timeout = std::chrono::seconds{std::stoi(given["seconds"])};
-  if (given["writes"] == "pipelined") options.writes = norikv::pipelined;
-  if (given["writes"] == "combined") options.writes.combine = true;
+  if (given["writes"] == "pipelined") options.writes.combine = false;
+  if (given["writes"] == "ordered") options.writes.in_flight_per_shard = 1;
   if (given["idempotency"] == "automatic") options.writes.automatic_idempotency_keys = true;
   if (given["confirm"] == "never") options.writes.confirm = norikv::Confirm::never;
   if (given.contains("ca")) {

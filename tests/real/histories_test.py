@@ -94,7 +94,7 @@ class Histories(Case):
     def record(self, style: str, kinds: tuple[str, ...], writers: int, confirm: str = "confirm",
                pauses: bool = False) -> tuple[str, Counter[str]]:
         url = f"norikv://{self.server.address}?transport={TRANSPORT}&key_prefix={os.urandom(4).hex()}"
-        if style == "plain":
+        if style == "ordered":
             url += f"&shards={self.server.shards}"
         counts: Counter[str] = Counter()
         history = Recording("first", url, style, "confirm", 0, KEYS, 0, "put").finish(counts)
@@ -127,17 +127,17 @@ class Histories(Case):
         # Measured: 1 in 200 conditional writes on an overloaded machine, and at most 3 in one history.
         self.assertLessEqual(total["one_version"] + total["later_commit"], 5 + total["swap ok"] // 100)
 
-    def test_plain(self) -> None:
-        """puts, removes, updates and conditional puts with default options are linearizable within the known limits"""
-        self.expect_linearizable("plain", MIXED, writers=2)
+    def test_ordered(self) -> None:
+        """puts, removes, updates and conditional puts with ordered writes are linearizable within the known limits"""
+        self.expect_linearizable("ordered", MIXED, writers=2)
 
     def test_url(self) -> None:
-        """so are those of clients from a URL, which pipeline and combine them"""
+        """so are those of clients with default options, which pipeline and combine them"""
         self.expect_linearizable("url", MIXED, writers=4)
 
-    def test_plain_with_pauses(self) -> None:
-        """with default options, also while the server and the programs are paused at random"""
-        self.expect_linearizable("plain", MIXED, writers=2, pauses=True)
+    def test_ordered_with_pauses(self) -> None:
+        """with ordered writes, also while the server and the programs are paused at random"""
+        self.expect_linearizable("ordered", MIXED, writers=2, pauses=True)
 
     def test_url_with_pauses(self) -> None:
         """from a URL, also while the server and the programs are paused at random"""

@@ -28,7 +28,8 @@ int main(int count, char** arguments) {
     if (command == "restart") done = server->restart();
     if (done) {
       std::cout << "ok " << server->process_id().value_or(0) << ' ' << options.nodes.at(0) << ' '
-                << server->http_address() << ' ' << options.total_shards << ' ' << server->folder() << std::endl;
+                << server->http_address() << ' ' << options.total_shards.value() << ' ' << server->folder()
+                << std::endl;
     } else {
       std::cout << done.error().describe() << std::endl;
     }

@@ -1,9 +1,9 @@
 // Reads and writes a few keys from several threads, and prints each operation with its times as a line of JSON, for
 // checker/. Every value is written by one operation only, so a read shows which write it has seen.
 //
-//   recorder NAME URL plain|url confirm|never SECONDS KEYS WRITERS KIND...
+//   recorder NAME URL ordered|url confirm|never SECONDS KEYS WRITERS KIND...
 //
-// `plain` has the defaults of `ClientOptions` where a URL has others. A writer chooses among the KINDs: put,
+// `ordered` has one write in flight per shard. A writer chooses among the KINDs: put,
 // remove, update and conditional. Without writers, each KIND (get too) is done once for each key.
 #include <atomic>
 #include <chrono>
@@ -133,10 +133,7 @@ int main(int count, char** arguments) {
     std::cerr << options.error().describe() << '\n';
     return 2;
   }
-  if (words[2] == "plain") {
-    options->writes = {};
-    options->shard_count = norikv::ClientOptions{}.shard_count;
-  }
+  if (words[2] == "ordered") options->writes.in_flight_per_shard = 1;
   if (words[3] == "never") options->writes.confirm = norikv::Confirm::never;
   auto client = norikv::blocking::Client::create(*options);
   if (!client) {

@@ -22,11 +22,11 @@ class Writers(Case):
 
     def test_default(self):
         """with default options every report about a put, remove or update is true"""
-        self.assertEqual(self.audit_load(150, users=2), {})
+        self.assertEqual(self.audit_load(1500, users=16), {})
 
-    def test_pipelined(self):
-        """with pipelined writes too"""
-        self.assertEqual(self.audit_load(1500, users=16, writes="pipelined"), {})
+    def test_ordered(self):
+        """with ordered writes too"""
+        self.assertEqual(self.audit_load(150, users=2, writes="ordered"), {})
 
     def test_unconfirmed(self):
         """without confirmation the same load loses writes"""
@@ -42,7 +42,7 @@ class Writers(Case):
 
     def test_combined_burst(self):
         """a thousand combined updates of one key are applied once each, in order"""
-        writer = self.use(client(self.server, writes="combined"))
+        writer = self.use(client(self.server))
         self.expect(writer.call("put", "busy", ","), "ok")
         calls = [writer.start("append", "busy", f"{n},") for n in range(1000)]
         self.assertEqual({call.result(PATIENCE) for call in calls}, {("ok", "")})
@@ -54,7 +54,7 @@ class Writers(Case):
             return [self.ledger.write(writer, "append", "shared", unique()).verdict for _ in range(10)].count("ok")
 
         with ThreadPoolExecutor(30) as pool:
-            succeeded = sum(pool.map(update, self.writers(writes="combined") * 10))
+            succeeded = sum(pool.map(update, self.writers() * 10))
         found = self.ledger.audit(self.server)
         self.assertGreater(succeeded, 150)
         # As many lost writes as test_one_key permits, each with up to 10 updates.

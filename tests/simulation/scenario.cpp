@@ -6,6 +6,7 @@
 
 #include <norikv/observer.hpp>
 
+#include "support/write_modes.hpp"
 #include "testing/model/cluster_model.hpp"
 #include "url/parse.hpp"
 #include "util/text.hpp"
@@ -46,12 +47,14 @@ void draw_network(Scenario& scenario, Dice& dice) {
 Confirm some_confirm(const Scenario& scenario) {
   Dice dice{scenario.seed, 12};
   const std::uint64_t kind = dice.below(10);
-  if (scenario.cluster.profile == Profile::norikv) return kind < 8 ? Confirm::automatic : Confirm::never;
+  if (scenario.cluster.profile == Profile::norikv)
+    return kind < 6 ? Confirm::always : kind < 8 ? Confirm::automatic : Confirm::never;
   return kind < 6 ? Confirm::automatic : kind < 8 ? Confirm::always : Confirm::never;
 }
 
 void draw_writes(Scenario& scenario, Dice& dice) {
   WriteOptions& writes = scenario.options.writes;
+  writes = test::ordered_writes;
   writes.confirm = some_confirm(scenario);
   const std::uint64_t kind = dice.below(10);
   if (kind == 0) {
@@ -62,7 +65,7 @@ void draw_writes(Scenario& scenario, Dice& dice) {
     // Spacing does not help if jitter moves two writes into the server's overlap window.
     scenario.jitter = std::min<Duration>(scenario.jitter, 10ms);
   } else if (kind == 2 && writes.confirm != Confirm::never) {
-    writes = pipelined;
+    writes = test::pipelined_writes;
     writes.confirm = some_confirm(scenario);
   }
   writes.queued_per_shard = dice.chance(0.3) ? static_cast<std::uint32_t>(dice.between(1, 6)) : 64;
@@ -129,6 +132,7 @@ void draw_client(Scenario& scenario, Dice& dice) {
   ClientOptions& options = scenario.options;
   for (std::size_t node = 0; node < scenario.cluster.nodes; ++node) options.nodes.push_back(address_of_node(node));
   options.total_shards = scenario.cluster.total_shards;
+  options.pin_shards = true;  // `Policy` predicts each request, and does not know those that check a hint
   if (scenario.cluster.nodes > 1 && dice.chance(0.3)) {
     scenario.translated = static_cast<std::uint32_t>(dice.below(1u << scenario.cluster.nodes));
     options.address_translator = [translated = scenario.translated](std::string_view id,
@@ -224,10 +228,17 @@ void draw_features(Scenario& scenario) {
   scenario.snapshots = 0;  // they undo what other clients have just written
 }
 
+// The right number, or one that is too large or too small.
+std::uint32_t some_hint(const Scenario& scenario, Dice dice) {
+  const std::uint32_t right = scenario.cluster.total_shards;
+  return dice.chance(0.4) ? right : static_cast<std::uint32_t>(dice.between(1, 2 * right + 2));
+}
+
 void draw_for_url(Scenario& scenario, Dice dice) {
   if (dice.chance(0.6)) scenario.bulks = dice.chance(0.3) ? 0.3 : 0.08;
   if (dice.chance(0.4)) scenario.service_time = dice.up_to(dice.chance(0.5) ? 2ms : 20ms);
-  if (dice.chance(0.1)) scenario.options.connection.watch_topology = false;
+  // Without topology streams a wrong hint would stay.
+  if (dice.chance(0.1) && !scenario.options.total_shards) scenario.options.connection.watch_topology = false;
   const bool needs_prompt_answers = scenario.cluster.profile != Profile::replicated && scenario.clients > 1;
   if (dice.chance(0.5) && !needs_prompt_answers) scenario.faults.new_route = 300ms + dice.up_to(3s);
 }
@@ -280,9 +291,10 @@ bool Scenario::writes_are_safe() const {
 std::string Scenario::describe() const {
   return std::string{testing::to_string(cluster.profile)} + ", " + std::to_string(cluster.nodes) + " nodes, " +
          std::to_string(cluster.total_shards) + " shards, " + std::to_string(clients) + " clients, " +
-         (from_url                                    ? "from a URL, "
-          : options.shard_count == ShardCount::pinned ? "pinned, "
-                                                      : "") +
+         (from_url             ? "from a URL, "
+          : options.pin_shards ? "pinned, "
+                               : "") +
+         (options.total_shards ? "given " + std::to_string(*options.total_shards) + " shards, " : "") +
          std::to_string(options.writes.in_flight_per_shard) + " writes in flight, confirm " +
          std::string{to_string(options.writes.confirm)} + ", latency " + util::to_text(latency) + " + " +
          util::to_text(jitter) + (options.connection.watch_topology ? "" : ", without topology streams") +
@@ -315,9 +327,9 @@ void draw_origin_of_options(Scenario& scenario) {
   Dice dice{scenario.seed, 17};
   if (dice.chance(0.25)) {
     use_url(scenario, dice);
-  } else if (options.shard_count == ShardCount::automatic && options.total_shards == scenario.cluster.total_shards &&
-             dice.chance(0.2)) {
-    options.shard_count = ShardCount::pinned;
+    if (Dice{scenario.seed, 21}.chance(0.4)) options.total_shards = some_hint(scenario, Dice{scenario.seed, 22});
+  } else if (options.total_shards == scenario.cluster.total_shards && dice.chance(0.2)) {
+    options.pin_shards = true;
   }
   options.fail_fast = Dice{scenario.seed, 20}.chance(0.2);
 }

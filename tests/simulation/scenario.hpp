@@ -90,7 +90,7 @@ struct Scenario {
   std::uint64_t seed = 0;
   testing::ClusterConfig cluster;
   ClientOptions options;
-  bool from_url = false;  ///< The options are those of a URL that lacks the number of shards.
+  bool from_url = false;  ///< The options are those of a URL, with or without a hint at the number of shards.
   Faults faults;
   Dialects dialects;
   TokenBehaviour tokens;  ///< In use if the options have a source.

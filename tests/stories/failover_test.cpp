@@ -2,6 +2,7 @@
 #include <map>
 
 #include "stories/story.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::failover_test {
 
@@ -180,7 +181,7 @@ void report(const Traffic& traffic, Duration lateness) {
 
 /// Runs one failover. Returns the longest gap between successful writes of a shard whose writes all have idempotency
 /// keys, minus the machine's scheduling delay.
-Duration run_failover(const char* title, ClusterConfig config, WriteOptions writes = {}) {
+Duration run_failover(const char* title, ClusterConfig config, WriteOptions writes = test::ordered_writes) {
   tell("{}", title);
   config.nodes = 3;
   config.total_shards = shards;

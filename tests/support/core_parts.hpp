@@ -9,6 +9,7 @@
 #include "core/cluster/cluster_state.hpp"
 #include "core/environment.hpp"
 #include "core/operations/operations.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::test {
 
@@ -20,6 +21,9 @@ struct CoreParts {
     ClientOptions options;
     options.nodes = {"a:1", "b:1", "c:1"};
     options.total_shards = 4;
+    options.pin_shards = true;
+    options.writes = ordered_writes;
+    options.writes.confirm = Confirm::automatic;
     options.limits.in_flight_per_node = 2;
     return options;
   }
@@ -39,8 +43,8 @@ struct CoreParts {
   void set_leader(std::size_t node) { static_cast<void>(cluster.on_leader_answer(0, node, start, start)); }
 
   core::Environment env{options(), 1};
-  core::ClusterState cluster{env.options.nodes, env.options.total_shards};
-  core::Operations operations{env.options.total_shards, env.out, &env.memory};
+  core::ClusterState cluster{env.options.nodes, core::given_shards(env.options)};
+  core::Operations operations{*env.options.total_shards, env.out, &env.memory};
   std::uint64_t last_id = 0;
 };
 

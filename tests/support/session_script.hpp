@@ -11,6 +11,7 @@
 #include "core/session.hpp"
 #include "support/assertions.hpp"
 #include "support/catch.hpp"
+#include "support/write_modes.hpp"
 
 // Drives a `core::Session` step by step, without sockets or threads, on a clock that only the script advances.
 //
@@ -43,8 +44,9 @@ inline ClientOptions nodes(std::size_t count) {
   ClientOptions options;
   for (std::size_t node = 0; node < count; ++node) options.nodes.push_back(address_of(node));
   options.total_shards = 16;
-  options.shard_count = ShardCount::pinned;  // a script chooses the shard of a request, whatever its key
+  options.pin_shards = true;  // a script chooses the shard of a request, whatever its key
   options.connection.watch_topology = false;
+  options.writes = ordered_writes;
   options.writes.confirm = Confirm::never;
   return options;
 }

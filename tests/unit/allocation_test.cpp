@@ -69,6 +69,7 @@ TEST_CASE("In the steady state the session allocates nothing for an operation") 
   options.total_shards = 1;
   options.connection.watch_topology = false;
   options.writes.in_flight_per_shard = GENERATE(0, 1);
+  options.writes.confirm = Confirm::automatic;
   core::Session session{options, 1};
   TimePoint now{std::chrono::hours{1}};
   session.start(now);

@@ -159,7 +159,7 @@ TEST_CASE("The attempts and events of a client from a URL name its parameters") 
 TEST_CASE("The warning about a wrong number of shards in a URL names the parameter") {
   const Cluster cluster = start();
   testing::LoopRunner loop;
-  Client client = made(Client::from_url(loop.loop(), cluster.addresses().front() + "?shards=2"));
+  Client client = made(Client::from_url(loop.loop(), cluster.addresses().front() + "?shards=2&pin_shards=true"));
   std::string warning;
   client.warnings().subscribe([&](const WarningEvent& event) { warning = event.message; }).detach();
   client.get(key_of(3), {});

@@ -38,14 +38,11 @@ TEST_CASE("A URL lists nodes of every kind, with or without a scheme and a port"
   CHECK(options_of("unix:/a").nodes == Nodes{"unix:/a"});
 }
 
-TEST_CASE("A URL without parameters finds its shards, and pipelines and combines its writes") {
+TEST_CASE("A URL without parameters gives the same options as its nodes alone") {
   const ClientOptions options = options_of("norikv://a");
-  CHECK(options.shard_count == ShardCount::unknown);
-  CHECK(options.total_shards == 1024);
-  CHECK(options.writes.combine);
-  CHECK(options.writes.in_flight_per_shard == pipelined.in_flight_per_shard);
-  CHECK(options.writes.queued_per_shard == pipelined.queued_per_shard);
-  CHECK(options.timeout == ClientOptions{}.timeout);
+  CHECK(detail::Printable{options}.text == detail::Printable{ClientOptions{.nodes = {"a:7447"}}}.text);
+  CHECK_FALSE(options.total_shards);
+  CHECK((options.writes.combine && options.writes.in_flight_per_shard > 1));
 }
 
 TEST_CASE("Each parameter of a URL sets its option") {
@@ -54,7 +51,9 @@ TEST_CASE("Each parameter of a URL sets its option") {
   CHECK(options.timeout == 2s);
   CHECK(options.connection.connect_timeout == 250ms);
   CHECK(options.connection.transport == TransportKind::h2);
-  CHECK(options.shard_count == ShardCount::pinned);
+  CHECK((options.total_shards == 1024 && !options.pin_shards));
+  CHECK(options_of("a?pin_shards=true&shards=7").pin_shards);
+  CHECK_FALSE(url::parse("a?pin_shards=true"));
   CHECK(options.key_prefix == std::string("a+b=&\0\xff", 7));
   CHECK(options_of("a?shards=7").total_shards == 7);
   CHECK(options_of("a?key_prefix=http:%2F/b@c/").key_prefix == "http://b@c/");
@@ -76,7 +75,7 @@ TEST_CASE("The parameter `writes` turns combining off, or gives the order per sh
 }
 
 TEST_CASE("The parameter `confirm` holds before and after `writes`") {
-  CHECK(options_of("a").writes.confirm == Confirm::automatic);
+  CHECK(options_of("a").writes.confirm == Confirm::always);
   CHECK(options_of("a?confirm=automatic").writes.confirm == Confirm::automatic);
   CHECK(options_of("a?confirm=always&writes=ordered").writes.confirm == Confirm::always);
   CHECK(options_of("a?writes=pipelined&confirm=never").writes.confirm == Confirm::never);

@@ -19,10 +19,7 @@ using core::Effect;
 /// The limits keep the proportions of the defaults.
 ClientOptions options_for(std::size_t size, bool fails_fast) {
   ClientOptions options{.nodes = {test::address_of(0)}};
-  options.shard_count = ShardCount::unknown;
   options.fail_fast = fails_fast;
-  options.writes = pipelined;
-  options.writes.combine = true;
   options.limits.operations = options.limits.queued_per_node = size;
   options.limits.in_flight_per_node = size / 4;
   options.tokens.source = [](TokenReason, const TokenReply&) {};  // `deliver` answers in its place.

@@ -42,10 +42,8 @@ Arguments parse(int count, char** texts) {
       arguments.together = std::stoi(value());
     } else if (text == "--plain") {
       arguments.plain = true;
-    } else if (text == "--pipelined") {
-      const norikv::Confirm confirm = arguments.options.writes.confirm;
-      arguments.options.writes = norikv::pipelined;
-      arguments.options.writes.confirm = confirm;
+    } else if (text == "--ordered") {
+      arguments.options.writes.in_flight_per_shard = 1;
     } else if (text == "--unconfirmed") {
       arguments.options.writes.confirm = norikv::Confirm::never;
     } else if (text == "--h2") {

@@ -90,11 +90,11 @@ class Writers(unittest.TestCase):
 
     def test_default(self):
         """three programs with default options lose none of their puts"""
-        self.assertEqual(in_rounds(self.lost, "--together", 8), [0] * ROUNDS)
+        self.assertEqual(in_rounds(self.lost, "--together", 64), [0] * ROUNDS)
 
-    def test_pipelined(self):
-        """three programs that write as fast as they can lose none of their puts"""
-        self.assertEqual(in_rounds(self.lost, "--pipelined", "--together", 64), [0] * ROUNDS)
+    def test_ordered(self):
+        """nor do three programs with ordered writes"""
+        self.assertEqual(in_rounds(self.lost, "--ordered", "--together", 8), [0] * ROUNDS)
 
     def test_unconfirmed(self):
         """without confirmation they do: this test can fail"""
@@ -167,14 +167,14 @@ class Rates(unittest.TestCase):
         return finish(start(address, *options, "put", count, f"r{random.getrandbits(32):08x}"))
 
     def test_pipelined(self):
-        """`pipelined` writes at 30 times the rate of the default and more, and sends few writes again"""
+        """the default writes at 30 times the rate of ordered writes and more, and sends few writes again"""
         with serving() as address:
-            self.rate(address, 4000, "--pipelined", "--together", 1024)  # the shards are there
-            slow = self.rate(address, 164, "--together", 64)
-            fast = self.rate(address, 20000, "--pipelined", "--together", 1024)
+            self.rate(address, 4000, "--together", 1024)  # the shards are there
+            slow = self.rate(address, 164, "--ordered", "--together", 64)
+            fast = self.rate(address, 20000, "--together", 1024)
         self.assertGreaterEqual(fast["rate"], 30 * slow["rate"], (slow, fast))
         self.assertLessEqual(fast["repeated"], 2000, fast)
-        print(f"default {slow['rate']:.0f}/s, pipelined {fast['rate']:.0f}/s, {fast['repeated']:.0f} of 20,000 repeated")
+        print(f"ordered {slow['rate']:.0f}/s, default {fast['rate']:.0f}/s, {fast['repeated']:.0f} of 20,000 repeated")
 
     def test_reliable_server(self):
         """a server that loses nothing is written to as fast as without confirmation"""
@@ -182,7 +182,7 @@ class Rates(unittest.TestCase):
         with serving("--profile", "replicated") as address:
             # One ratio scatters by a tenth: the median of many decides.
             for _ in range(21):
-                rates = [self.rate(address, 20000, "--pipelined", "--together", 1024, *more)["rate"]
+                rates = [self.rate(address, 20000, "--together", 1024, *more)["rate"]
                          for more in ([], ["--unconfirmed"])]
                 ratios.append(rates[0] / rates[1])
         print("rate with confirmation / without:", *(f"{ratio:.2f}" for ratio in sorted(ratios)))

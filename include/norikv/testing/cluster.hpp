@@ -21,7 +21,8 @@ namespace norikv::testing {
 enum class Profile : std::uint8_t {
   norikv,  ///< The real server 0.1.0 with all its quirks: lazy shards, lost overlapping writes, no hints.
   /// An ideal cluster: one leader per shard, atomic compare-and-swap, replicated idempotency keys, hints. One running
-  /// node is enough for a leader: quorums are not imitated.
+  /// node is enough for a leader: quorums are not imitated. Its replies say that it keeps every write, so clients
+  /// do not read their writes back.
   replicated,
   /// The server 0.1.0 as it behaves if its nodes elect leaders: as `replicated`, but versions have term 0, there are no
   /// hints, and each node checks conditions and idempotency keys for itself, on arrival. A deposed leader answers
@@ -218,7 +219,7 @@ class Cluster {
   /// Totals over all nodes since the start.
   struct Counters {
     std::uint64_t puts = 0;
-    std::uint64_t gets = 0;
+    std::uint64_t gets = 0;  ///< Without the reads with which a client finds or checks the number of shards.
     std::uint64_t removes = 0;
     std::uint64_t watches = 0;
     std::uint64_t not_leader = 0;  ///< NOT_LEADER answers.

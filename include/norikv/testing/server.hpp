@@ -13,7 +13,6 @@
 
 namespace norikv::testing {
 
-/// Fields are only ever appended.
 struct ServerConfig {
   /// The server's program: a path, or a name in PATH. Empty = the environment variable NORIKV_SERVER.
   std::string program{};

@@ -93,8 +93,7 @@ std::uint32_t Settings::shards(const SharedOptions& own) const {
   const auto found = look_up(own.shards, program_.shards, "--shards", "NORIKV_SHARDS");
   if (found && trimmed(found->text) == "auto")
     throw UsageError{found->source + ": this command asks no server, so it needs a number: see norikv count-shards"};
-  return found ? checked(found->source, parse_number(trimmed(found->text), 1, max_shards))
-               : ClientOptions{}.total_shards;
+  return found ? checked(found->source, parse_number(trimmed(found->text), 1, max_shards)) : 1024;
 }
 
 /// Options come before variables, so a command with --nodes takes nothing from NORIKV_URL.
@@ -113,7 +112,7 @@ Shard Settings::placement(const SharedOptions& own) const {
   if (!found) return {{}, false, shards(own)};
   const ClientOptions options = checked_url(found->source, found->text);
   if (is_given(own.shards) || is_given(program_.shards)) return {{}, false, shards(own), options.key_prefix};
-  if (options.shard_count == ShardCount::pinned) return {{}, false, options.total_shards, options.key_prefix};
+  if (options.total_shards) return {{}, false, *options.total_shards, options.key_prefix};
   throw UsageError{found->source + ": this command asks no server, so it needs shards=N in the URL, or --shards"};
 }
 
@@ -121,13 +120,12 @@ Target Settings::target(const SharedOptions& own, std::optional<Duration> timeou
   Target target{{"127.0.0.1:7447"}, "the default"};
   const std::optional<Found> address = url(own);
   if (address) target.base = checked_url(address->source, address->text);
-  target.shards = target.base.total_shards;
+  target.shards = target.base.total_shards.value_or(1024);
   target.timeout = timeout.value_or(target.base.timeout);
   target.tls = target.base.tls;
   if (address) target.url_query = address->text.substr(std::min(address->text.find('?'), address->text.size()));
-  if (target.base.shard_count == ShardCount::pinned) target.shards_source = "the URL parameter shards";
+  if (target.base.total_shards) target.shards_source = "the URL parameter shards";
   if (const auto count = look_up(own.shards, program_.shards, "--shards", address ? nullptr : "NORIKV_SHARDS")) {
-    target.base.shard_count = ShardCount::automatic;
     target.shards_source = count->source;
     drop_parameter(target.url_query, count->source);
     target.find_shards = trimmed(count->text) == "auto";

@@ -34,7 +34,7 @@ constexpr std::size_t bytes_beside_value = 2048;
 ClientOptions options_of(const Bench& bench) {
   ClientOptions options = options_for_writes(bench.target, bench.allow_large);
   options.connection.transport = bench.transport;
-  options.writes = pipelined;
+  options.writes = {.combine = false};
   options.writes.confirm = bench.target.base.writes.confirm;
   options.writes.repeatable = bench.repeatable;
   if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;
@@ -133,7 +133,7 @@ Outcome<void> run(const Bench& bench, Format format) {
   BenchKeys chosen = choose_keys(adjusted);
   if (chosen.pinned_shards > 0) {
     adjusted.target.shards = chosen.pinned_shards;
-    adjusted.target.base.shard_count = ShardCount::pinned;
+    adjusted.target.base.pin_shards = true;
   }
   if (!chosen.note.empty()) {
     // The numbers in these keys have more digits, which must not take an entry beyond the limit.

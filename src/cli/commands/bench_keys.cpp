@@ -32,7 +32,7 @@ struct ServerShards {
 /// Sends no request for a key, and so opens nothing.
 ServerShards read_views(Target target) {
   target.shards = std::max(target.shards, max_listed_shards);
-  target.base.shard_count = ShardCount::pinned;
+  target.base.pin_shards = true;
   const Outcome<Client> client = connect(target);
   if (!client) return {};
   const TimePoint end = TimePoint::clock::now() + std::min(target.timeout, wait_for_views);
@@ -83,8 +83,7 @@ BenchKeys plain_keys(const Bench& bench) {
 BenchKeys keys_in_few_shards(const Bench& bench, const ServerShards& server) {
   ShardSet shards = server.open.value_or(ShardSet{0});
   const std::uint32_t at_least = server.count.value_or(*shards.rbegin() + 1);
-  const std::uint32_t at_most =
-      server.count.value_or(std::max({ClientOptions{}.total_shards, bench.target.shards, 2 * at_least}));
+  const std::uint32_t at_most = server.count.value_or(std::max({1024U, bench.target.shards, 2 * at_least}));
   for (std::uint32_t shard = 0; shards.size() < max_shards_unasked; ++shard) shards.insert(shard);
   BenchKeys chosen{numbered_keys(bench, [&](const std::string& key) {
     return shards.contains(shard_of(bench.target.base.key_prefix + key, at_most));

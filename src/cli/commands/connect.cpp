@@ -46,7 +46,7 @@ Failure search_failure(const Error& error, const Target& target) {
 
 /// The search would wait for a server as long as it may take itself, which is longer than --timeout.
 Result<void> await_server(ClientOptions options) {
-  options.shard_count = ShardCount::pinned;
+  options.pin_shards = true;
   std::promise<Result<void>> ready;
   std::future<Result<void>> result = ready.get_future();
   Result<Client> client = Client::create(std::move(options));
@@ -77,8 +77,6 @@ Outcome<Target> with_reusable_token(Target target) {
 
 Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout) {
   ClientOptions options = options_for(target, target.base);
-  options.total_shards = ClientOptions{}.total_shards;  // a given number may be wrong
-  options.shard_count = ShardCount::unknown;
   return Client::find_total_shards(std::move(options), {.timeout = std::max(timeout, ConnectOptions{}.timeout)})
       .map_error([&target](const Error& error) { return search_failure(error, target); });
 }

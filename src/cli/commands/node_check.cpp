@@ -70,7 +70,7 @@ Outcome<NodeCheck> NodeCheck::start(const Target& target) {
   ClientOptions options = target.base;
   options.observer = reads;
   // The report is about the given number.
-  if (!target.shards_source.empty()) options.shard_count = ShardCount::pinned;
+  if (!target.shards_source.empty()) options.pin_shards = true;
   Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
   // If one read gets no answer, there is time for another.

@@ -130,7 +130,7 @@ Outcome<void> open_all(const Target& target, Views views, Format format) {
   Work work{format};
   work.tell(cost_text(target.shards));
   ClientOptions options = target.base;
-  options.shard_count = ShardCount::pinned;
+  options.pin_shards = true;
   // A read that is repeated while the server opens its shard would open that shard again.
   options.retry.attempt_timeout = target.timeout;
   Outcome<Client> client = connect(target, std::move(options));

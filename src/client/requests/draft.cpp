@@ -7,6 +7,7 @@
 
 #include "client/requests/service_validation.hpp"
 #include "client/requests/validation.hpp"
+#include "core/shards/given_shards.hpp"
 #include "util/random.hpp"
 
 namespace norikv::client {
@@ -103,7 +104,7 @@ Draft Drafts::of_key(wire::Method method, std::string_view key) const {
   auto prefixed = prefix.empty() ? nullptr : std::make_unique<const std::string>(std::string{prefix}.append(key));
   const std::string_view stored = prefixed ? *prefixed : key;
   const std::uint64_t hash = key_hash(stored);
-  Draft draft = of_shard(method, jump_hash(hash, client_.total_shards), stored.size());
+  Draft draft = of_shard(method, jump_hash(hash, core::first_shard_count(client_.total_shards)), stored.size());
   draft.request.key = hash;
   draft.key = stored;
   draft.prefixed_key = std::move(prefixed);

@@ -110,7 +110,7 @@ void check_tokens(const ClientOptions& options, Checker& checker) {
 
 }  // namespace
 
-void cap_unlimited_durations(ClientOptions& options) {
+void normalize(ClientOptions& options) {
   for (Duration* time :
        {&options.timeout, &options.retry.attempt_timeout, &options.connection.connect_timeout,
         &options.connection.keepalive_timeout, &options.connection.silence, &options.tokens.answer_timeout,
@@ -118,12 +118,17 @@ void cap_unlimited_durations(ClientOptions& options) {
         &options.retry.throttled.cap, &options.retry.breaker.open.cap, &options.connection.reconnect.cap}) {
     *time = or_longest(*time);
   }
+  // A write that waits to be combined would be overtaken by later writes of its shard.
+  if (options.writes.in_flight_per_shard == 1) options.writes.combine = false;
 }
 
 std::optional<Error> check(const ClientOptions& options) {
   Checker checker;
   check_nodes(options.nodes, checker);
-  checker.range("ClientOptions::total_shards", options.total_shards, 1, max_total_shards);
+  if (options.total_shards)
+    checker.range("ClientOptions::total_shards", *options.total_shards, 1, max_total_shards);
+  else if (options.pin_shards)
+    checker.fail("ClientOptions::pin_shards needs ClientOptions::total_shards");
   checker.range("the size of ClientOptions::key_prefix", options.key_prefix.size(), 0, max_key_size);
   checker.positive("ClientOptions::timeout", options.timeout);
   checker.not_negative("WriteOptions::spacing", options.writes.spacing);

@@ -19,8 +19,9 @@ namespace norikv::client {
 /// Clusters use at most 65,536 shards in practice; each shard costs a few bytes per node.
 inline constexpr std::uint32_t max_total_shards = 1u << 20;
 
-/// A time-out or cap of `Duration::max()` is no limit: it becomes `max_duration`.
-void cap_unlimited_durations(ClientOptions& options);
+/// Gives the options the values that apply. A time-out or cap of `Duration::max()` is no limit: it becomes
+/// `max_duration`. Ordered writes are not combined.
+void normalize(ClientOptions& options);
 [[nodiscard]] std::optional<Error> check(const ClientOptions& options);
 
 [[nodiscard]] std::optional<Error> check_nodes(const std::vector<std::string>& nodes);

@@ -5,12 +5,11 @@
 
 namespace norikv::core {
 
-ClusterState::ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator,
-                           ShardCount mode)
+ClusterState::ClusterState(const std::vector<std::string>& addresses, GivenShards shards, Translator translator)
     : translator_(std::move(translator)),
-      shard_knowledge_(total_shards, mode),
-      shards_(total_shards),
-      table_(total_shards) {
+      shard_knowledge_(shards),
+      shards_(shard_knowledge_.total()),
+      table_(shard_knowledge_.total()) {
   Change first;
   for (const std::string& address : addresses) {
     const std::size_t index = index_of(address);

@@ -41,8 +41,7 @@ class ClusterState {
  public:
   using Translator = std::function<std::optional<std::string>(std::string_view id, std::string_view address)>;
 
-  ClusterState(const std::vector<std::string>& addresses, std::uint32_t total_shards, Translator translator = {},
-               ShardCount mode = ShardCount::pinned);
+  ClusterState(const std::vector<std::string>& addresses, GivenShards shards, Translator translator = {});
 
   // A slice ends at whichever limit it reaches first. Unchanged shards are cheap.
   static constexpr std::size_t shards_per_slice = 16'384;

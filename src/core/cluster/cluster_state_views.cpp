@@ -152,6 +152,7 @@ bool ClusterState::dials_all_of(const wire::LeaderView& view) const {
 
 void ClusterState::learn_shard_count(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change) {
   const std::uint32_t before = shard_knowledge_.total();
+  if (!shard_knowledge_.has_view(index)) shard_knowledge_.set_round_trip(index, now - nodes_[index].stream_opened);
   shard_knowledge_.on_view(index, view, dials_all_of(view), now);
   const std::uint32_t total = shard_knowledge_.total();
   if (total == before) return;

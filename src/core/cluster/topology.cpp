@@ -12,21 +12,13 @@ constexpr std::string_view has_more_shards = "the server has more shards: operat
 constexpr std::string_view has_fewer_shards =
     "the server seems to have fewer shards, so writes to the same server shard can overlap";
 
-/// Without views a configured number can't be corrected, and an unknown one can't be found.
-ShardCount shard_count_of(const ClientOptions& options) {
-  const bool is_kept = options.connection.watch_topology || options.shard_count == ShardCount::unknown;
-  return is_kept ? options.shard_count : ShardCount::pinned;
-}
-
 }  // namespace
 
 Topology::Topology(Environment& environment)
     : env_(environment),
-      cluster_(environment.options.nodes, environment.options.total_shards, environment.options.address_translator,
-               shard_count_of(environment.options)),
-      slice_timers_(cluster_.index_count()) {
-  if (environment.options.shard_count != ShardCount::unknown) trusted_shards_ = environment.options.total_shards;
-}
+      cluster_(environment.options.nodes, given_shards(environment.options), environment.options.address_translator),
+      slice_timers_(cluster_.index_count()),
+      trusted_shards_(environment.options.total_shards) {}
 
 void Topology::close() {
   for (TimerId& timer : slice_timers_) env_.timers.cancel(timer);
@@ -60,6 +52,11 @@ void Topology::on_no_stream(std::size_t node, TimePoint now) {
   cluster_.on_no_stream(node, now);
   cluster_.publish({});
   publish_members();
+  if (shard_knowledge().on_stream_refused(node)) warn_of_unchecked_hint(node, "its topology stream");
+}
+
+void Topology::on_search_refused(std::size_t node) {
+  if (shard_knowledge().on_search_refused()) warn_of_unchecked_hint(node, "its reads");
 }
 
 void Topology::publish_members() {
@@ -89,7 +86,7 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   }
 
   // Without a configured number there is nothing for the user to correct.
-  if (!knowledge.is_disproved() || env_.options.shard_count == ShardCount::unknown) return warning_due_.reset();
+  if (!knowledge.is_disproved() || !env_.options.total_shards) return warning_due_.reset();
   if (!warning_due_) warning_due_ = now + longest_correction;
   if (warning_due_ == TimePoint::max() || (!knowledge.needs_correction() && now < *warning_due_)) return;
   warning_due_ = TimePoint::max();
@@ -99,6 +96,15 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   warn_of_shard_count(node, has_more ? possible.least - 1 : possible.most,
                       "ClientOptions::total_shards is " + std::to_string(total) + ", which is not the shard count of " +
                           cluster_.address(node) + ": " + std::string{has_more ? has_more_shards : has_fewer_shards});
+}
+
+void Topology::warn_of_unchecked_hint(std::size_t node, std::string_view refused) {
+  if (std::exchange(has_warned_of_unchecked_hint_, true)) return;
+  const std::string& address = cluster_.address(node);
+  const std::string text = "the client can't check that the server has " + std::to_string(shard_knowledge().total()) +
+                           " shards, because " + address + " refuses " + std::string{refused} +
+                           ": a wrong number can lose data";
+  env_.out.deliveries.emplace_back(warning(WarningKind::shard_count_unchecked, 0, address, text));
 }
 
 void Topology::warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message) {

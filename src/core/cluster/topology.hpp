@@ -77,6 +77,8 @@ class Topology {
   void on_no_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now) {
     apply(cluster_.on_no_answer(shard, node, asked, now));
   }
+  /// The node does not permit a read of the search for the number of shards.
+  void on_search_refused(std::size_t node);
   void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }
 
   /// Returns the changes since the last call, if any.
@@ -88,6 +90,7 @@ class Topology {
   void publish_members();
   void warn_of_rival(std::size_t node, const ClusterState::Rival& rival);
   void report_shard_count(std::size_t node, TimePoint now);
+  void warn_of_unchecked_hint(std::size_t node, std::string_view refused);
   void warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message);
 
   Environment& env_;
@@ -96,6 +99,7 @@ class Topology {
   std::optional<ClusterChanges> changes_;
   std::optional<std::uint32_t> trusted_shards_;  // configured or proven last; to find a first one is no correction
   std::optional<TimePoint> warning_due_;         // while the number of shards is disproved; max() once it was raised
+  bool has_warned_of_unchecked_hint_ = false;
 };
 
 }  // namespace norikv::core

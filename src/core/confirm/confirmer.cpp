@@ -50,9 +50,11 @@ void Confirmer::forget_shards() {
 
 bool Confirmer::trusts(std::optional<std::size_t> leader) const {
   const Confirm confirm = env_.options.writes.confirm;
-  if (confirm == Confirm::always || (confirm == Confirm::automatic && (has_collided_ || !suspects_.empty())))
-    return false;
-  return leader ? nodes_[*leader].has_real_term : std::ranges::any_of(nodes_, &Node::has_real_term);
+  if (confirm != Confirm::never && (has_collided_ || !suspects_.empty())) return false;
+  const auto is_trusted = [confirm](const Node& node) {
+    return node.says_it_keeps_writes || (node.has_real_term && confirm != Confirm::always);
+  };
+  return leader ? is_trusted(nodes_[*leader]) : std::ranges::any_of(nodes_, is_trusted);
 }
 
 std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional<std::size_t> leader,
@@ -232,7 +234,7 @@ void Confirmer::detect_collision(const Request& request, const CallRecord& call,
     const CollisionDetector::Write write{
         static_cast<std::uint64_t>(request.id), call.node, version, call.started, now, request.key};
     const std::optional<CollisionDetector::Write> other = collisions_.find(lane, write);
-    if (other && !request.lane && !shards_.is_guess() && !shards_.is_disproved())
+    if (other && !request.lane && !shards_.is_guess() && !shards_.is_unchecked_hint() && !shards_.is_disproved())
       on_collision(lane, {*other, write, node});
     else if (other && suspects_.size() < max_suspects)
       suspects_.push_back({*other, write, node});

@@ -43,9 +43,9 @@ class Confirmer {
   /// After a change of the number of shards.
   void forget_shards();
 
-  /// Whether the node is believed to store every write that it acknowledges, because it has answered with a real term.
-  /// Never with `Confirm::always`, and with `automatic` only until two writes collide. An unknown leader is trusted if
-  /// any node is. Writes to a node that is not trusted are paced, and back off after conflicts.
+  /// Whether the node is believed to store every write that it acknowledges, because it says so or, except with
+  /// `Confirm::always`, has answered with a real term. The trust ends when two writes collide. An unknown leader is
+  /// trusted if any node is. Writes to a node that is not trusted are paced, and back off after conflicts.
   [[nodiscard]] bool trusts(std::optional<std::size_t> leader) const;
   /// Whether writes to this leader are read back: it is not trusted, and the user has not chosen `Confirm::never`.
   [[nodiscard]] bool confirms(std::optional<std::size_t> leader) const {
@@ -66,6 +66,7 @@ class Confirmer {
   // The requests of a write.
   /// A write was sent that will be read back.
   void on_sent(TimePoint now);
+  void set_says_it_keeps_writes(std::size_t node, bool says_so) { nodes_[node].says_it_keeps_writes = says_so; }
   /// Notes the node's term, and whether it has waited for a commit.
   void on_acknowledged(const CallRecord& call, Version version, TimePoint now);
   [[nodiscard]] Duration round_trip(std::size_t node) const { return nodes_[node].round_trip.value_or(Duration{0}); }
@@ -112,7 +113,8 @@ class Confirmer {
 
  private:
   struct Node {
-    bool has_real_term = false;  // in its last acknowledgement
+    bool has_real_term = false;         // in its last acknowledgement
+    bool says_it_keeps_writes = false;  // likewise
     // Proofs subtract this from the time that a write took. It never rises, because a write that a frozen server has
     // held could then look prompt, and be sent again although it has taken effect.
     std::optional<Duration> round_trip{};

@@ -93,7 +93,12 @@ class Openings {
   [[nodiscard]] bool precede(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
     if (openings_.empty()) return false;
     const Shards shards = shard_knowledge_.may_open(node, shard, key);
-    return !shards.empty() && (is_full(node) || first_being_opened(node, shards) != shards.end());
+    if (shards.empty()) return false;
+    // The answer for a key that would be in the first shard beyond `total` can end the doubt for all other requests.
+    // Such keys wait for each other, so the limit is exceeded by one at most.
+    const bool is_decisive =
+        !shard_knowledge_.is_count_unknown() && std::ranges::count(shards, shard_knowledge_.total()) > 0;
+    return (is_full(node) && !is_decisive) || first_being_opened(node, shards) != shards.end();
   }
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
   [[nodiscard]] bool is_full(std::size_t index) const {

@@ -31,8 +31,13 @@ void Session::await_opening(Operation& op, TimePoint now) {
 /// Resumes the operations that wait for this opening. While the shard count is uncertain, those are only its noted
 /// waiters and the operations of its key. Most others of its assumed shard would have to wait again, and resuming
 /// thousands of them after each answer would block the loop.
-void Session::end_opening(CallId id, const CallRecord& call) {
-  std::set<OpId> waiters = openings_.end(id, call.key);
+void Session::end_opening(const Reply& reply, const CallRecord& call, TimePoint now) {
+  // A node that names another leader has not just opened the shard for itself.
+  if (reply.status == 0 || classify(reply, call.method, call.role).leader.empty()) {
+    const bool writes = effect_of(call.method) == Effect::write;
+    topology_.shard_knowledge().on_opening_end(call.node, {call.key, call.started, writes, reply.status == 0}, now);
+  }
+  std::set<OpId> waiters = openings_.end(reply.id, call.key);
   if (!shard_knowledge().has_uncertain_openings()) return resume_opening_waiters(call.shard, std::move(waiters));
   for (const OpId waiter : waiters) resume_opening_waiter(waiter);
 }

@@ -56,6 +56,7 @@ std::vector<std::uint64_t> NodeEvidence::on_view(const wire::LeaderView& view, b
   for (const wire::LeaderView::Shard& shard : view.shards) {
     const std::uint32_t id = std::min(shard.id, ShardSearch::max_shards - 1);
     if (id >= listed_.size()) listed_.resize(id + 1);
+    if (!listed_[id]) ++listed_count_;
     listed_[id] = true;
   }
   highest_ = static_cast<std::uint32_t>(listed_.size() - 1);

@@ -50,6 +50,10 @@ class NodeEvidence {
   /// Whether the shard is known to be open, provided that the server has it and at most `number` shards.
   [[nodiscard]] bool is_open(std::uint32_t shard, std::uint32_t number) const;
   [[nodiscard]] bool lists(std::uint32_t shard) const { return shard < listed_.size() && listed_[shard]; }
+  /// Whether views have listed the shards from 0 to `shards - 1`, and no other.
+  [[nodiscard]] bool lists_exactly(std::uint32_t shards) const {
+    return listed_.size() == shards && listed_count_ == shards;
+  }
 
   // The number of shards.
   /// The process has the key's shard.
@@ -91,6 +95,7 @@ class NodeEvidence {
   std::optional<std::uint32_t> highest_;
   std::optional<std::uint32_t> most_;
   std::vector<bool> listed_;
+  std::uint32_t listed_count_ = 0;
   // For each shard that no view lists: the largest number of shards under which an answered key is in that shard.
   std::unordered_map<std::uint32_t, std::uint32_t> open_with_up_to_;
   std::unordered_set<std::uint64_t> answered_keys_;

@@ -14,11 +14,6 @@ namespace {
 // A read of the search that has failed is repeated after this time, which makes its load negligible.
 constexpr Duration search_read_interval = std::chrono::seconds{5};
 
-/// The default number usually means that the user has not set one.
-bool begins_unknown(std::uint32_t configured, ShardCount mode) {
-  return mode == ShardCount::unknown || (mode == ShardCount::automatic && configured == ClientOptions{}.total_shards);
-}
-
 /// Visits each shard that the key has under one of the `numbers`, with the largest such number.
 template <class Visit>
 void for_shards_of(std::uint64_t key, ShardRange numbers, Visit visit) {
@@ -32,18 +27,16 @@ void for_shards_of(std::uint64_t key, ShardRange numbers, Visit visit) {
 
 }  // namespace
 
-ShardKnowledge::ShardKnowledge(std::uint32_t configured, ShardCount mode)
-    : mode_(mode),
-      limit_(mode == ShardCount::unknown || mode == ShardCount::trusted ? ShardSearch::max_shards : configured),
-      total_(configured),
-      is_count_unknown_(begins_unknown(configured, mode)),
-      last_known_(is_count_unknown_ ? 1 : configured),
-      proven_{1, limit_} {}
+ShardKnowledge::ShardKnowledge(GivenShards given)
+    : given_(given),
+      total_(first_shard_count(given.number)),
+      is_count_unknown_(!given.number),
+      last_known_(given.number.value_or(1)) {}
 
 // --- evidence ---
 
 void ShardKnowledge::on_view(std::size_t index, const wire::LeaderView& view, bool is_one_node, TimePoint now) {
-  if (has_uncertain_openings()) ++revision_;
+  if (has_uncertain_openings() || is_stream_refused_) ++revision_;
   without_stream_.erase(index);
   has_peers_ = view.nodes.size() > 1;
   has_leaders_ = has_leaders_ || !view.leaders.empty();
@@ -51,23 +44,26 @@ void ShardKnowledge::on_view(std::size_t index, const wire::LeaderView& view, bo
   const std::vector<std::uint64_t> keys = node.evidence.on_view(view, is_one_node || is_counting_, now);
   if (search_ && std::ranges::count(keys, search_->key) > 0) search_->is_proven = true;
   combine_evidence();
-  last_known_ = std::clamp(proven_.least, last_known_, limit_);
-  // If views list more shards than `limit_`, no count that the client may adopt is right, so it would stay unknown.
-  if (!is_count_unknown_ && is_disproved() && may_change() && (proven_.most < total_ || total_ < limit_)) {
+  last_known_ = std::max(proven_.least, last_known_);
+  last_view_ = now;
+  is_stream_refused_ = false;
+  if (!may_change()) return;
+  if (!is_count_unknown_ && is_disproved()) {
     is_count_unknown_ = true;
     ++revision_;
   }
-  if (is_count_unknown_ && may_change()) adopt();
+  if (is_count_unknown_ || !is_proven_) adopt();
   if (!is_count_unknown_ && proven_.is_only(total_) && has_view(index)) node.has_total = true;
 }
 
 /// Takes the number if it is proven, and otherwise at least as many shards as views list.
 void ShardKnowledge::adopt() {
-  const bool is_proven = proven_.least == proven_.most;
-  if (is_proven || total_ < proven_.least) total_ = std::min(proven_.least, limit_);
-  if (!is_proven) return;
+  total_ = std::max(total_, proven_.least);
+  if (proven_.least != proven_.most) return;
+  total_ = proven_.least;
   is_count_unknown_ = false;
-  is_found_ = true;
+  is_proven_ = true;
+  likely_most_ = ShardSearch::max_shards;
   last_known_ = total_;
   search_.reset();
   for (Node& node : nodes_) node.has_total = node.evidence.highest().has_value();
@@ -87,9 +83,39 @@ void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint a
   Node& node = node_at(index);
   // A key tells nothing if it is in a listed shard even under the largest number. That is the usual case.
   const std::uint32_t highest = node.evidence.highest().value_or(0);
-  const std::uint32_t most = std::min(proven_.most, numbers_for_openings(node).most);
+  const std::uint32_t most = given_.is_pinned || node.has_total ? std::min(proven_.most, total_) : proven_.most;
   const bool may_tell = most > highest + 1 && !node.evidence.is_full() && jump_hash(key, most) > highest;
   if (may_tell || (search_ && key == search_->key)) node.evidence.on_served(key, asked, now);
+}
+
+/// Views need two seconds for a proof. So that a client with the right number is not slow for that long, it also draws
+/// a conclusion from answers: if a view lists all of the `total` shards and no other, a key that is served without an
+/// election is in one of them. That is wrong only if another program has opened the key's shard since that view, and
+/// the next views would then disprove `total`. It is not tried for one shard, which is what every new server lists.
+void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& request, TimePoint now) {
+  const Node& node = node_at(index);
+  const Duration until_served = server::shortest_election + (request.writes ? server::fastest_commit : Duration{0});
+  // An answer that overtakes the first view is as prompt as the node can be.
+  const bool is_prompt = !has_view(index) || now - request.asked < node.round_trip + until_served;
+  if (!request.was_served || !is_prompt) last_opening_ = now;
+  const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
+  if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
+  const std::uint32_t before = likely_most_;
+  while (jump_hash(request.key, likely_most_) >= total_) likely_most_ = jump_hash(request.key, likely_most_);
+  if (likely_most_ != before) ++revision_;
+}
+
+bool ShardKnowledge::on_stream_refused(std::size_t node) {
+  // A proxy may refuse everything for a moment, and the server behind it may then be a new one.
+  if (!is_unchecked_hint() || has_views() || !node_at(node).evidence.has_shown_anything()) return false;
+  is_stream_refused_ = true;
+  ++revision_;
+  return true;
+}
+
+bool ShardKnowledge::on_search_refused() {
+  is_search_refused_ = true;
+  return is_unchecked_hint();
 }
 
 /// A node also refuses if it can't create the shard. So a refusal is taken as proof of the shard only in a cluster
@@ -108,9 +134,7 @@ void ShardKnowledge::on_timeout(std::size_t index, std::uint32_t shard) {
 
 void ShardKnowledge::on_possible_restart(std::size_t node, TimePoint now) {
   if (has_view(node)) search_.reset();
-  // `connect` sets `trusted` with the count that it has found. A restarted node may have another one, so from now on
-  // openings allow for every possible count until the count is proven again.
-  if (has_view(node) && mode_ == ShardCount::trusted) is_found_ = true;
+  if (has_view(node)) likely_most_ = ShardSearch::max_shards;
   const Node former = std::exchange(node_at(node), {NodeEvidence{now}});
   const ShardRange proven_before = proven_;
   combine_evidence();
@@ -120,13 +144,13 @@ void ShardKnowledge::on_possible_restart(std::size_t node, TimePoint now) {
 }
 
 void ShardKnowledge::combine_evidence() {
-  proven_ = {1, limit_};
+  proven_ = {};
   for (const Node& node : nodes_) proven_.least = std::max(proven_.least, node.evidence.highest().value_or(0) + 1);
   proven_.most = std::max(proven_.most, proven_.least);
   for (const Node& node : nodes_) {
     // Behind a balancer one node can serve a key while another sends the views, which gives too low an upper bound.
     // Such a bound may raise a warning about a configured count, but must not change the count.
-    const bool counts = node.evidence.is_one_node() || (!is_count_unknown_ && !is_found_);
+    const bool counts = node.evidence.is_one_node() || (!is_count_unknown_ && !is_proven_);
     // If nodes contradict each other, the listed shards count: they exist.
     if (counts && node.evidence.most() >= proven_.least) proven_.most = std::min(proven_.most, *node.evidence.most());
   }
@@ -140,39 +164,49 @@ ShardKnowledge::Node& ShardKnowledge::node_at(std::size_t node) {
 // --- the number of shards ---
 
 ShardRange ShardKnowledge::possible() const {
-  if (proven_.least > limit_) return {proven_.least, ShardSearch::max_shards};
   if (is_count_unknown_ || is_disproved()) return proven_;
-  // A key has been served whose shard no view lists yet. Either the next views list it, or they disprove `total`.
-  const bool is_suspect = any_evidence([](const NodeEvidence& each) { return each.awaits_any_proof(); });
-  return {is_suspect ? proven_.least : total_, total_};
+  const bool may_be_too_small = is_unchecked_hint() && may_change();
+  return {is_suspect() ? proven_.least : total_, may_be_too_small ? std::min(proven_.most, likely_most_) : total_};
+}
+
+/// A key has been served whose shard under `total` no view lists yet. Either the next views list it, or they disprove
+/// `total`.
+bool ShardKnowledge::is_suspect() const {
+  return proven_.least < total_ && any_evidence([](const NodeEvidence& each) { return each.awaits_any_proof(); });
 }
 
 bool ShardKnowledge::is_certain(std::uint64_t key) const {
-  if (!is_count_unknown_) return possible().is_only(total_);
+  if (!is_count_unknown_) return !is_disproved() && !is_suspect();
   return !is_disproved() && jump_hash(key, proven_.most) < proven_.least;
 }
 
 bool ShardKnowledge::may_change() const {
-  return mode_ != ShardCount::pinned && !any_evidence([](const NodeEvidence& each) { return !each.is_one_node(); });
+  return !given_.is_pinned && !any_evidence([](const NodeEvidence& each) { return !each.is_one_node(); });
+}
+
+bool ShardKnowledge::has_views() const {
+  return any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
 }
 
 /// Without views the smallest possible number would stay 1 for ever.
 std::optional<ShardRange> ShardKnowledge::queueing_range() const {
-  const bool has_views = any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
-  if (!is_count_unknown_ || (!without_stream_.empty() && !has_views)) return std::nullopt;
+  if (!is_count_unknown_ || (!without_stream_.empty() && !has_views())) return std::nullopt;
   return ShardRange{proven_.least, std::max(proven_.most, total_)};
 }
 
 // --- open shards ---
 
-/// A node that may have restarted can have another number of shards than the one that was found.
+/// A node that may have restarted can have another number of shards than the one that was proven.
 ShardRange ShardKnowledge::numbers_for_openings(const Node& node) const {
-  return is_count_unknown_ || (is_found_ && !node.has_total) ? proven_ : ShardRange{total_, total_};
+  if (is_count_unknown_) return proven_;
+  if (node.has_total || relies_on_total()) return {total_, total_};
+  const std::uint32_t most = is_proven_ || may_change() ? proven_.most : ShardSearch::max_shards;
+  return {proven_.least, node.evidence.highest() && !is_disproved() ? std::min(most, likely_most_) : most};
 }
 
 bool ShardKnowledge::has_uncertain_openings() const {
-  return is_count_unknown_ ||
-         std::ranges::any_of(nodes_, [this](const Node& each) { return !numbers_for_openings(each).is_only(total_); });
+  const auto is_uncertain = [this](const Node& each) { return !numbers_for_openings(each).is_only(total_); };
+  return is_count_unknown_ || (nodes_.empty() ? is_uncertain(new_node_) : std::ranges::any_of(nodes_, is_uncertain));
 }
 
 std::vector<std::uint32_t> ShardKnowledge::may_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
@@ -201,14 +235,10 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
 
 // --- the search ---
 
-/// A search can create shards. So it waits for what the client's own requests prove, and a configured number that may
-/// be right needs none.
+/// A search can create shards, so it waits for what the client's own requests prove.
 bool ShardKnowledge::needs_search() const {
-  if (!is_count_unknown_ || !may_change()) return false;
-  if (is_counting_) return any_evidence([](const NodeEvidence& each) { return each.highest().has_value(); });
-  const bool has_bound = any_evidence([](const NodeEvidence& each) { return each.most().has_value(); });
-  const bool is_configured = mode_ != ShardCount::unknown && total_ == limit_;
-  return has_bound && (!is_configured || is_disproved());
+  if (!may_change() || !(is_count_unknown_ || (is_unchecked_hint() && !is_search_refused_))) return false;
+  return is_counting_ ? has_views() : any_evidence([](const NodeEvidence& each) { return each.most().has_value(); });
 }
 
 std::optional<std::string> ShardKnowledge::take_search_key(TimePoint now) {
@@ -218,7 +248,7 @@ std::optional<std::string> ShardKnowledge::take_search_key(TimePoint now) {
     return any_evidence([this](const NodeEvidence& each) { return each.awaits_proof(search_->key); });
   };
   if (!search_) {
-    search_ = Search{ShardSearch{highest, proven_.most}};
+    search_ = Search{ShardSearch{highest, proven_.most, is_count_unknown_ ? 0 : total_}};
   } else if (search_->is_proven || (is_served() && search_->keys.is_progress(highest))) {
     static_cast<void>(search_->keys.on_read(highest));  // the evidence has the result too
   } else if (is_served() || now < search_->read_at) {

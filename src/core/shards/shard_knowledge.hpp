@@ -10,6 +10,7 @@
 
 #include <norikv/options.hpp>
 
+#include "core/shards/given_shards.hpp"
 #include "core/shards/node_evidence.hpp"
 #include "core/shards/shard_search.hpp"
 
@@ -18,21 +19,23 @@ namespace norikv::core {
 /// All that the client knows about shards: which numbers of them are possible, and which are open on each node. It
 /// combines the `NodeEvidence` of all nodes. Pure. Nodes are given by their index, and keys by their hash.
 ///
-/// Requests are routed with `total`. It is either trusted, or only assumed while the shard count is *unknown*. The
-/// count is unknown from the start with 1,024 and with `ShardCount::unknown`. Any other count that may change becomes
-/// unknown when the evidence rules it out. Once the evidence leaves one count, that is *found*, and becomes `total`.
+/// Requests are routed with `total`. Without a given number, the shard count is *unknown* and `total` is only assumed.
+/// A given number is a *hint*, unless it is pinned. The count becomes unknown when the evidence rules out a hint, or a
+/// number that was proven before a restart. Once the evidence leaves one count, that is *proven*, and becomes `total`.
 /// Before that `total` only rises to cover the shards that views list, because their keys would otherwise go to the
 /// leaders of other shards.
 ///
-/// | state                                    | routing, watches | write queues      | openings                |
-/// |------------------------------------------|------------------|-------------------|-------------------------|
-/// | trusted: configured, or found            | `total`          | `total`           | `total`                 |
-/// | found, and the node may have restarted   | `total`          | `total`           | every possible number   |
-/// | unknown                                  | `total`          | smallest possible | every possible number   |
-/// | unknown, and no views come               | `total`          | `total`           | every possible number   |
+/// A wrong number for routing or queues costs only retries. A wrong one for openings loses data, so they use no hint.
+///
+/// | state                                       | routing, watches | write queues      | openings              |
+/// |---------------------------------------------|------------------|-------------------|-----------------------|
+/// | proven, pinned, or a hint without streams   | `total`          | `total`           | `total`               |
+/// | a hint, or proven before a possible restart | `total`          | `total`           | every possible number |
+/// | unknown                                     | `total`          | smallest possible | every possible number |
+/// | unknown, and no views come                  | `total`          | `total`           | every possible number |
 class ShardKnowledge {
  public:
-  ShardKnowledge(std::uint32_t configured, ShardCount mode);
+  explicit ShardKnowledge(GivenShards given);
 
   /// For `find_total_shards`: searches without waiting for other requests, and takes each address for one node.
   void start_counting() { is_counting_ = true; }
@@ -40,6 +43,12 @@ class ShardKnowledge {
   // Evidence. `shard` is the key's shard under `total`.
   /// `is_one_node`: the client dials all live nodes of the view, so the address is not that of a balancer.
   void on_view(std::size_t node, const wire::LeaderView& view, bool is_one_node, TimePoint now);
+  /// The time that the node has needed for the first view of a stream, which is at least a round trip.
+  void set_round_trip(std::size_t node, Duration time) { node_at(node).round_trip = time; }
+  /// The node has refused its topology stream. Returns whether the client therefore begins to rely on its hint.
+  [[nodiscard]] bool on_stream_refused(std::size_t node);
+  /// A read of the search was not permitted. Returns whether it was to check a hint.
+  [[nodiscard]] bool on_search_refused();
   /// The node's topology stream was refused, or has stayed silent.
   void on_no_stream(std::size_t node) {
     if (without_stream_.insert(node).second && is_count_unknown_) ++revision_;
@@ -51,6 +60,14 @@ class ShardKnowledge {
   /// The key's shard has answered, with any status, so it is open.
   void on_answer(std::size_t node, std::uint32_t shard, std::uint64_t key, TimePoint asked);
   void on_served(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now);
+  struct OpeningRequest {
+    std::uint64_t key = 0;
+    TimePoint asked{};
+    bool writes = false;
+    bool was_served = false;
+  };
+  /// A request for which `may_open` has named shards is over.
+  void on_opening_end(std::size_t node, const OpeningRequest& request, TimePoint now);
   /// The node has answered NOT_LEADER.
   void on_refused(std::size_t node, std::uint64_t key, TimePoint asked, TimePoint now);
   /// Without a topology stream, a timeout may be the only sign of a restart.
@@ -63,15 +80,19 @@ class ShardKnowledge {
   [[nodiscard]] std::uint32_t total() const { return total_; }
   [[nodiscard]] bool is_count_unknown() const { return is_count_unknown_; }
   /// Whether `total` comes neither from the user nor from the server.
-  [[nodiscard]] bool is_guess() const { return is_count_unknown_ && mode_ == ShardCount::unknown; }
+  [[nodiscard]] bool is_guess() const { return is_count_unknown_ && !given_.number; }
+  /// Whether `total` is a hint that the evidence has neither proven nor ruled out, and that can be checked.
+  [[nodiscard]] bool is_unchecked_hint() const { return !is_count_unknown_ && !is_proven_ && !relies_on_total(); }
   /// Whether the evidence rules `total` out. That can last, if the number may not change.
   [[nodiscard]] bool is_disproved() const { return !proven_.contains(total_); }
-  /// The numbers that the server may have. For a trusted number that is only itself, unless the evidence disproves it
-  /// or is about to.
+  /// The numbers that the server may have. For a proven or pinned number that is only itself, unless the evidence
+  /// disproves it or is about to.
   [[nodiscard]] ShardRange possible() const;
-  /// Whether `total` certainly gives the key its shard of the server, and all keys of that shard the same write queue.
+  /// Whether `total` gives the key its shard of the server, and all keys of that shard the same write queue. A hint
+  /// is taken to do so until there is a sign against it.
   [[nodiscard]] bool is_certain(std::uint64_t key) const;
-  /// Whether a message would mislead by naming this shard: no view has shown it, and no trusted number includes it.
+  /// Whether a message would mislead by naming this shard: no view has shown it, and `total` is in doubt or excludes
+  /// it.
   [[nodiscard]] bool may_not_exist(std::uint32_t shard) const {
     return shard >= (is_count_unknown_ || is_disproved() ? proven_.least : total_);
   }
@@ -100,6 +121,7 @@ class ShardKnowledge {
   struct Node {
     NodeEvidence evidence;
     bool has_total = false;  // `total` has been proven since its current process began to send views
+    Duration round_trip{};
   };
   struct Search {
     ShardSearch keys;
@@ -116,22 +138,29 @@ class ShardKnowledge {
   }
   /// Whether a number that is proven now would be adopted.
   [[nodiscard]] bool may_change() const;
+  [[nodiscard]] bool relies_on_total() const { return given_.is_pinned || is_stream_refused_; }
+  [[nodiscard]] bool has_views() const;
+  [[nodiscard]] bool is_suspect() const;
   void combine_evidence();
   void adopt();
   [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
   [[nodiscard]] bool needs_search() const;
 
-  const ShardCount mode_;
-  const std::uint32_t limit_;  // `total` never exceeds it
+  const GivenShards given_;
   std::uint32_t total_;
   bool is_count_unknown_;
-  std::uint32_t last_known_;              // see `awaits_listing`; a restart does not lower it
-  bool is_found_ = false;                 // `total` comes from the server, not from the user
+  std::uint32_t last_known_;        // see `awaits_listing`; a restart does not lower it
+  bool is_proven_ = false;          // the evidence has left only one number at some time
+  bool is_stream_refused_ = false;  // and there are no views to check the hint with
+  bool is_search_refused_ = false;
   std::set<std::size_t> without_stream_;  // the nodes whose latest news was `on_no_stream`
   bool is_counting_ = false;
   bool has_peers_ = false;    // the last view has listed several nodes
   bool has_leaders_ = false;  // any view has named a leader
   ShardRange proven_;
+  std::uint32_t likely_most_ = ShardSearch::max_shards;  // see `on_opening_end`
+  std::optional<TimePoint> last_opening_;                // when a request ended that may have opened a shard
+  TimePoint last_view_{};
   std::uint64_t revision_ = 0;
   std::vector<Node> nodes_;  // by index
   const Node new_node_{};

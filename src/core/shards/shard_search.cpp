@@ -6,6 +6,8 @@
 
 #include <norikv/routing.hpp>
 
+#include "util/search_keys.hpp"
+
 namespace norikv::core {
 namespace {
 
@@ -37,11 +39,14 @@ std::uint32_t likeliest(std::uint32_t least, std::uint32_t most) {
 
 }  // namespace
 
-ShardSearch::ShardSearch(std::uint32_t highest, std::uint32_t most) : at_least_(highest + 1) {
+ShardSearch::ShardSearch(std::uint32_t highest, std::uint32_t most, std::uint32_t hint)
+    : at_least_(highest + 1), hint_(hint) {
   existing_.insert(highest);
   if (most < 2 * at_least_) at_most_ = most;  // then the survey would add nothing
-  // A server in use probably has its highest shard already.
-  key_ = highest == 0 ? std::string{survey_key} : key_through(at_least_);
+  if (hint_ >= at_least_)
+    key_ = key_through(std::max(at_least_, hint_ - 1));
+  else  // a server in use probably has its highest shard already
+    key_ = highest == 0 ? std::string{survey_key} : key_through(at_least_);
 }
 
 bool ShardSearch::is_progress(std::uint32_t highest) const {
@@ -52,6 +57,10 @@ std::optional<std::uint32_t> ShardSearch::on_read(std::uint32_t highest) {
   if (highest < at_least_ && shard_of(key_, at_least_ + 1) == at_least_) return at_least_;
   at_least_ = std::max(at_least_, highest + 1);
   existing_.insert({highest, shard_of(key_, at_least_)});
+  if (hint_ == at_least_) {
+    key_ = key_through(at_least_);
+    return std::nullopt;
+  }
   if (!at_most_ && key_ != survey_key) {
     key_ = survey_key;
     return std::nullopt;
@@ -67,7 +76,7 @@ std::optional<std::uint32_t> ShardSearch::on_read(std::uint32_t highest) {
 std::string ShardSearch::key_through(std::uint32_t shard) const {
   std::string found;
   for (std::uint32_t number = 0; found.empty() || number < keys_to_try; ++number) {
-    const std::string key = "norikv/" + std::to_string(number);
+    const std::string key = std::string{util::search_key_prefix} + std::to_string(number);
     if (shard_of(key, shard + 1) != shard) continue;
     found = key;
     if (existing_.contains(shard_of(key, shard))) break;

@@ -23,7 +23,8 @@ class ShardSearch {
   static constexpr std::uint32_t max_shards = 1U << 20U;
 
   /// Every `highest` is the highest shard in a view, and must be less than `max_shards`. `most`: an upper bound.
-  explicit ShardSearch(std::uint32_t highest, std::uint32_t most = max_shards);
+  /// `hint`: a number to try first, or 0. If it is right, the search opens at most its last shard and one other.
+  explicit ShardSearch(std::uint32_t highest, std::uint32_t most = max_shards, std::uint32_t hint = 0);
 
   /// The key to read next.
   [[nodiscard]] const std::string& key() const { return key_; }
@@ -36,7 +37,8 @@ class ShardSearch {
   [[nodiscard]] std::string key_through(std::uint32_t shard) const;
 
   std::uint32_t at_least_;
-  std::optional<std::uint32_t> at_most_;  // a hint only: `is_progress` may have seen another program's shard
+  std::uint32_t hint_;
+  std::optional<std::uint32_t> at_most_;  // not certain: `is_progress` may have seen another program's shard
   std::set<std::uint32_t> existing_{0};
   std::string key_;
 };

@@ -13,6 +13,7 @@
 #include <norikv/types.hpp>
 
 #include "testing/model/cluster_model.hpp"
+#include "util/search_keys.hpp"
 
 namespace norikv::testing {
 
@@ -38,6 +39,9 @@ struct RequestInfo {
   NodeIndex node = 0;
   Method method{};
   std::string_view key{};
+
+  /// Whether it is a read with which a client finds or checks the number of shards.
+  [[nodiscard]] bool is_search() const { return method == Method::get && key.starts_with(util::search_key_prefix); }
 };
 
 /// The combined effect of all faults on one request.

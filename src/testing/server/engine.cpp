@@ -208,7 +208,8 @@ Engine::Engine(const ModelConfig& config, TimePoint start, TimerThread& timer)
       nodes_(config.cluster.nodes),
       model_(make_model(config, start)),
       openings_(config.cluster, *model_),
-      total_shards_(config.cluster.total_shards) {
+      total_shards_(config.cluster.total_shards),
+      is_ideal_(config.cluster.profile == Profile::replicated) {
   if (config.cluster.vectors != VectorService::none) vectors_.emplace(config.cluster, start);
 }
 
@@ -432,15 +433,21 @@ std::optional<NodeIndex> Engine::leader(std::uint32_t shard) {
   return model_->leader(shard, now());
 }
 
-Arrival Engine::count_arrival(NodeIndex node, Method method, std::string_view peer) {
+Arrival Engine::count_arrival(const RequestInfo& request, std::string_view peer) {
+  const auto [node, method, key] = request;
   const std::lock_guard lock(mutex_);
   if (method == Method::put) ++counters_.puts;
-  if (method == Method::get) ++counters_.gets;
+  if (method == Method::get && !request.is_search()) ++counters_.gets;
   if (method == Method::remove) ++counters_.removes;
   if (method == Method::watch) ++counters_.watches;
   if (method == Method::vector) ++counters_.vectors;
   if (!nodes_[node].peers.contains(peer)) nodes_[node].peers.emplace(peer);
   return Arrival{++arrivals_};
+}
+
+bool Engine::keeps_writes() {
+  const std::lock_guard lock(mutex_);
+  return is_ideal_ && dropping_.empty();
 }
 
 void Engine::count_unauthenticated() {

@@ -17,6 +17,7 @@
 #include <norikv/types.hpp>
 #include <norikv/unique_function.hpp>
 
+#include "testing/faults/fault_book.hpp"
 #include "testing/faults/view_faults.hpp"
 #include "testing/model/cluster_model.hpp"
 #include "testing/model/openings.hpp"
@@ -80,8 +81,10 @@ class Engine {
   void seed(std::string_view key, std::string_view value);
   [[nodiscard]] std::optional<std::string> stored(std::string_view key);
   [[nodiscard]] std::optional<NodeIndex> leader(std::uint32_t shard);
+  /// Whether the cluster now stores every write that it acknowledges.
+  [[nodiscard]] bool keeps_writes();
 
-  [[nodiscard]] Arrival count_arrival(NodeIndex node, Method method, std::string_view peer);
+  [[nodiscard]] Arrival count_arrival(const RequestInfo& request, std::string_view peer);
   void count_unauthenticated();
   [[nodiscard]] Cluster::Counters counters();
   [[nodiscard]] std::uint32_t max_overlapping_writes(std::uint32_t shard);
@@ -131,6 +134,7 @@ class Engine {
   std::unique_ptr<ClusterModel> model_;
   Openings openings_;
   std::uint32_t total_shards_;
+  bool is_ideal_;
   std::unordered_multiset<std::uint32_t> dropping_;  ///< Shards, once for each fault.
   std::optional<VectorModel> vectors_;               ///< nullopt = the Vector service is disabled.
   Cluster::Counters counters_;

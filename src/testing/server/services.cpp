@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <type_traits>
 #include <unordered_map>
 #include <utility>
 
 #include "testing/server/messages.hpp"
+#include "wire/wire.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -83,6 +85,13 @@ RpcReply Services::to_reply(const Refusal& refusal) const {
   return reply;
 }
 
+/// A client confirms its writes unless the server says that it keeps them. Confirming would make a test slower, and
+/// fail some writes that meet another client's.
+void Services::acknowledge(Exchange& call, RpcReply reply) {
+  if (reply.body && engine_.keeps_writes()) reply.body->append(wire::keeps_writes_field);
+  call.answer(std::move(reply));
+}
+
 void Services::refuse(const std::shared_ptr<Exchange>& call, const Refusal& refusal) {
   answer(call, to_reply(refusal));
 }
@@ -114,7 +123,7 @@ void Services::put(const std::shared_ptr<Exchange>& call) {
     if (!written) return call->answer(to_reply(written.error()));
     v1::PutResponse response;
     to_proto(*written, *response.mutable_version());
-    call->answer(ok(response));
+    acknowledge(*call, ok(response));
   }));
 }
 
@@ -148,7 +157,7 @@ void Services::remove(const std::shared_ptr<Exchange>& call) {
     v1::DeleteResponse response;
     response.set_tombstoned(true);  // Whether or not the key was there.
     to_proto(*removed, *response.mutable_version());
-    call->answer(ok(response));
+    acknowledge(*call, ok(response));
   }));
 }
 
@@ -180,6 +189,7 @@ void Services::vectors_of(const std::shared_ptr<Exchange>& call) {
   auto request = parse_request<Message>(call);
   if (!request) return;
   auto done = [this, call](Answer<VectorReply<Message>> answer) {
+    if (answer && std::is_same_v<Message, v1::VectorInsertRequest>) return acknowledge(*call, ok(*answer));
     call->answer(answer ? ok(*answer) : to_reply(answer.error()));
   };
   forget_on_end(*call, engine_.vectors<Message>(node_, call->deadline(), std::move(*request), std::move(done)));

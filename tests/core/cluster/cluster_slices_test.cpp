@@ -31,7 +31,7 @@ wire::LeaderView view_of(std::size_t self, std::uint64_t epoch, std::uint32_t li
 
 /// Two nodes that know each other's names.
 struct Cluster {
-  ClusterState state{{"a:1", "b:1"}, shards};
+  ClusterState state{{"a:1", "b:1"}, {.number = shards, .is_pinned = true}};
   TimePoint now = start;
   std::size_t inputs = 0, changes = 0, most_changes = 0;
 

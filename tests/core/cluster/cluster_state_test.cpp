@@ -18,7 +18,7 @@ using Leads = std::map<std::uint32_t, std::string>;  // shard -> id of the leade
 
 /// Two nodes, "a:1" and "b:1", four shards, and a clock that moves by a millisecond with every input.
 struct Cluster {
-  ClusterState state{{"a:1", "b:1"}, 4};
+  ClusterState state{{"a:1", "b:1"}, {.number = 4, .is_pinned = true}};
   TimePoint now = start;
   std::uint64_t epoch = 0;
 

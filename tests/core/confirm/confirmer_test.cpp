@@ -15,7 +15,7 @@ struct Part : test::CoreParts {
     return record;
   }
 
-  ShardKnowledge shards{4, ShardCount::pinned};
+  ShardKnowledge shards{{.number = 4, .is_pinned = true}};
   Confirmer confirmer{env, shards, 3};
   core::Operation& put = add(wire::Method::put);
 };

@@ -2,6 +2,7 @@
 
 #include "core/confirm/confirmer.hpp"
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 // A server that reports real terms, and may lose writes all the same.
 namespace norikv::core_trust_test {
@@ -14,7 +15,7 @@ namespace {
 ClientOptions with(Confirm confirm) {
   ClientOptions options = watched_nodes(1);
   options.total_shards = 1;
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   options.writes.confirm = confirm;
   return options;
 }
@@ -84,7 +85,7 @@ TEST_CASE("With an unknown shard count, equal versions suspend the trust until t
     return key;
   };
   core::Environment env{with(Confirm::automatic), 1};
-  std::optional<core::ShardKnowledge> number{std::in_place, 1024, ShardCount::unknown};
+  std::optional<core::ShardKnowledge> number{std::in_place, core::GivenShards{}};
   core::Confirmer confirmer{env, *number, 1};
   const TimePoint start{1h};
   core::CallRecord call;
@@ -100,10 +101,25 @@ TEST_CASE("With an unknown shard count, equal versions suspend the trust until t
   CHECK_FALSE(confirmer.trusts(0));
   CHECK(env.counters.writes.write_collisions.value() == 0);
 
-  number.emplace(4, ShardCount::pinned);
+  number.emplace(core::GivenShards{.number = 4, .is_pinned = true});
   confirmer.judge_suspects();
   CHECK(confirmer.trusts(0) == !are_together);
   CHECK(env.counters.writes.write_collisions.value() == (are_together ? 1 : 0));
+}
+
+TEST_CASE(
+    "By default a real term earns no trust, and a server is trusted only while it says that it keeps its writes") {
+  RealTerms script{WriteOptions{}.confirm};
+  script.confirm_puts(2, 150ms);
+  script.put(0);
+  script.read(missing());
+  Answer kept = written(++script.index, 1);
+  kept.body->append(wire::keeps_writes_field);
+  script.answer(script.next(a_put), kept);
+  CHECK(script.quiet());
+  script.put(0);
+  script.acknowledge(1ms);
+  script.expect(a_get);
 }
 
 TEST_CASE("With Confirm::always a server with real terms gets paced writes") {

@@ -28,7 +28,7 @@ struct Trial {
   }
 
   RetryOptions options;
-  ClusterState state{{"a:1", "b:1"}, 16};
+  ClusterState state{{"a:1", "b:1"}, {.number = 16, .is_pinned = true}};
   std::vector<Breaker> breakers{2, Breaker{options.breaker}};
   Rounds rounds{state, breakers};
   Request request;

@@ -14,7 +14,7 @@ namespace {
 constexpr TimePoint start{1h};
 
 struct Cluster {
-  ClusterState state{{"a:1", "b:1", "c:1"}, 16};
+  ClusterState state{{"a:1", "b:1", "c:1"}, {.number = 16, .is_pinned = true}};
   std::vector<Breaker> breakers{3, Breaker{BreakerOptions{}}};
   Rounds rounds{state, breakers};
   void set_down(std::size_t node) { static_cast<void>(state.on_health(node, NodeHealth::down, "test", {})); }

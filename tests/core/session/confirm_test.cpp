@@ -1,4 +1,5 @@
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::core_session_confirm_test {
 
@@ -7,9 +8,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// One node that leads the shards 0 and 1. Its acknowledgements need confirmation unless they have a term.
+/// One node that leads the shards 0 and 1. Its acknowledgements need confirmation.
 struct Confirming : Script {
-  explicit Confirming(WriteOptions writes = {}) : Script(options_with(writes)) { claims(0, {0, 1}); }
+  explicit Confirming(WriteOptions writes = test::ordered_writes) : Script(options_with(writes)) { claims(0, {0, 1}); }
 
   static ClientOptions options_with(const WriteOptions& writes) {
     ClientOptions options = watched_nodes(1);
@@ -93,8 +94,8 @@ TEST_CASE("A remove is confirmed too") {
   CHECK(remove.succeeded());
 }
 
-TEST_CASE("A server with real terms is trusted, and costs no reads after its first acknowledgement") {
-  Confirming script;
+TEST_CASE("With Confirm::automatic a real term is trusted, and costs no reads after its first acknowledgement") {
+  Confirming script{{.confirm = Confirm::automatic}};
   const auto first = script.put(0);
   script.before(missing());
   script.answer(script.expect(a_put), written(4, 2));
@@ -114,7 +115,7 @@ TEST_CASE("A server with real terms is trusted, and costs no reads after its fir
 
 TEST_CASE("Whether writes are confirmed can be chosen") {
   SECTION("always") {
-    Confirming script{{.confirm = Confirm::always}};
+    Confirming script{{.in_flight_per_shard = 1, .confirm = Confirm::always}};
     const auto put = script.put(0);
     script.before(missing());
     script.answer(script.expect(a_put), written(4, 2));
@@ -123,7 +124,7 @@ TEST_CASE("Whether writes are confirmed can be chosen") {
     CHECK(put.succeeded());
   }
   SECTION("never") {
-    Confirming script{{.confirm = Confirm::never}};
+    Confirming script{{.in_flight_per_shard = 1, .confirm = Confirm::never}};
     const auto put = script.put(0);
     script.answer(script.expect(a_put), written(4));
     CHECK(put.succeeded());
@@ -323,7 +324,7 @@ TEST_CASE("A write is read back from the node that leads its shard by then") {
 }
 
 TEST_CASE("Writes of one key keep their order while those of others overtake them") {
-  Confirming script{pipelined};
+  Confirming script{test::pipelined_writes};
   const auto first = script.update(0, store_more, {}, "key");
   const auto second = script.update(0, store_more, {}, "key");
   const auto other = script.put(0);
@@ -400,7 +401,7 @@ TEST_CASE("The error of a put whose node stays down after the acknowledgement me
 }
 
 TEST_CASE("A put that was never sent ends without maybe_applied") {
-  Confirming script{{.confirm = Confirm::never}};
+  Confirming script{{.in_flight_per_shard = 1, .confirm = Confirm::never}};
   const auto put = script.put(0);
   script.answer(script.expect(a_put), not_sent());
   script.cancel(put);
@@ -470,7 +471,7 @@ TEST_CASE("A write that was not answered reads its key before it is repeated") {
 }
 
 TEST_CASE("An unanswered write is retried without a read if reading is forbidden or the server is trusted") {
-  Confirming script;
+  Confirming script{{.confirm = Confirm::automatic}};
   SECTION("forbidden") {
     const auto put = script.put(0, {.idempotent = true});
     script.before(status(7, "this token may only write"));
@@ -526,7 +527,7 @@ TEST_CASE("Puts that want new keys do not wait for each other again and again: e
 
 TEST_CASE("Puts that want new keys are all sent, however long their reads take, after the network stood still") {
   for (const Duration way : {1ms, 20ms, 100ms}) {
-    Confirming script{pipelined};
+    Confirming script{test::pipelined_writes};
     for (int i = 0; i < 40; ++i) script.put(0, {.look_first = core::Conditional::Kind::absent});
     std::set<core::OpId> stored;
     const TimePoint begin = script.now();
@@ -671,13 +672,13 @@ TEST_CASE("A write that has too little time left after its first read ends at on
 }
 
 TEST_CASE("Vector writes are not paced, because no read-back could raise their rate") {
-  Confirming script{pipelined};
+  Confirming script{test::pipelined_writes};
   for (int i = 0; i < 100; ++i) script.insert_vector();
   CHECK(script.unanswered().size() == 100);
 }
 
 TEST_CASE("A burst of writes is not rejected because of the low initial rate") {
-  Confirming script{pipelined};
+  Confirming script{{.confirm = Confirm::automatic}};
   for (int i = 0; i < 1000; ++i) script.put(0);
   CHECK(script.pending() == 1000);
   std::uint64_t index = 0;

@@ -1,4 +1,5 @@
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 namespace norikv::core_session_lanes_test {
 
@@ -46,7 +47,7 @@ TEST_CASE("A write to which those before it left too little time is not sent, an
 }
 
 TEST_CASE("The error of a write names a loop that limits its shard, and then recommends no bulk call") {
-  WriteOptions writes = pipelined;
+  WriteOptions writes = test::pipelined_writes;
   writes.spacing = 10ms;
   Led script{with_writes(writes)};
   const bool is_slow = GENERATE(false, true);
@@ -72,7 +73,7 @@ TEST_CASE("The error of a write names a loop that limits its shard, and then rec
 }
 
 TEST_CASE("A loop is named if its writes have started in time, and then wait to be sent") {
-  ClientOptions options = with_writes(pipelined);
+  ClientOptions options = with_writes(test::pipelined_writes);
   options.writes.spacing = 10ms;
   Script script{options};
   std::vector<Submitted> writes;
@@ -86,7 +87,7 @@ TEST_CASE("A loop is named if its writes have started in time, and then wait to 
 }
 
 TEST_CASE("Time in repeated turns does not count towards a send interval") {
-  WriteOptions writes = pipelined;
+  WriteOptions writes = test::pipelined_writes;
   writes.spacing = 10ms;
   Led script{with_writes(writes)};
   script.repeated = 1s;
@@ -105,7 +106,7 @@ TEST_CASE("Time in repeated turns does not count towards a send interval") {
 }
 
 TEST_CASE("A send interval keeps its length when the loop moves to a thread with another total of repeated turns") {
-  WriteOptions writes = pipelined;
+  WriteOptions writes = test::pipelined_writes;
   writes.spacing = 10ms;
   Led script{with_writes(writes)};
   script.repeated = 1h;
@@ -257,7 +258,7 @@ TEST_CASE("Without lanes all writes start at once, and nothing settles") {
 }
 
 TEST_CASE("A full queue refuses one more write") {
-  Led script{with_writes({.queued_per_shard = 2})};
+  Led script{with_writes({.in_flight_per_shard = 1, .queued_per_shard = 2})};
   static_cast<void>(script.put(0));
   static_cast<void>(script.put(0));
   static_cast<void>(script.put(0));

@@ -193,7 +193,7 @@ TEST_CASE("Gets that wait because the number of shards is unknown say so, unless
   const bool is_answered = GENERATE(true, false);
   ClientOptions options = watched_nodes(1);
   options.total_shards = 1024;
-  options.shard_count = ShardCount::unknown;
+  options.total_shards.reset();
   Led script{options};
   for (std::uint32_t shard = 100; shard < 400; ++shard) script.get(shard, {.timeout = 900ms});
   while (script.pending() > 0) {

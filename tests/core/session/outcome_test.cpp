@@ -1,4 +1,5 @@
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 // What deposed leaders, new leaders, proxies and failing shards prove about a write.
 namespace norikv::core_session_outcome_test {
@@ -8,7 +9,7 @@ using namespace std::chrono_literals;
 
 ClientOptions confirming(std::size_t count) {
   ClientOptions options = watched_nodes(count);
-  options.writes = {};
+  options.writes = test::ordered_writes;
   return options;
 }
 

@@ -1,4 +1,5 @@
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 // A put or remove that another client's write has replaced within its commit.
 namespace norikv::core_session_replaced_test {
@@ -8,7 +9,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-ClientOptions confirming(WriteOptions writes = {}, std::size_t count = 1) {
+ClientOptions confirming(WriteOptions writes = test::ordered_writes, std::size_t count = 1) {
   ClientOptions options = watched_nodes(count);
   options.writes = writes;
   return options;
@@ -94,7 +95,7 @@ TEST_CASE("A replaced write under the user's idempotency key gives up at once") 
 
 TEST_CASE("With several nodes, a write under the user's idempotency key that looks replaced is not confirmed") {
   // The key may be reused, and the version that of an earlier write, so the entry may be a stale one of a new leader.
-  Contended script{confirming({}, 3)};
+  Contended script{confirming(test::ordered_writes, 3)};
   const auto put = script.put(0, {.users_idempotency = true});
   script.replace_first();
   REQUIRE(put.failed_with(ErrorCode::aborted));
@@ -179,7 +180,8 @@ TEST_CASE("A replaced write is repeated only in the first half of its timeout, a
 }
 
 TEST_CASE("A later write of the client waits for the repetition, so that the repetition can't overwrite it") {
-  Contended script{confirming(GENERATE(WriteOptions{}, pipelined, WriteOptions{.in_flight_per_shard = 0}))};
+  Contended script{confirming(
+      GENERATE(values({test::ordered_writes, test::pipelined_writes, WriteOptions{.in_flight_per_shard = 0}})))};
   const auto put = script.put(0, {.ordered_as = "key"});
   const auto later = script.put(0, {.ordered_as = "key"});
   script.replace_first();
@@ -200,7 +202,7 @@ TEST_CASE("A later write of the client waits for the repetition, so that the rep
 
 TEST_CASE("A replaced write gives way to a write with little time that waits for its key, or in shard order") {
   const bool by_key = GENERATE(false, true);
-  Contended script{confirming(by_key ? pipelined : WriteOptions{})};
+  Contended script{confirming(by_key ? test::pipelined_writes : test::ordered_writes)};
   const auto put = script.put(0, {.ordered_as = "key"});
   const auto submit = [&] { return script.update(0, append, {.timeout = 600ms}, by_key ? "key" : "another"); };
   SECTION("which waits already") {
@@ -250,7 +252,7 @@ TEST_CASE("A replaced write is repeated although writes of other keys wait for r
 }
 
 TEST_CASE("Puts that are always replaced and arrive three times a second all succeed, with time to spare") {
-  Contended script{confirming(GENERATE(WriteOptions{}, pipelined))};
+  Contended script{confirming(GENERATE(values({test::ordered_writes, test::pipelined_writes})))};
   for (int time = 0; time < 20'000 || script.pending() > 0; time += 5) {
     if (time < 20'000 && time % 335 == 0) {
       // The last put has none behind it, and may use all of its time.
@@ -331,7 +333,7 @@ TEST_CASE("A replaced write that ends while its repetition can still be applied 
 }
 
 TEST_CASE("A replaced write is not repeated at a new leader, which may have it") {
-  Contended script{confirming({}, 2)};
+  Contended script{confirming(test::ordered_writes, 2)};
   const auto put = script.put(0);
   script.replace_first();
   const bool was_sent = GENERATE(false, true);

@@ -8,6 +8,7 @@
 
 #include "core/session.hpp"
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 // A session with real keys, unlike a `Script`, because a change of the number of shards moves them by their hash.
 namespace norikv::shards_test {
@@ -16,11 +17,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// A client that trusts 16 shards, and a server with one, whose reads answer at once.
+constexpr WriteOptions unconfirmed{.in_flight_per_shard = 1, .confirm = Confirm::never};
+
+/// A client with the hint of 16 shards, and a server with one, whose reads answer at once.
 class OneShard {
  public:
-  explicit OneShard(WriteOptions writes = {.confirm = Confirm::never}, ShardCount count = ShardCount::automatic)
-      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes, .shard_count = count}, 1) {
+  explicit OneShard(WriteOptions writes = unconfirmed)
+      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1) {
     session_.start(now_);
     settle();
     show_view();
@@ -29,16 +32,15 @@ class OneShard {
   /// A client from a URL, whose only view has not shown the shard count.
   struct UnknownCount {};
   explicit OneShard(UnknownCount /*tag*/)
-      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = pipelined, .shard_count = ShardCount::unknown}, 1) {
+      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::automatic}}, 1) {
     session_.start(now_);
     settle();
     show_view();
   }
 
-  /// A client with the default number of shards, which has not received a view.
+  /// A client without a number of shards, which has not received a view.
   struct WithoutView {};
-  explicit OneShard(WithoutView /*tag*/)
-      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::never}}, 1) {
+  explicit OneShard(WithoutView /*tag*/) : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = unconfirmed}, 1) {
     session_.start(now_);
     settle();
   }
@@ -138,8 +140,7 @@ class OneShard {
 
  private:
   static ClientOptions from_url(Stream stream) {
-    ClientOptions options{.nodes = {"a:1"}, .timeout = 1min, .writes = pipelined};
-    options.shard_count = ShardCount::unknown;
+    ClientOptions options{.nodes = {"a:1"}, .timeout = 1min, .writes = test::pipelined_writes};
     options.writes.confirm = Confirm::never;
     options.connection.watch_topology = stream != Stream::turned_off;
     return options;
@@ -190,7 +191,7 @@ class OneShard {
 }  // namespace
 
 TEST_CASE("At a change of the number of shards, queued writes go on in their order, behind those in flight") {
-  OneShard client{{.queued_per_shard = 2, .confirm = Confirm::never}};
+  OneShard client{{.in_flight_per_shard = 1, .queued_per_shard = 2, .confirm = Confirm::never}};
   for (const char* const value : {"a1", "b1", "a2", "b2", "a3"}) client.put(OneShard::key_of(*value - 'a' + 5), value);
   CHECK(client.in_flight() == "a1 b1");
   client.correct_number();
@@ -243,7 +244,7 @@ TEST_CASE("A request in flight when the shard count becomes unknown counts as th
 }
 
 TEST_CASE("A wrong number of shards raises only one warning, even if it is corrected after that warning") {
-  OneShard client{{.confirm = Confirm::never}, ShardCount::trusted};
+  OneShard client;
   client.put(OneShard::vague_key(), "first");
   client.acknowledge("first");
   client.answer_to_reads = test::status(7, "this token only writes");
@@ -257,7 +258,7 @@ TEST_CASE("A wrong number of shards raises only one warning, even if it is corre
 }
 
 TEST_CASE("Lost writes raise no alarm of a storage fault while their shard is not listed") {
-  OneShard client{WriteOptions{}};
+  OneShard client{test::ordered_writes};
   client.put(OneShard::key_of(5), "lost");
   for (int losses = 0; losses < 10;) {
     client.wait(50ms);

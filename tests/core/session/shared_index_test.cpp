@@ -1,5 +1,6 @@
 #include "core/confirm/stored_writes.hpp"
 #include "support/session_script.hpp"
+#include "support/write_modes.hpp"
 
 // A write is certainly lost if another one is stored under its index, however late its read-back is.
 namespace norikv::core_session_shared_index_test {
@@ -14,7 +15,7 @@ namespace {
 ClientOptions pipelining() {
   ClientOptions options = watched_nodes(1);
   options.total_shards = 1;
-  options.writes = pipelined;
+  options.writes = test::pipelined_writes;
   return options;
 }
 

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "support/catch.hpp"
+#include "support/write_modes.hpp"
 #include "util/random.hpp"
 
 namespace norikv::core_write_pipeline_test {
@@ -26,7 +27,7 @@ OpId op(std::uint64_t number) { return OpId{number}; }
 class Writes {
  public:
   /// Several in flight start together.
-  explicit Writes(WriteOptions options = {})
+  explicit Writes(WriteOptions options = test::ordered_writes)
       : pipeline{(options.confirm = Confirm::never, options), timers, capacity} {}
   struct Paced {
     WriteOptions options;
@@ -131,7 +132,7 @@ TEST_CASE("A write that is ordered by key overtakes those of its shard, but not 
 }
 
 TEST_CASE("Writes that are ordered by key are paced, and leave the queue to the others") {
-  Writes writes{{.queued_per_shard = 1}};
+  Writes writes{{.in_flight_per_shard = 1, .queued_per_shard = 1}};
   for (std::uint64_t i = 0; i < 100; ++i) CHECK(writes.pipeline.enter({op(i), {1, i, true}}, start) != Enter::full);
   CHECK(writes.pipeline.next_ready(1) == start + 10ms);
   CHECK(writes.enter(100, start) == Enter::queued);
@@ -139,7 +140,7 @@ TEST_CASE("Writes that are ordered by key are paced, and leave the queue to the 
 }
 
 TEST_CASE("No write starts while started ones have long waited for their interval") {
-  Writes writes{Writes::Paced{pipelined}};
+  Writes writes{Writes::Paced{test::pipelined_writes}};
   for (std::uint64_t i = 0; i < 2; ++i) static_cast<void>(writes.enter(i, start));
   writes.pipeline.sent(1, start + 5ms);
   writes.pipeline.on_send_delayed(1, {}, 10ms);
@@ -164,7 +165,7 @@ TEST_CASE("The depth of a queue is what drains in a third of the timeout") {
   static_cast<void>(writes.enter(1, start));
   writes.measure(500ms);
   CHECK(writes.pipeline.depth(4500ms).of_shard == 3);
-  const WriteBacklog::Depth paced = Writes{Writes::Paced{pipelined}}.pipeline.depth(4500ms);
+  const WriteBacklog::Depth paced = Writes{Writes::Paced{test::pipelined_writes}}.pipeline.depth(4500ms);
   CHECK(paced.of_key == 10);
   CHECK(paced.of_shard == 33);
 }
@@ -329,7 +330,7 @@ TEST_CASE("A write whose start by spacing is past its deadline behind another on
 }
 
 TEST_CASE("Writes in flight together keep an interval that grows when some are lost and shrinks when they are kept") {
-  Writes writes{Writes::Paced{pipelined}};
+  Writes writes{Writes::Paced{test::pipelined_writes}};
   TimePoint now = start;
   std::uint64_t next = 0;
   const auto send_interval = [&] {
@@ -572,7 +573,7 @@ TEST_CASE("A fast start rises until the first loss, and further losses undo it")
 }
 
 TEST_CASE("A write that ends a fast start is spaced as if there had been none, and the next one waits for it") {
-  Writes writes{Writes::Paced{pipelined}};
+  Writes writes{Writes::Paced{test::pipelined_writes}};
   WritePace steady;
   const auto store_and_send = [&](std::uint64_t write, TimePoint now) {
     writes.enter(write, now);
@@ -593,7 +594,7 @@ TEST_CASE("A write that ends a fast start is spaced as if there had been none, a
 }
 
 TEST_CASE("With an unknown shard count, requests of two lanes are spaced if they have one assumed shard") {
-  Writes writes{Writes::Paced{pipelined}};
+  Writes writes{Writes::Paced{test::pipelined_writes}};
   writes.pipeline.sent(1, start, 700);
   CHECK(writes.pipeline.next_send(2, 700) == start + 10ms);
   CHECK(writes.pipeline.next_send(1, 701) == start + 10ms);

@@ -35,7 +35,7 @@ core::Request FlowHost::request_of(std::uint64_t number, const std::string& valu
   const Asked& asked = guarantees_.asked()[number];
   core::Request request;
   request.id = core::OpId{next_id_++};
-  request.shard = shard_of(asked.key, scenario_.options.total_shards);
+  request.shard = shard_of(asked.key, core::first_shard_count(scenario_.options.total_shards));
   request.key = key_hash(asked.key);
   request.ticket.bytes = asked.key.size() + value.size();
   request.trace = std::make_shared<const TraceContext>(TraceContext{trace_of(number), {}});

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "support/write_modes.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -30,8 +31,8 @@ void draw_options(FlowScenario& scenario, Dice& dice) {
   ClientOptions& options = scenario.options;
   for (std::size_t node = 0; node < scenario.cluster.nodes; ++node) options.nodes.push_back(address_of_node(node));
   options.total_shards = scenario.cluster.total_shards;
-  if (dice.chance(0.2)) options.writes = pipelined;
-  options.writes.combine = dice.chance(0.6);
+  if (dice.chance(0.4)) options.writes = dice.chance(0.7) ? test::ordered_writes : test::pipelined_writes;
+  if (dice.chance(0.3)) options.writes.confirm = Confirm::automatic;
   if (dice.chance(0.3)) options.timeout = 3s + dice.up_to(2s);
   if (dice.chance(0.2)) options.limits.operations = dice.between(8, 40);
   if (dice.chance(0.2)) options.limits.in_flight_per_node = dice.between(8, 16);
@@ -49,14 +50,13 @@ void draw_sizes(FlowScenario& scenario, Dice& dice) {
       std::min<std::size_t>(scenario.bytes_per_second * 10, 1'200'000) / scenario.value_bytes, 4, scenario.entries);
 }
 
-// The client has the default, a number that is too large, or none, and may then assume too few.
+// The client has no number, or a hint that is too large or too small.
 void draw_wrong_shards(FlowScenario& scenario, Dice dice) {
   if (!dice.chance(0.3)) return;
   ClientOptions& options = scenario.options;
   if (dice.chance(0.4)) scenario.cluster.total_shards = static_cast<std::uint32_t>(dice.between(5, 20));
-  if (dice.chance(0.4)) options.shard_count = ShardCount::unknown;
-  const std::uint64_t least = options.shard_count == ShardCount::unknown ? 1 : scenario.cluster.total_shards + 1;
-  options.total_shards = dice.chance(0.6) ? 1024 : static_cast<std::uint32_t>(dice.between(least, 32));
+  options.total_shards = static_cast<std::uint32_t>(dice.between(1, dice.chance(0.5) ? 4 : 32));
+  if (dice.chance(0.3)) options.total_shards.reset();
 }
 
 void draw_failures(Faults& faults, Dice& dice) {
@@ -92,12 +92,10 @@ FlowScenario draw_flow_scenario(std::uint64_t seed) {
 
 std::string FlowScenario::describe_flow() const {
   constexpr const char* healths[] = {"healthy", "one restart", "faulty", "dies"};
-  return fmt::format(
-      "flow: {}, {}, values of {} bytes, {}, pauses of up to {}, timeout {}, {} operations, {} shards {}",
-      healths[static_cast<std::size_t>(health)], describe(), value_bytes,
-      bytes_per_second == 0 ? "fast links" : fmt::format("{} bytes/s", bytes_per_second), util::to_text(longest_pause),
-      util::to_text(options.timeout), options.limits.operations, options.total_shards,
-      options.shard_count == ShardCount::unknown ? "assumed" : "configured");
+  return fmt::format("flow: {}, {}, values of {} bytes, {}, pauses of up to {}, timeout {}, {} operations",
+                     healths[static_cast<std::size_t>(health)], describe(), value_bytes,
+                     bytes_per_second == 0 ? "fast links" : fmt::format("{} bytes/s", bytes_per_second),
+                     util::to_text(longest_pause), util::to_text(options.timeout), options.limits.operations);
 }
 
 }  // namespace norikv::simulation

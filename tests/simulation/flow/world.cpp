@@ -49,11 +49,9 @@ class FlowWorld {
     throw_violation();
   }
 
-  // Another number than the default is trusted, and a fault can end a request while its opening goes on.
+  // A fault can end a request while its opening goes on.
   void check_openings() {
-    const ClientOptions& options = scenario_.options;
-    const bool is_careful = options.shard_count == ShardCount::unknown || options.total_shards == 1024;
-    if (is_careful && scenario_.health == FlowScenario::Health::healthy && servers_.openings().overlapping() > 0)
+    if (scenario_.health == FlowScenario::Health::healthy && servers_.openings().overlapping() > 0)
       guarantees_.fail("opened-twice", "a node opened a shard twice at once");
   }
 

@@ -17,10 +17,9 @@ constexpr std::uint64_t max_entries_ahead = 5000;
 
 Told told_by(const Error& error) { return error.maybe_applied ? Told::maybe_applied : Told::not_applied; }
 
-bool trusts_wrong_number(const FlowScenario& scenario) {
+bool has_wrong_hint(const FlowScenario& scenario) {
   const ClientOptions& options = scenario.options;
-  return options.shard_count == ShardCount::automatic && options.total_shards != 1024 &&
-         options.total_shards != scenario.cluster.total_shards;
+  return options.total_shards && options.total_shards != scenario.cluster.total_shards;
 }
 
 }  // namespace
@@ -205,7 +204,7 @@ std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
   const std::optional<std::uint64_t> number = traced_in(call.metadata);
   const bool writes = call.method != wire::Method::get;
   auto record = std::make_shared<ServerRecord>();
-  if (number) in_flight_[call.id] = {*number, writes, record, trusts_wrong_number(scenario_) && !is_warned_of_shards_};
+  if (number) in_flight_[call.id] = {*number, writes, record, has_wrong_hint(scenario_) && !is_warned_of_shards_};
   const bool carries_value = number && (writes || asked_.at(*number).kind == OperationKind::get);
   if (carries_value && given_up_.erase(*number) > 0) ++sent_again_[*asked_[*number].bulk];
   if (!writes) return record;

@@ -15,8 +15,7 @@ void FlowGuarantees::on_topology(const TopologyEvent& event) {
   const bool is_lower_bound = after.total_shards_in_doubt && before < after.total_shards && after.total_shards < right;
   if (after.total_shards != before && after.total_shards != right && !is_lower_bound)
     fail("shard-number", fmt::format("the client adopts {} shards", after.total_shards));
-  if (after.shards.size() < std::max(after.total_shards, scenario_.options.total_shards))
-    fail("shard-number", "the view has too few shards");
+  if (after.shards.size() < std::max(after.total_shards, before)) fail("shard-number", "the view has too few shards");
   for (const LeaderChange& change : event.leaders_changed) {
     if (change.shard >= after.total_shards && !change.after.empty())
       fail("shard-number", fmt::format("shard {} gets a leader, but does not exist", change.shard));

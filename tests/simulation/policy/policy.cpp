@@ -95,7 +95,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   if (call.deadline <= agenda_.now()) fail("budget", "a request starts after its deadline");
 
   const auto request = decode_request(call.method, *call.payload + call.suffix);
-  entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.options.total_shards);
+  entry.shard = owner != nullptr ? owner->shard : shard_of(request->write.key, scenario_.cluster.total_shards);
   entry.key = key_hash(request->write.key);
   check_opening(entry, call);
   check_trials(entry, !writes(call.method) || !request->write.idempotency_key.empty() ||

@@ -41,8 +41,8 @@ FlowScenario draw_service(std::uint64_t seed, Situation situation, Dice& dice) {
   options.connection.watch_topology = dice.chance(situation == Situation::snapshots ? 0.5 : 0.85);
   if (!options.connection.watch_topology && seed % 2 == 1) {  // as with `shards=N`, which the manual advises then
     options.total_shards = cluster.total_shards;
-    options.shard_count = ShardCount::pinned;
   }
+  if (options.connection.watch_topology && seed % 3 == 1) options.total_shards = cluster.total_shards;
   options.fail_fast = Dice{seed, 20}.chance(0.3);
   return scenario;
 }
@@ -60,7 +60,7 @@ void go_through_peak(Service& service, Dice& dice) {
   check_bounded_load(service, began);
   // If the shard count stays unknown, a get can wait for several others that might open its shard.
   const ClientOptions& options = service.scenario().options;
-  const bool stays_unknown = !options.connection.watch_topology && options.shard_count == ShardCount::unknown;
+  const bool stays_unknown = !options.connection.watch_topology && !options.total_shards;
   constexpr std::size_t few = 5;  // of more than 1,000
   if (stays_unknown) gets.failed -= std::min(gets.timed_out_at_opening, few);
   service.expect_success(gets, "bounded-load");
