@@ -9,7 +9,6 @@
 
 #include "cli/arguments/arguments.hpp"
 #include "cli/commands/commands.hpp"
-#include "cli/commands/connect.hpp"
 #include "cli/output/output.hpp"
 
 namespace {
@@ -28,23 +27,13 @@ int finish(const Failure& failure, Format format) {
   return static_cast<int>(failure.exit_code);
 }
 
-template <class Command>
-Outcome<void> run_command(Command command, Format format) {
-  if constexpr (requires { command.target; }) {
-    Outcome<Target> target = with_shard_count(command.target);
-    if (!target) return tl::unexpected(target.error());
-    command.target = *target;
-  }
-  return run(command, format);
-}
-
 int run_program(const std::vector<std::string>& arguments) {
   const Outcome<Invocation> invocation = parse_arguments(arguments, variable);
   if (!invocation) return finish(invocation.error(), asks_for_json(arguments) ? Format::json : Format::text);
   if (!invocation->shows_progress) turn_progress_off();
   const Format format = invocation->json ? Format::json : Format::text;
   const Outcome<void> done =
-      std::visit([format](const auto& command) { return run_command(command, format); }, invocation->command);
+      std::visit([format](const auto& command) { return run(command, format); }, invocation->command);
   return done ? static_cast<int>(ExitCode::ok) : finish(done.error(), format);
 }
 

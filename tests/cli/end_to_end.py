@@ -186,19 +186,19 @@ class Shard(Case):
                 self.assert_run(key + f" {key_hash} {shard}\n".encode(), "shard", "--shards", shards, "--", key)
         self.assertGreater(seen, 40)
 
-    def test_default(self):
-        """`shard` assumes 1024 shards by default"""
-        self.assert_run(b"hello 2794345569481354659 309\n", "shard", "hello")
+    def test_number(self):
+        """`shard` needs the number of shards"""
+        self.assert_failure(2, "--shards or NORIKV_SHARDS", "shard", "hello")
         self.assert_run(b"hello 2794345569481354659 118\n", "shard", "hello", NORIKV_SHARDS="256")
 
     def test_json(self):
         """`shard --json` prints one object per key"""
-        code, stdout, stderr = run("shard", "--json", "hello", b"\xff")
+        code, stdout, stderr = run("shard", "--shards=1024", "--json", "hello", b"\xff")
         self.assertEqual((code, stderr), (0, ""))
         self.assertEqual([json.loads(line) for line in stdout.splitlines()],
                          [{"key": "hello", "hash": "2794345569481354659", "shard": 309},
                           {"key_base64": "/w==", "hash": "10764519495013463364", "shard": 371}])
-        self.assert_run(b'{"key_hex":"FF","hash":"10764519495013463364","shard":371}\n', "shard", "--hex", "FF", "--json")
+        self.assert_run(b'{"key_hex":"FF","hash":"10764519495013463364","shard":371}\n', "shard", "--shards=1024", "--hex", "FF", "--json")
 
 
 class Usage(Case):
@@ -219,9 +219,10 @@ class Usage(Case):
             "--idempotency-key": ["put", "k", "v", "--idempotency-key", ""],
             "use one of lease, linearizable, stale, bounded": ["get", "k", "--consistency", "strong"],
             '--timeout: "5" has no unit': ["get", "k", "--timeout", "5"],
+            "leave it out": ["get", "k", "--shards", "auto"],
             '--shards: "0"': ["get", "k", "--shards", "0"],
-            '--hex: "abc" has an odd number of digits': ["shard", "--hex", "abc"],
-            '--hex: "zz" is not hex': ["shard", "--hex", "zz"],
+            '--hex: "abc" has an odd number of digits': ["shard", "--shards=4", "--hex", "abc"],
+            '--hex: "zz" is not hex': ["shard", "--shards=4", "--hex", "zz"],
             '--shards: "1048577"': ["serve", "--shards", "1048577"],
             '--nodes: "0"': ["serve", "--nodes", "0"],
             '--port: "65536"': ["serve", "--port", "65536"],
@@ -268,11 +269,11 @@ class Usage(Case):
     def test_full_disk(self):
         """a result that can't be written is an error"""
         with open("/dev/full", "wb") as full:
-            self.assert_failure(4, "No space left", "shard", "k", stdout=full)
+            self.assert_failure(4, "No space left", "shard", "--shards=4", "k", stdout=full)
 
     def test_missing_streams(self):
         """a closed stdin or stdout is an error; its number does not go to a descriptor of a library"""
-        for closed, arguments, text in (("<&-", ["put", "k", "-"], "stdin"), (">&-", ["shard", "k"], "stdout")):
+        for closed, arguments, text in (("<&-", ["put", "k", "-"], "stdin"), (">&-", ["shard", "--shards=4", "k"], "stdout")):
             with self.subTest(closed=closed):
                 done = subprocess.run(["sh", "-c", f'"$@" {closed}', "sh", norikv, *arguments], capture_output=True, text=True,
                                       timeout=LIMIT)
@@ -282,7 +283,7 @@ class Usage(Case):
     def test_broken_pipe(self):
         """a closed output pipe does not crash the command"""
         keys = [f"key-{number}" for number in range(20000)]
-        done = subprocess.run(["bash", "-c", '"$@" | head -c 1 >/dev/null; echo ${PIPESTATUS[0]}', "bash", norikv, "shard", *keys],
+        done = subprocess.run(["bash", "-c", '"$@" | head -c 1 >/dev/null; echo ${PIPESTATUS[0]}', "bash", norikv, "shard", "--shards=4", *keys],
                               capture_output=True, text=True, timeout=LIMIT)
         self.assertEqual(done.stdout, "4\n")
         self.assertEqual(done.stderr, "")
@@ -516,17 +517,14 @@ class Unreachable(Case):
 
 class CountShards(Case):
     def test_count(self):
-        """count-shards prints the number, and --shards auto uses it; a token from a pipe serves both steps"""
+        """count-shards prints the number; a token from a pipe serves all its clients"""
         with serving("--profile", "replicated", "--token", "sesame", shards=7) as server:
             options = ["--nodes", server.addresses[0], "--token-in-plaintext", "--token-file", "/dev/stdin"]
             self.assertEqual(run("count-shards", *options, stdin=b"sesame"), (0, b"7\n", ""))
-            code, stdout, _ = run("status", "--json", *STATUS_TIMEOUT, "--shards", "auto", *options, stdin=b"sesame")
-            self.assertEqual((code, json.loads(stdout)["unused"]), (0, 0))
 
     def test_no_server(self):
         """without a server the number of shards is an error"""
         self.assert_failure(3, "can't find the number", "count-shards", "--nodes", f"127.0.0.1:{free_port()}", "--timeout", "200ms")
-        self.assert_failure(2, "needs a number", "shard", "--shards", "auto", "k")
 
 
 class Watch(Case):
@@ -580,7 +578,7 @@ class Watch(Case):
     def test_wrong_shards(self):
         """watch warns when the server has a different number of shards, on stderr, and names the option"""
         with serving("--profile", "replicated", shards=8) as server:
-            with Running("watch", "--nodes", server.addresses[0], "--shards", "4") as watch:
+            with Running("watch", "--url", f"{server.addresses[0]}?shards=8&pin_shards=true", "--shards", "4") as watch:
                 watch.line_with(" up")
                 warning = watch.process.stderr.readline()
                 self.assertIn("--shards", warning)
@@ -892,7 +890,7 @@ class Serve(Case):
                 self.assertRegex(json.loads(server.line())["listening"], r"\A127\.0\.0\.1:\d+\Z")
 
     def test_defaults_agree(self):
-        """serve and put have the same default number of shards"""
+        """serve has the default number of shards of the real server"""
         with Running("serve", "--port", "0") as server:
             nodes = server.line().removeprefix("listening ")
             with Running("watch", "--nodes", nodes) as watch:

@@ -249,7 +249,7 @@ class Import(WithServer):
 
     def test_warnings(self) -> None:
         """the commands for many keys show the client's warnings as they arrive"""
-        options = ["--nodes", self.server.addresses[0], "--shards", "2"]
+        options = ["--url", self.url[1] + "&pin_shards=true", "--shards", "2"]
         for command in (["import", "-", "--no-header"], ["get", "--keys", "-"]):
             with self.subTest(command=command), subprocess.Popen([end_to_end.norikv, *options, *command], stdin=subprocess.PIPE,
                                                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:
@@ -482,10 +482,19 @@ class ManyShards(Case):
             self.assertEqual(run(*bench, "--prefix", "other/")[0], 0)
             self.assertEqual(self.open_shards(server.options), opened)
 
+    def test_wrong_hint(self) -> None:
+        """a number of shards that is too small turns off neither the limit of bench nor the warning of import"""
+        with serving(shards=1024) as server:
+            hinted = ["--nodes", server.addresses[0], "--shards", "4"]
+            self.assertIn("1,024 shards, not 4: correct --shards", run("bench", *hinted, "--time", "10ms", "--keys", "200")[2])
+            self.assertLessEqual(self.open_shards(server.options), 64)
+            self.assertIn("GiB of the server's disk", run("import", "-", *hinted, stdin=table(200))[2])
+
     def test_few_shards(self) -> None:
         """on a small server bench uses its usual keys, and neither it nor import mentions the disk"""
         with serving() as server:
             url = ["--url", server.addresses[0]]
+            self.assertNotIn("disk", run("import", *url, "--shards", "1024", "-", stdin=table(100))[2])
             self.assertEqual(run("import", *url, "-", stdin=table(100))[::2], (0, ""))
             self.assertEqual(run("bench", *url, "--time", "10ms", "--keys", "100")[::2], (0, ""))
             self.assertEqual(run("get", *url, *(f"norikv-bench/{number}" for number in range(100)))[0], 0)

@@ -22,6 +22,8 @@ namespace {
 
 /// The limit of testing::Cluster.
 constexpr std::uint32_t max_served_nodes = 64;
+/// The default of the real server.
+constexpr std::uint32_t default_served_shards = 1024;
 
 Subcommand count_shards_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "count-shards", "Find the server's number of shards", help::count_shards_more);
@@ -30,11 +32,7 @@ Subcommand count_shards_entry(CLI::App& program) {
   own.add_timeout(app, "How long to wait for a node; the search may take 60s [5s]");
   own.add_json(app);
   own.add_security(app);
-  return {&app, own, [=](const Settings& settings) -> Command {
-            CountShards count{settings.target(own)};
-            count.target.find_shards = true;
-            return count;
-          }};
+  return {&app, own, [=](const Settings& settings) -> Command { return CountShards{settings.target(own)}; }};
 }
 
 Subcommand watch_entry(CLI::App& program) {
@@ -93,7 +91,7 @@ Subcommand serve_entry(CLI::App& program) {
               throw UsageError{"--tls and --token before serve are for clients: write them after serve"};
             }
             testing::ClusterConfig config;
-            config.total_shards = settings.shards(own);
+            config.total_shards = settings.shards(own).value_or(default_served_shards);
             config.port = 7447;
             if (is_given(vectors)) config.vectors = testing::VectorService::working;
             config.commit_delay = is_given(delay);
@@ -208,8 +206,6 @@ Subcommand warm_entry(CLI::App& program) {
   own.add_security(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             Warm warm{settings.target(own, timeout), is_given(many)};
-            // It finds the number in any case, so `auto` is the same as no number.
-            if (std::exchange(warm.target.find_shards, false)) warm.target.shards_source.clear();
             warm.target.base.key_prefix.clear();  // it would move the keys that are read to other shards
             warm.target.base.fail_fast = false;   // its job is to wait
             return warm;

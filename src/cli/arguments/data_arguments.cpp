@@ -186,7 +186,6 @@ Subcommand import_entry(CLI::App& program) {
             Import import{target, file.take(target), is_given(dry_run), given(failed), {}, is_given(file.large)};
             if (import.failed == "-") throw UsageError{"--failed needs the name of a file: stdout has the summary"};
             if (const auto text = given(ttl)) import.ttl = checked("--ttl", parse_duration(*text));
-            if (import.dry_run) import.target.find_shards = false;
             return import;
           }};
 }

@@ -12,10 +12,9 @@ inline constexpr const char* program_more =
 A key or value that begins with a dash goes after `--`:
   norikv put -- -key -value
 TIME is a number and its unit: 500ms, 30s, 2m, 12h, 7d.
---shards auto runs count-shards first, which takes seconds and can create shards.
 
-The other options override the parts of a URL. With a URL the number of shards is found while the
-command works, unless the URL pins it with shards=N.)";
+The other options override the parts of a URL. The number of shards is found while the command
+works. A given number is a hint that is checked, unless the URL has pin_shards=true.)";
 
 inline constexpr const char* examples = R"(  norikv serve &
   norikv put user:alice hello
@@ -157,8 +156,8 @@ Examples:
 inline constexpr const char* status_more =
     R"(Prints for each node its health, the round trip of a read and the number of shards it leads, then
 the shards without a leader, how many nodes have each shard, the members that the nodes report, and
-what to do about each problem. Exit code 1: there is a problem. It creates no shards, except with
---shards auto. Shards that no node has opened since its start are "not open". Unless the number of
+what to do about each problem. Exit code 1: there is a problem. It creates no shards.
+Shards that no node has opened since its start are "not open". Unless the number of
 shards is given or proven, it says how many there are at least, and counts only those.
 
 --watch repeats this: on a terminal every second in place, elsewhere after each change.
@@ -205,7 +204,8 @@ With the profile norikv and --commit-delay, some overlapping writes of one shard
 Examples:
   norikv serve --nodes 3 --shards 16 --profile replicated)";
 
-inline constexpr const char* shard_more = R"(Prints `KEY HASH SHARD` per key; contacts no server.
+inline constexpr const char* shard_more =
+    R"(Prints `KEY HASH SHARD` per key. It contacts no server, so it needs the number of shards.
 --json: {"key":"k","hash":"123","shard":4}, with --hex "key_hex"; the hash is a string because
 it does not fit into the numbers of many JSON readers.
 
@@ -218,7 +218,7 @@ throughput, latency quantiles and a histogram. SIGINT ends it early. NoriKV 0.1.
 at its next flush, so the keys stay.
 
 Each open shard reserves 256 MiB of the server's disk. Without --allow-many the keys are chosen so
-that at most 64 shards are open, or only those that were.
+that at most 64 shards are open, or only those that were and the few that counting the shards opens.
 
 Without --rate, each completed operation starts the next. With --rate, operations start on schedule,
 at most --in-flight at a time; latency counts from the scheduled time, so it includes queueing.

@@ -20,8 +20,8 @@ namespace norikv::cli {
 /// The cluster to talk to.
 struct Target {
   std::vector<std::string> nodes;
-  std::string nodes_source;  ///< For error messages: an option, a variable or "the default".
-  std::uint32_t shards = 1024;
+  std::string nodes_source;               ///< For error messages: an option, a variable or "the default".
+  std::optional<std::uint32_t> shards{};  ///< A hint, unless `base` pins it.
   Duration timeout = std::chrono::seconds{5};
   std::optional<TlsOptions> tls{};  ///< Certificates and keys are given as file paths.
   /// Where the token is from, for error messages: "--token-file", "--token" or "NORIKV_TOKEN". Empty = there is none.
@@ -31,11 +31,10 @@ struct Target {
   std::string token_file{};
   TokenSource tokens_of_file{};  ///< Set by `with_reusable_token`.
   bool token_in_plaintext = false;
-  bool find_shards = false;  ///< --shards auto: `shards` is replaced before the command runs.
   /// The options of the URL, or the library's defaults. The fields above override theirs.
   ClientOptions base{};
-  /// Where `shards` is from, for error messages: "--shards", "NORIKV_SHARDS" or "the URL parameter shards". Empty = it
-  /// is only the default.
+  /// Where `shards` is from, for error messages: "--shards", "NORIKV_SHARDS" or "the URL parameter shards". Empty = the
+  /// user has not given it.
   std::string shards_source{};
   /// The query of the URL, without the parameters that an option overrides. Messages name these parameters.
   std::string url_query{};
@@ -148,7 +147,7 @@ struct Bench {
   Duration time = std::chrono::seconds{10};
   std::optional<std::uint32_t> rate{};  ///< Operations per second; nullopt = closed loop.
   TransportKind transport = default_transport();
-  std::optional<std::uint32_t> writes_per_shard{};  ///< nullopt = the value of `norikv::pipelined`.
+  std::optional<std::uint32_t> writes_per_shard{};  ///< nullopt = that of `Target::base`.
   std::string prefix = "norikv-bench/";
   bool allow_large = false;  ///< As in `Put`.
   bool repeatable = false;
@@ -162,7 +161,7 @@ struct Shard {
   };
   std::vector<Key> keys;
   bool hex = false;
-  std::uint32_t shards = 1024;
+  std::uint32_t shards = 0;
   std::string key_prefix{};
 };
 

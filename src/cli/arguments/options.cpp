@@ -51,7 +51,7 @@ void SharedOptions::add_nodes(CLI::App& app) {
 }
 
 void SharedOptions::add_shards(CLI::App& app) {
-  shards = add_text(app, "--shards", "N", "The server's number of shards, or auto [NORIKV_SHARDS; 1024]");
+  shards = add_text(app, "--shards", "N", "The server's number of shards [NORIKV_SHARDS]");
 }
 
 void SharedOptions::add_timeout(CLI::App& app, const char* help) { timeout = add_text(app, "--timeout", "TIME", help); }
@@ -89,11 +89,15 @@ SharedOptions SharedOptions::all(CLI::App& app) {
   return options;
 }
 
-std::uint32_t Settings::shards(const SharedOptions& own) const {
+std::optional<std::uint32_t> Settings::shards(const SharedOptions& own) const {
   const auto found = look_up(own.shards, program_.shards, "--shards", "NORIKV_SHARDS");
-  if (found && trimmed(found->text) == "auto")
-    throw UsageError{found->source + ": this command asks no server, so it needs a number: see norikv count-shards"};
-  return found ? checked(found->source, parse_number(trimmed(found->text), 1, max_shards)) : 1024;
+  if (!found) return std::nullopt;
+  if (trimmed(found->text) == "auto") {
+    throw UsageError{found->source +
+                     ": \"auto\" is not a number: leave it out, and a command that asks a server finds the number; "
+                     "`norikv count-shards` prints it"};
+  }
+  return checked(found->source, parse_number(trimmed(found->text), 1, max_shards));
 }
 
 /// Options come before variables, so a command with --nodes takes nothing from NORIKV_URL.
@@ -109,18 +113,22 @@ std::optional<Settings::Found> Settings::url(const SharedOptions& own) const {
 
 Shard Settings::placement(const SharedOptions& own) const {
   const std::optional<Found> found = url(own);
-  if (!found) return {{}, false, shards(own)};
-  const ClientOptions options = checked_url(found->source, found->text);
-  if (is_given(own.shards) || is_given(program_.shards)) return {{}, false, shards(own), options.key_prefix};
-  if (options.total_shards) return {{}, false, *options.total_shards, options.key_prefix};
-  throw UsageError{found->source + ": this command asks no server, so it needs shards=N in the URL, or --shards"};
+  ClientOptions options = found ? checked_url(found->source, found->text) : ClientOptions{};
+  if (!found || is_given(own.shards) || is_given(program_.shards)) options.total_shards = shards(own);
+  if (!options.total_shards) {
+    throw UsageError{
+        fmt::format("this command asks no server, so it needs the number of shards: give it with --shards or {}; "
+                    "`norikv count-shards` prints it",
+                    found ? "shards=N in the URL" : "NORIKV_SHARDS")};
+  }
+  return {{}, false, *options.total_shards, options.key_prefix};
 }
 
 Target Settings::target(const SharedOptions& own, std::optional<Duration> timeout) const {
   Target target{{"127.0.0.1:7447"}, "the default"};
   const std::optional<Found> address = url(own);
   if (address) target.base = checked_url(address->source, address->text);
-  target.shards = target.base.total_shards.value_or(1024);
+  target.shards = target.base.total_shards;
   target.timeout = timeout.value_or(target.base.timeout);
   target.tls = target.base.tls;
   if (address) target.url_query = address->text.substr(std::min(address->text.find('?'), address->text.size()));
@@ -128,8 +136,7 @@ Target Settings::target(const SharedOptions& own, std::optional<Duration> timeou
   if (const auto count = look_up(own.shards, program_.shards, "--shards", address ? nullptr : "NORIKV_SHARDS")) {
     target.shards_source = count->source;
     drop_parameter(target.url_query, count->source);
-    target.find_shards = trimmed(count->text) == "auto";
-    if (!target.find_shards) target.shards = shards(own);
+    target.shards = shards(own);
   }
   if (address) {
     target.nodes = target.base.nodes;

@@ -72,7 +72,7 @@ class Settings {
   Settings(const SharedOptions& program, const Environment& environment)
       : program_(program), environment_(environment) {}
 
-  [[nodiscard]] std::uint32_t shards(const SharedOptions& own) const;
+  [[nodiscard]] std::optional<std::uint32_t> shards(const SharedOptions& own) const;
   /// `timeout` is the default of a command that gives --timeout a meaning of its own; it overrides that of the URL.
   [[nodiscard]] Target target(const SharedOptions& own, std::optional<Duration> timeout = {}) const;
   /// What `shard` needs: the number of shards and the key prefix.

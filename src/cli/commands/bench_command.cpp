@@ -34,8 +34,7 @@ constexpr std::size_t bytes_beside_value = 2048;
 ClientOptions options_of(const Bench& bench) {
   ClientOptions options = options_for_writes(bench.target, bench.allow_large);
   options.connection.transport = bench.transport;
-  options.writes = {.combine = false};
-  options.writes.confirm = bench.target.base.writes.confirm;
+  options.writes.combine = false;  // each put is measured as a request of its own
   options.writes.repeatable = bench.repeatable;
   if (bench.writes_per_shard) options.writes.in_flight_per_shard = *bench.writes_per_shard;
   // Raise the client's limits so that they do not affect the measurement.
@@ -103,7 +102,7 @@ Outcome<void> measure(const Bench& bench, BenchKeys chosen, Format format) {
   stop.listen();
   Outcome<void> filled = fill(*client, bench, chosen.keys, stop);
   // The note would only distract from the error of a server that has never answered.
-  if (!chosen.note.empty() && (filled || chosen.pinned_shards > 0)) write_note(chosen.note, format);
+  if (!chosen.note.empty() && (filled || chosen.proven_shards)) write_note(chosen.note, format);
   if (!filled || stop.requested()) return filled;
 
   Load load(*client, bench, std::move(chosen.keys), stop);
@@ -131,10 +130,7 @@ Outcome<void> run(const Bench& bench, Format format) {
   Bench adjusted = bench;
   adjusted.target = std::move(*target);
   BenchKeys chosen = choose_keys(adjusted);
-  if (chosen.pinned_shards > 0) {
-    adjusted.target.shards = chosen.pinned_shards;
-    adjusted.target.base.pin_shards = true;
-  }
+  if (chosen.proven_shards) adjusted.target = with_proven_shards(adjusted.target, *chosen.proven_shards, format);
   if (!chosen.note.empty()) {
     // The numbers in these keys have more digits, which must not take an entry beyond the limit.
     const std::size_t room =

@@ -29,9 +29,9 @@ struct ServerShards {
   std::optional<std::uint32_t> count{};
 };
 
-/// Sends no request for a key, and so opens nothing.
+/// Sends no request for a key, and so opens nothing although it pins a wrong number.
 ServerShards read_views(Target target) {
-  target.shards = std::max(target.shards, max_listed_shards);
+  target.shards = std::max(target.shards.value_or(0), max_listed_shards);
   target.base.pin_shards = true;
   const Outcome<Client> client = connect(target);
   if (!client) return {};
@@ -49,19 +49,12 @@ ServerShards read_views(Target target) {
   }
 }
 
-/// If many shards are open and none is missing between them, they are all, and the search opens no other.
-bool can_afford_search(const ShardSet& open) {
-  return open.size() + room_for_search <= max_shards_unasked || *open.rbegin() + 1 == open.size();
-}
-
-ServerShards with_count(ServerShards server, const Target& target) {
-  if (target.find_shards) {
-    server.count = target.shards;
-  } else if (server.open && server.has_all_views && can_afford_search(*server.open)) {
-    if (const Outcome<std::uint32_t> count = count_shards(target, target.timeout)) server.count = *count;
-    if (auto opened = read_views(target).open) server.open->merge(*opened);
-  }
-  return server;
+/// Whether a given number needs no count: it is pinned, can't be checked, or the views list exactly so many shards. One
+/// shard is what every new server lists.
+bool is_credible(const Target& target, const ServerShards& server) {
+  if (!target.shards) return false;
+  if (target.base.pin_shards || !server.open) return true;
+  return *target.shards > 1 && server.open->size() == *target.shards && *server.open->rbegin() + 1 == *target.shards;
 }
 
 template <class Predicate>
@@ -82,13 +75,11 @@ BenchKeys plain_keys(const Bench& bench) {
 /// exists.
 BenchKeys keys_in_few_shards(const Bench& bench, const ServerShards& server) {
   ShardSet shards = server.open.value_or(ShardSet{0});
-  const std::uint32_t at_least = server.count.value_or(*shards.rbegin() + 1);
-  const std::uint32_t at_most = server.count.value_or(std::max({1024U, bench.target.shards, 2 * at_least}));
+  const std::uint32_t at_most = server.count.value_or(std::max(max_listed_shards, 2 * *shards.rbegin()));
   for (std::uint32_t shard = 0; shards.size() < max_shards_unasked; ++shard) shards.insert(shard);
   BenchKeys chosen{numbered_keys(bench, [&](const std::string& key) {
     return shards.contains(shard_of(bench.target.base.key_prefix + key, at_most));
   })};
-  if (at_least >= max_shards_unasked) chosen.pinned_shards = at_least;
   if (chosen.keys.back() != bench.prefix + std::to_string(bench.keys - 1)) {
     chosen.note = fmt::format(
         "the keys are chosen to lie in at most {} shards, because each open shard reserves {} of the server's disk: "
@@ -101,15 +92,24 @@ BenchKeys keys_in_few_shards(const Bench& bench, const ServerShards& server) {
 }  // namespace
 
 BenchKeys choose_keys(const Bench& bench) {
-  if (bench.allow_many || bench.target.shards <= max_shards_unasked) return plain_keys(bench);
+  if (bench.allow_many) return plain_keys(bench);
   Target target = bench.target;
   target.base.connection.transport = bench.transport;
   ServerShards server = read_views(target);
   if (server.open.value_or(ShardSet{}).size() + bench.keys + room_for_search <= max_shards_unasked)
     return plain_keys(bench);
-  server = with_count(std::move(server), target);
-  if (server.count && *server.count <= max_shards_unasked) return plain_keys(bench);
-  return keys_in_few_shards(bench, server);
+  std::optional<std::uint32_t> proven;
+  if (is_credible(target, server)) {
+    server.count = target.shards;
+  } else if (server.open && server.has_all_views) {
+    if (const Outcome<std::uint32_t> count = count_shards(target, target.timeout)) proven = *count;
+    server.count = proven;
+    if (auto opened = read_views(target).open) server.open->merge(*opened);
+  }
+  const bool has_few_shards = server.count && *server.count <= max_shards_unasked;
+  BenchKeys chosen = has_few_shards ? plain_keys(bench) : keys_in_few_shards(bench, server);
+  chosen.proven_shards = proven;
+  return chosen;
 }
 
 }  // namespace norikv::cli

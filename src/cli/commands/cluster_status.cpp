@@ -84,7 +84,7 @@ std::vector<MemberView> members_of(std::vector<NodeReport> nodes) {
 
 /// The number of shards, if the user has given it or a node has proven it.
 std::optional<std::uint32_t> known_shards(const std::vector<NodeReport>& nodes, const Target& target) {
-  if (!target.shards_source.empty()) return target.shards;
+  if (target.shards) return target.shards;
   const auto proven = std::ranges::find_if(
       nodes, [](const NodeReport& node) { return has_view(node) && !node.view->total_shards_in_doubt; });
   return proven == nodes.end() ? std::nullopt : std::optional{proven->view->total_shards};
@@ -129,10 +129,10 @@ ClusterStatus judge(const std::vector<NodeReport>& nodes, const Target& target) 
     if (exists[shard] && leaders[shard] == 0 && all_known) status.without_leader.push_back(shard);
     if (leaders[shard] > 1) several_leaders.push_back(shard);
   }
-  if (known && !exists.back() && !target.find_shards) status.unconfirmed_shards = total;
-  if (std::ranges::any_of(nodes, &NodeReport::has_more_shards)) {
+  if (known && !exists.back()) status.unconfirmed_shards = total;
+  if (target.shards && std::ranges::any_of(nodes, &NodeReport::has_more_shards)) {
     status.problems.push_back(
-        fmt::format("the server has more than {} shards: {}", target.shards, shards_advice(target)));
+        fmt::format("the server has more than {} shards: {}", *target.shards, shards_advice(target)));
   }
   if (!status.without_leader.empty()) status.problems.push_back(no_leader(status));
   if (!several_leaders.empty()) {

@@ -9,6 +9,8 @@
 
 #include "cli/arguments/parse.hpp"
 #include "cli/arguments/token_file.hpp"
+#include "cli/commands/work.hpp"
+#include "cli/output/output.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -44,21 +46,6 @@ Failure search_failure(const Error& error, const Target& target) {
   return failure;
 }
 
-/// The search would wait for a server as long as it may take itself, which is longer than --timeout.
-Result<void> await_server(ClientOptions options) {
-  options.pin_shards = true;
-  std::promise<Result<void>> ready;
-  std::future<Result<void>> result = ready.get_future();
-  Result<Client> client = Client::create(std::move(options));
-  if (!client) return tl::unexpected(std::move(client.error()));
-  client->wait_ready({}, [&](Result<void> answered) { ready.set_value(std::move(answered)); });
-  return result.get().map_error([](Error error) {
-    if (error.code == ErrorCode::deadline_exceeded) error.code = ErrorCode::unavailable;
-    error.message += "; can't find the number of shards";
-    return error;
-  });
-}
-
 }  // namespace
 
 ClientOptions options_for_writes(const Target& target, bool allow_large) {
@@ -81,16 +68,29 @@ Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout) {
       .map_error([&target](const Error& error) { return search_failure(error, target); });
 }
 
-Outcome<Target> with_shard_count(const Target& target) {
-  if (!target.find_shards) return target;
-  Outcome<Target> resolved = with_reusable_token(target);
-  if (!resolved) return resolved;
-  if (const Result<void> ready = await_server(options_for(*resolved, target.base)); !ready)
-    return tl::unexpected(search_failure(ready.error(), target));
-  return count_shards(*resolved, target.timeout).map([&resolved](std::uint32_t shards) {
-    resolved->shards = shards;
-    return *resolved;
+Outcome<void> await_server(const Target& target) {
+  std::promise<Result<void>> ready;
+  std::future<Result<void>> result = ready.get_future();
+  Outcome<Client> client = connect(target);
+  if (!client) return tl::unexpected(std::move(client.error()));
+  client->wait_ready({}, [&](Result<void> answered) { ready.set_value(std::move(answered)); });
+  return result.get().map_error([&target](Error error) {
+    if (error.code == ErrorCode::deadline_exceeded) error.code = ErrorCode::unavailable;
+    error.message += "; can't find the number of shards";
+    return search_failure(error, target);
   });
+}
+
+Target with_proven_shards(Target target, std::uint32_t proven, Format format) {
+  if (target.shards && *target.shards != proven) {
+    write_note(fmt::format("the server has {}, not {}: correct {}", counted(proven, "shard"), grouped(*target.shards),
+                           target.shards_source),
+               format);
+  }
+  target.shards = proven;
+  target.shards_source.clear();
+  target.base.pin_shards = true;
+  return target;
 }
 
 Outcome<Client> connect(const Target& target) { return connect(target, target.base); }

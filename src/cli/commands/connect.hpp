@@ -3,6 +3,7 @@
 #include <norikv/client.hpp>
 
 #include "cli/arguments/invocation.hpp"
+#include "cli/commands/commands.hpp"
 #include "cli/output/failure.hpp"
 
 namespace norikv::cli {
@@ -18,8 +19,11 @@ namespace norikv::cli {
 /// The target must be a result of `with_reusable_token`.
 [[nodiscard]] Outcome<std::uint32_t> count_shards(const Target& target, Duration timeout);
 
-/// Finds the number of shards, if the target asks for that.
-[[nodiscard]] Outcome<Target> with_shard_count(const Target& target);
+/// Waits until a node answers. The search for the number of shards would wait for longer than --timeout.
+[[nodiscard]] Outcome<void> await_server(const Target& target);
+
+/// Pins `proven`, a result of `count_shards`, and tells the user if the given number is another.
+[[nodiscard]] Target with_proven_shards(Target target, std::uint32_t proven, Format format);
 
 /// Creates a client with its own thread. Fails if the target is invalid.
 [[nodiscard]] Outcome<Client> connect(const Target& target);

@@ -10,33 +10,34 @@
 namespace norikv::cli {
 
 DiskWarning::DiskWarning(const Client& client, const Target& target, Work& work)
-    : client_(client), target_(target), work_(work), is_done_(target.shards <= max_shards_unasked) {
+    : client_(client), target_(target), work_(work) {
   work_.on_draw = [this] {
     if (TimePoint::clock::now() >= next_check_) check();
   };
 }
 
 void DiskWarning::on_key(const std::string& key) {
-  if (!is_done_) used_.insert(shard_of(target_.base.key_prefix + key, target_.shards));
+  // So many keys reach far more than `max_shards_unasked` shards of a large server.
+  constexpr std::size_t most_keys = 16 * std::size_t{max_shards_unasked};
+  if (keys_.size() < most_keys) keys_.push_back(target_.base.key_prefix + key);
 }
 
 void DiskWarning::finish() {
   // A node sends one view per second.
   const TimePoint next_view = started_ + std::chrono::milliseconds{1200};
   check();
-  while (!is_done_ && known_shards_ == 1 && used_.size() > max_shards_unasked && TimePoint::clock::now() < next_view)
+  while (!is_done_ && known_shards_ == 1 && keys_.size() > max_shards_unasked && TimePoint::clock::now() < next_view)
     work_.pause();
 }
 
 void DiskWarning::check() {
   if (is_done_) return;
-  const auto view = client_.cluster();
-  std::optional<ShardSet> open = open_shards_of(*view);
+  std::optional<ShardSet> open = open_shards_of(*client_.cluster());
   if (!open) return;
   next_check_ = TimePoint::clock::now() + Work::redraw_interval;
   if (!open_at_start_) open_at_start_ = open->size();
-  known_shards_ = view->total_shards_in_doubt ? *open->rbegin() + 1 : view->total_shards;
-  open->insert(used_.begin(), used_.lower_bound(known_shards_));
+  known_shards_ = *open->rbegin() + 1;
+  for (const std::string& key : keys_) open->insert(shard_of(key, known_shards_));
   if (open->size() <= std::max<std::size_t>(*open_at_start_, max_shards_unasked)) return;
   is_done_ = true;
   const auto shards = static_cast<std::uint32_t>(open->size());

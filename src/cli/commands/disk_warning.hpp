@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <norikv/client.hpp>
 
@@ -13,7 +14,7 @@
 namespace norikv::cli {
 
 /// Warns once if an import opens shards, and more than `max_shards_unasked` are then open. It counts the shards of the
-/// keys as they are read, because the views list a shard only up to a second after it has taken its disk space.
+/// first keys too, because the views list a shard only up to a second after it has taken its disk space.
 class DiskWarning {
  public:
   /// `work` calls this object for as long as it lives.
@@ -34,10 +35,10 @@ class DiskWarning {
   Work& work_;
   const TimePoint started_ = TimePoint::clock::now();
   TimePoint next_check_{};
-  ShardSet used_;  // for `Target::shards`, which may be too large
+  std::vector<std::string> keys_;  // the first ones, with their prefix
   std::optional<std::size_t> open_at_start_;
   std::uint32_t known_shards_ = 0;  // so many exist for certain
-  bool is_done_;
+  bool is_done_ = false;
 };
 
 }  // namespace norikv::cli

@@ -69,8 +69,8 @@ Outcome<NodeCheck> NodeCheck::start(const Target& target) {
   auto reads = std::make_shared<Reads>();
   ClientOptions options = target.base;
   options.observer = reads;
-  // The report is about the given number.
-  if (!target.shards_source.empty()) options.pin_shards = true;
+  // The report is about the given number. A wrong one does no harm, because only shard 0 is read.
+  options.pin_shards = target.shards.has_value();
   Outcome<Client> client = connect(target, std::move(options));
   if (!client) return tl::unexpected(std::move(client.error()));
   // If one read gets no answer, there is time for another.

@@ -6,6 +6,7 @@
 
 #include "cli/arguments/parse.hpp"
 #include "cli/commands/commands.hpp"
+#include "cli/commands/connect.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/output.hpp"
 
@@ -32,9 +33,13 @@ Outcome<void> run(const Shard& shard, Format format) {
 }
 
 Outcome<void> run(const CountShards& count, Format format) {
-  const std::uint32_t shards = count.target.shards;
-  return write_stdout((format == Format::json ? JsonObject{}.number("shards", shards).str() : fmt::to_string(shards)) +
-                      '\n');
+  const Outcome<Target> target = with_reusable_token(count.target);
+  if (!target) return tl::unexpected(target.error());
+  if (Outcome<void> ready = await_server(*target); !ready) return ready;
+  const Outcome<std::uint32_t> shards = count_shards(*target, target->timeout);
+  if (!shards) return tl::unexpected(shards.error());
+  return write_stdout(
+      (format == Format::json ? JsonObject{}.number("shards", *shards).str() : fmt::to_string(*shards)) + '\n');
 }
 
 Outcome<void> run(const Show& show, Format /*format*/) { return write_stdout(show.text); }

@@ -72,36 +72,29 @@ Outcome<Views> await_nodes(const Target& target) {
   }
 }
 
-/// The number of shards to open: the server's own if it sends views, otherwise the given one.
-Outcome<std::uint32_t> shards_to_open(const Target& target, Views views, Format format) {
-  const bool is_given = !target.shards_source.empty();
-  if (views == Views::missing) {
-    if (!is_given) {
-      return tl::unexpected(Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::unavailable)},
-                                    "can't find the number of shards, because no node sends topology views: check any "
-                                    "proxy, or give the number with --shards"});
-    }
-    write_note(fmt::format("no node sends topology views, so the number of shards is taken from {} and not checked",
-                           target.shards_source),
-               format);
-    return target.shards;
+/// The target with the number of shards to open: the server's own if it sends views, otherwise the given one.
+Outcome<Target> with_shards_to_open(const Target& target, Views views, Format format) {
+  if (views == Views::sent) {
+    return count_shards(target, std::min(target.timeout, max_duration / openings_of_search) * openings_of_search)
+        .map([&](std::uint32_t proven) { return with_proven_shards(target, proven, format); });
   }
-  Outcome<std::uint32_t> found =
-      count_shards(target, std::min(target.timeout, max_duration / openings_of_search) * openings_of_search);
-  if (found && is_given && *found != target.shards) {
-    write_note(fmt::format("the server has {}, not {}: correct {}", counted(*found, "shard"), grouped(target.shards),
-                           target.shards_source),
-               format);
+  if (!target.shards) {
+    return tl::unexpected(Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::unavailable)},
+                                  "can't find the number of shards, because no node sends topology views: check any "
+                                  "proxy, or give the number with --shards"});
   }
-  return found;
+  write_note(fmt::format("no node sends topology views, so the number of shards is taken from {} and not checked",
+                         target.shards_source),
+             format);
+  return target;
 }
 
 /// Reads one key of each shard. Without views the number may be wrong, and two of these keys may be in one shard of the
 /// server. Each read then waits for the one before it.
 void open_shards(const Target& target, Views views, Client& client, std::uint64_t& opened, Work& work) {
-  work.start("opening", [&] { return progress_of(opened, target.shards); });
+  work.start("opening", [&] { return progress_of(opened, *target.shards); });
   const std::size_t at_once = views == Views::sent ? concurrent_openings : 1;
-  const std::vector<std::string> keys = key_per_shard(target.shards);
+  const std::vector<std::string> keys = key_per_shard(*target.shards);
   std::deque<std::future<Result<std::optional<Entry>>>> reads;
   for (auto next = keys.begin(); opened < keys.size(); ++opened) {
     while (next != keys.end() && reads.size() < at_once) reads.push_back(future::get(client, *next++));
@@ -115,7 +108,7 @@ void open_shards(const Target& target, Views views, Client& client, std::uint64_
 /// Programs that start next learn from the views that no shard needs an opening.
 void await_full_view(const Target& target, const Client& client, Work& work) {
   const TimePoint end = TimePoint::clock::now() + std::max(target.timeout, wait_for_first_view);
-  for (std::uint32_t shard = 0; shard < target.shards; ++shard) {
+  for (std::uint32_t shard = 0; shard < *target.shards; ++shard) {
     for (; !client.cluster()->shards[shard].listed; work.check()) {
       if (TimePoint::clock::now() >= end) {
         throw Failure{ExitCode::unreachable, std::string{to_string(ErrorCode::deadline_exceeded)},
@@ -128,9 +121,8 @@ void await_full_view(const Target& target, const Client& client, Work& work) {
 
 Outcome<void> open_all(const Target& target, Views views, Format format) {
   Work work{format};
-  work.tell(cost_text(target.shards));
+  work.tell(cost_text(*target.shards));
   ClientOptions options = target.base;
-  options.pin_shards = true;
   // A read that is repeated while the server opens its shard would open that shard again.
   options.retry.attempt_timeout = target.timeout;
   Outcome<Client> client = connect(target, std::move(options));
@@ -142,8 +134,8 @@ Outcome<void> open_all(const Target& target, Views views, Format format) {
     if (views == Views::sent) await_full_view(target, *client, work);
   });
   JsonObject json;
-  json.number("open", opened).number("shards", target.shards).raw("seconds", seconds_text(work.passed()));
-  const std::string text = fmt::format("Opened {} of {} {}.", grouped(opened), counted(target.shards, "shard"),
+  json.number("open", opened).number("shards", *target.shards).raw("seconds", seconds_text(work.passed()));
+  const std::string text = fmt::format("Opened {} of {} {}.", grouped(opened), counted(*target.shards, "shard"),
                                        pace_text(opened, work.passed()));
   const Outcome<void> printed = attempt([&] { work.print((work.prints_json() ? json.str() : text) + '\n'); });
   return outcome ? printed : outcome;
@@ -156,8 +148,7 @@ Outcome<void> run(const Warm& warm, Format format) {
   const auto refusal = [](ExitCode code, std::uint32_t shards) {
     return tl::unexpected(Failure{code, "usage", cost_text(shards) + ": pass --allow-many to do it"});
   };
-  if (!warm.target.shards_source.empty() && is_too_many(warm.target.shards))
-    return refusal(ExitCode::usage, warm.target.shards);
+  if (warm.target.shards && is_too_many(*warm.target.shards)) return refusal(ExitCode::usage, *warm.target.shards);
   Outcome<Target> target = with_reusable_token(warm.target);
   if (!target) return tl::unexpected(std::move(target.error()));
   write_note(fmt::format("waiting for the server and counting its shards, which opens a few; each reserves {} of disk",
@@ -165,11 +156,9 @@ Outcome<void> run(const Warm& warm, Format format) {
              format);
   const Outcome<Views> views = await_nodes(*target);
   if (!views) return tl::unexpected(views.error());
-  const Outcome<std::uint32_t> shards = shards_to_open(*target, *views, format);
-  if (!shards) return tl::unexpected(shards.error());
-  if (is_too_many(*shards)) return refusal(ExitCode::other, *shards);
-  target->shards = *shards;
-  target->find_shards = *views == Views::sent;
+  target = with_shards_to_open(*target, *views, format);
+  if (!target) return tl::unexpected(std::move(target.error()));
+  if (is_too_many(*target->shards)) return refusal(ExitCode::other, *target->shards);
   return open_all(*target, *views, format);
 }
 

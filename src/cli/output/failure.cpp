@@ -101,10 +101,9 @@ std::string no_leader_message(const Error& error, const Target& target) {
         "single node",
         start, silent.empty() ? "" : fmt::format(" (no answer from {})", joined(silent, ", ")));
   }
-  const std::string shards =
-      target.shards_source.empty() || target.find_shards
-          ? ""
-          : fmt::format(", that the server has {} shards ({}),", target.shards, target.shards_source);
+  const std::string shards = target.shards_source.empty() ? ""
+                                                          : fmt::format(", that the server has {} shards ({}),",
+                                                                        *target.shards, target.shards_source);
   return fmt::format("{}: check that all nodes are named{} and that the server's disk is not full", start, shards);
 }
 
@@ -151,7 +150,8 @@ std::string message_of(const Error& error, const Target& target) {
     case ErrorCause::shard_opening:
       return opening_message(error, target);
     case ErrorCause::wrong_shard_count:
-      return fmt::format("the server's number of shards is not {}: {}", target.shards, shards_advice(target));
+      if (!target.shards) return error.message;
+      return fmt::format("the server's number of shards is not {}: {}", *target.shards, shards_advice(target));
     case ErrorCause::leader_lost:
     case ErrorCause::writes_dropped:
       return error.message;

@@ -48,10 +48,10 @@ bool contains(const std::string& text, const std::string& part) { return text.fi
 
 }  // namespace
 
-TEST_CASE("without options a command talks to 127.0.0.1:7447, 1024 shards, for five seconds") {
+TEST_CASE("without options a command talks to 127.0.0.1:7447 for five seconds, and has no number of shards") {
   const auto get = parsed<Get>({"get", "k"});
   CHECK(get.target.nodes == Words{"127.0.0.1:7447"});
-  CHECK(get.target.shards == 1024);
+  CHECK_FALSE(get.target.shards);
   CHECK(get.target.timeout == 5s);
   CHECK(get.consistency == Consistency::lease);
 }
@@ -87,16 +87,17 @@ TEST_CASE("a URL gives the options, and the other options override its parts") {
   CHECK(plain.nodes == Words{"a:1", "b:7447"});
   CHECK(plain.timeout == 3s);
   CHECK(plain.shards == 4);
-  CHECK(plain.base.shard_count == ShardCount::pinned);
+  CHECK_FALSE(plain.base.pin_shards);
   CHECK(plain.base.key_prefix == "p/");
   const Target changed =
       parsed<Get>({"get", "k", "--timeout", "1s", "--shards", "2", "--tls-ca", "ca"}, {{"NORIKV_URL", url}}).target;
   CHECK(changed.timeout == 1s);
   CHECK(changed.shards == 2);
-  CHECK(changed.base.shard_count == ShardCount::automatic);
+  CHECK_FALSE(changed.base.pin_shards);
   CHECK(changed.tls->ca.file == "ca");
   CHECK(changed.tls->server_name == "n");
-  CHECK(parsed<Get>({"get", "k", "--url", "a"}).target.base.shard_count == ShardCount::unknown);
+  CHECK_FALSE(parsed<Get>({"get", "k", "--url", "a"}).target.shards);
+  CHECK(parsed<Get>({"get", "k", "--url", "a?shards=4&pin_shards=true"}).target.base.pin_shards);
   CHECK(complaint({"get", "k"}, {{"NORIKV_URL", "a?colour=red"}}).starts_with("NORIKV_URL: "));
 }
 
@@ -199,7 +200,7 @@ TEST_CASE("values that NoriKV 0.1.0 can't read back need --allow-large") {
 TEST_CASE("an empty variable is not set") {
   const auto get = parsed<Get>({"get", "k"}, {{"NORIKV_NODES", ""}, {"NORIKV_SHARDS", ""}});
   CHECK(get.target.nodes == Words{"127.0.0.1:7447"});
-  CHECK(get.target.shards == 1024);
+  CHECK_FALSE(get.target.shards);
 }
 
 TEST_CASE("the error names an invalid variable") {
@@ -243,10 +244,8 @@ TEST_CASE("options that would have no effect or contradict each other are refuse
   CHECK(contains(complaint({"import", "f", "--format", "lines"}), "no values"));
 }
 
-TEST_CASE("a dry run does not count shards, and warm knows where a given number is from") {
-  CHECK_FALSE(parsed<Import>({"import", "f", "--dry-run", "--shards", "auto"}).target.find_shards);
+TEST_CASE("warm knows where a given number is from") {
   CHECK(parsed<Warm>({"warm"}).target.shards_source.empty());
-  CHECK(parsed<Warm>({"warm", "--shards", "auto"}).target.shards_source.empty());
   CHECK(parsed<Warm>({"warm", "--shards", "1024"}).target.shards_source == "--shards");
   CHECK(parsed<Warm>({"warm", "--url", "a?shards=4"}).target.shards_source == "the URL parameter shards");
 }
@@ -260,7 +259,7 @@ TEST_CASE("a key and a value may be any text") {
   CHECK(put.key == text);
   CHECK(put.value == text);
   CHECK(parsed<Get>({"get", text}).key == text);
-  const auto shard = parsed<Shard>({"shard", text, "x", text});
+  const auto shard = parsed<Shard>({"shard", "--shards=4", text, "x", text});
   REQUIRE(shard.keys.size() == 3);
   CHECK(shard.keys[0].bytes == text);
   CHECK(shard.keys[2].bytes == text);
@@ -272,10 +271,10 @@ TEST_CASE("after -- a key and a value may begin with a dash") {
   const auto put = parsed<Put>({"put", "--ttl", "1s", "--", text, text});
   CHECK(put.key == text);
   CHECK(put.value == text);
-  const auto shard = parsed<Shard>({"shard", "a", "--", text, text});
+  const auto shard = parsed<Shard>({"shard", "--shards=4", "a", "--", text, text});
   REQUIRE(shard.keys.size() == 3);
   CHECK(shard.keys[1].bytes == text);
-  CHECK_FALSE(parse({"shard", "--", text})->json);
+  CHECK_FALSE(parse({"shard", "--shards=4", "--", text})->json);
 }
 
 TEST_CASE("the text of an option may be any text") {
@@ -350,7 +349,7 @@ TEST_CASE("the error for a malformed value names the option") {
   CHECK(contains(complaint({"get", "k", "--timeout", "5"}), "--timeout: \"5\""));
   CHECK(contains(complaint({"--timeout", "0s", "get", "k"}), "--timeout: \"0s\""));
   CHECK(contains(complaint({"get", "k", "--shards", "0"}), "--shards: \"0\""));
-  CHECK(contains(complaint({"shard", "--hex", "ff", "xy"}), "--hex: \"xy\""));
+  CHECK(contains(complaint({"shard", "--shards=4", "--hex", "ff", "xy"}), "--hex: \"xy\""));
 }
 
 TEST_CASE("serve serves one node of the norikv profile at port 7447, with as many shards as clients expect") {
@@ -393,7 +392,7 @@ TEST_CASE("serve refuses numbers out of range") {
 }
 
 TEST_CASE("shard keeps hex keys as they were given") {
-  const auto shard = parsed<Shard>({"shard", "--hex", "00FF", ""});
+  const auto shard = parsed<Shard>({"shard", "--shards=4", "--hex", "00FF", ""});
   REQUIRE(shard.keys.size() == 2);
   CHECK(shard.keys[0].given == "00FF");
   CHECK(shard.keys[0].bytes == std::string("\x00\xff", 2));
