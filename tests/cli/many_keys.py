@@ -176,26 +176,13 @@ class Import(WithServer):
     def test_failed_keeps_other_files(self) -> None:
         """--failed replaces neither another input nor a log, and continues the log that stderr leads to"""
         name = self.file(table(1))
-        for content in ("key,value\na,1\n", '{"key":"a","value":"1","note":""}\n', '{"key":"a","value":1}\n', OLD + "a line of a log\n"):
+        for content in ("key,value\na,1\n", '{"key":"a","value":"1","note":""}\n', '{"key":"a","value":"1"}\n', OLD + "a line of a log\n"):
             Path(self.left).write_text(content)
             self.assert_failure(2, "--failed would overwrite", *self.url, "import", "--failed", self.left, name)
             self.assertEqual(Path(self.left).read_text(), content)
         with open(self.left, "ab") as log:
             self.assertEqual(self.start("import", name, "--failed", "/dev/stderr", stderr=log.fileno()).wait(LIMIT), 0)
         self.assertEqual(Path(self.left).read_text(), content)
-
-    def test_failed_of_older_release(self) -> None:
-        """a file of --failed without marks is kept under an unused name, with its mode, unless it is the input"""
-        contents = ['{"key":"a\\"","value":"\\\\"}\n', '{"key_base64":"/w==","value_base64":"/w=="}\n{"key":"ha']
-        for number, content in enumerate(contents, 1):
-            Path(self.left).write_text(content)
-            os.chmod(self.left, 0o600)
-            self.assert_failure(2, "--failed names", *self.url, "import", self.left, "--failed", self.left)
-            code, _, stderr = run(*self.url, "import", self.file(table(1)), "--failed", self.left)
-            self.assertEqual((code, Path(self.left).read_text()), (0, ""))
-            self.assertRegex(stderr, rf"\Anorikv: warning: .*left.jsonl.old{number}\n\Z")
-        kept = sorted(self.folder.glob("*.old*"))
-        self.assertEqual([(path.read_text(), path.stat().st_mode & 0o777) for path in kept], [(text, 0o600) for text in contents])
 
     def test_ambiguous_table(self) -> None:
         """a table that could be read in two ways is loaded with one warning, from a file and from a pipe"""

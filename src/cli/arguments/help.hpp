@@ -102,7 +102,6 @@ object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outc
 The file of --failed completes the load only if the error ends with "left to import".
 Otherwise it lacks the rest of the input, or is still that of an earlier run: repeat the import.
 --failed replaces only an empty file or one that it has written, which is as private as the input.
-A file that 0.4.0 has written is first copied to FILE.old1, or to the next unused number.
 --json: {"stored":2,"seconds":0.2,"entries":2,"left":0}; "entries" not for a pipe, "left" with
 --failed; with --dry-run only "entries"
 

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <filesystem>
 #include <fstream>
 #include <optional>
 #include <utility>
@@ -34,39 +33,19 @@ std::optional<int> own_stream(const std::string& path) {
   return std::nullopt;
 }
 
-/// What is lost if a file is replaced.
-enum class Content : std::uint8_t { nothing_to_keep, unmarked_entries, foreign };
-
-Content content_of(const std::string& path) {
+/// Whether the file holds nothing, or only the entries that an import has left.
+bool may_replace(const std::string& path) {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_size == 0 || own_stream(path))
-    return Content::nothing_to_keep;
-  Content content = Content::nothing_to_keep;
+    return true;
   std::ifstream file(path, std::ios::binary);
   std::string line;
   for (bool is_first = true; file.peek() == '{' && std::getline(file, line); is_first = false) {
     // An import that was killed may have left half a line at the end.
     const bool may_be_cut = !is_first && file.eof();
-    if (is_unmarked_left_entry(line)) {
-      content = Content::unmarked_entries;
-    } else if (!is_left_entry(line) && !may_be_cut) {
-      return Content::foreign;
-    }
+    if (!is_left_entry(line) && !may_be_cut) return false;
   }
-  return file.eof() ? content : Content::foreign;
-}
-
-/// Returns the name of the copy. The file is not renamed, because it may be a link, or be about to be read into a pipe.
-std::string copy_to_unused_name(const std::string& path) {
-  for (std::uint64_t number = 1;; ++number) {
-    std::string name = fmt::format("{}.old{}", path, number);
-    if (struct stat status{}; ::lstat(name.c_str(), &status) == 0) continue;
-    std::error_code error;
-    if (std::filesystem::copy_file(path, name, error)) return name;
-    throw usage_failure(
-        fmt::format("--failed: can't keep the entries of {} as {} ({}): choose another name, or remove the file", path,
-                    name, error.message()));
-  }
+  return file.eof();
 }
 
 /// The permissions that a copy of the input may have if it belongs to `group`. A pipe may carry anything.
@@ -84,7 +63,7 @@ mode_t permitted_mode(const EntryFile& input, gid_t group) {
 void FailedFile::check(const std::string& path, const EntryFile& input) {
   if (is_open_as(input.descriptor(), path))
     throw usage_failure("--failed names the file that is imported, which would be overwritten: choose another");
-  if (content_of(path) != Content::foreign) return;
+  if (may_replace(path)) return;
   throw usage_failure(
       fmt::format("--failed would overwrite {}, which does not hold the entries left by an import: choose another "
                   "name, or remove it",
@@ -104,10 +83,6 @@ FailedFile::FailedFile(std::string path, const EntryFile& input, Work& work) : p
   const bool others_may_read = (status.st_mode & ~permitted & (S_IRGRP | S_IROTH)) != 0;
   if (is_replaced_ && others_may_read && ::fchmod(descriptor, status.st_mode & permitted) != 0)
     work.warn(system_failure(fmt::format("--failed: can't make {} as private as the input", path_), errno).message);
-  if (content_of(path_) == Content::unmarked_entries) {
-    work.warn(fmt::format("--failed: {} has entries that an older release may have left; they are kept as {}", path_,
-                          copy_to_unused_name(path_)));
-  }
 }
 
 void FailedFile::write(const WriteReport& report, EntryFile& input, Work& work) {

@@ -16,8 +16,7 @@ class FailedFile {
   /// Refuses the input itself, and any file that holds something other than the entries left by an earlier import.
   static void check(const std::string& path, const EntryFile& input);
 
-  /// Opens or creates the file, and makes it as private as the input. Entries without the mark of an import are first
-  /// copied to another file.
+  /// Opens or creates the file, and makes it as private as the input.
   FailedFile(std::string path, const EntryFile& input, Work& work);
 
   /// Writes the entries that were not stored, in the order of the input, so that the last of equal keys still wins.

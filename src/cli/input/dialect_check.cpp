@@ -16,24 +16,15 @@ bool has_backslash_as_text(const Row& row) {
                              [](const std::string& cell) { return has_backslash(cell) && !unescaped(cell); });
 }
 
-bool has_escaped_apostrophe(const Row& row) {
-  return std::ranges::any_of(row.cells, [](std::string_view cell) {
-    for (std::size_t at = cell.find('\\'); at != std::string_view::npos; at = cell.find('\\', at + 2)) {
-      if (cell.substr(at + 1).starts_with('\'')) return true;
-    }
-    return false;
-  });
-}
-
-/// The next row that rules out a refusal. Looks no further than a row may be long, so that the memory stays bounded.
-std::optional<Row> row_against_refusal(Text& text, char delimiter) {
-  return text.look_ahead([&text, delimiter]() -> std::optional<Row> {
+/// Whether a later row rules out a refusal. Looks no further than a row may be long, so that the memory stays bounded.
+bool has_backslash_as_text_ahead(Text& text, char delimiter) {
+  return text.look_ahead([&text, delimiter] {
     for (std::size_t bytes = 0; bytes < max_record_bytes && text.peek() != Text::end; text.take()) {
-      Row row = take_row(text, {delimiter, false});
-      if (has_backslash_as_text(row) || has_escaped_apostrophe(row)) return row;
+      const Row row = take_row(text, {delimiter, false});
+      if (has_backslash_as_text(row)) return true;
       for (const std::string& cell : row.cells) bytes += cell.size() + 1;
     }
-    return std::nullopt;
+    return false;
   });
 }
 
@@ -96,16 +87,12 @@ void DialectCheck::check_escapes(const Row& row) {
   if (backslashes_are_text_) return;
   if (!first_escape_line_ && entry_has_backslash(row)) first_escape_line_ = row.line;
   has_export_mark_ = has_export_mark_ || has_null(row) || is_end_of_dump(row);
-  // Releases that did not know this escape have accepted such files.
-  if (has_escaped_apostrophe(row)) may_refuse_ = false;
   if (!first_escape_line_ || !has_export_mark_ || !may_refuse_) return;
-  const std::optional<Row> later = row_against_refusal(text_, table_.dialect.delimiter);
-  if (!later) {
+  if (!has_backslash_as_text_ahead(text_, table_.dialect.delimiter)) {
     throw InputError{*first_escape_line_,
                      "every backslash may be an escape, such as \\n: " + format_choices(table_.dialect.delimiter)};
   }
-  may_refuse_ = false;
-  backslashes_are_text_ = has_backslash_as_text(*later);
+  backslashes_are_text_ = true;
 }
 
 bool DialectCheck::entry_has_backslash(const Row& row) const {

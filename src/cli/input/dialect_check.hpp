@@ -12,7 +12,7 @@ namespace norikv::cli {
 ///
 /// Such a file has a cell `\N` or a line `\.`, and each of its backslashes could be an escape. The check reads up to
 /// `max_record_bytes` ahead to decide that. A pipe is stored as it arrives, so it is refused for `\N` only in its first
-/// row. A later `\N` stays text, with the warning. So does that of an export with `\'`, as ClickHouse writes it.
+/// row. A later `\N` stays text, with the warning.
 class DialectCheck {
  public:
   DialectCheck(Text& text, const TableLayout& table, const InputOptions& options)

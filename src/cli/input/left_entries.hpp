@@ -24,19 +24,4 @@ enum class LeftMark : std::uint8_t { optional, required, forbidden };
   return line.starts_with(left_entry_start) && util::trimmed(line).ends_with(left_entry_end);
 }
 
-/// Whether the line is exactly as 0.4.0 wrote it, without the mark. A user's own file can look the same.
-[[nodiscard]] inline bool is_unmarked_left_entry(std::string_view line) {
-  const auto try_take = [&line](std::string_view text) {
-    if (!line.starts_with(text)) return false;
-    line.remove_prefix(text.size());
-    return true;
-  };
-  for (const std::string_view start : {left_entry_start, std::string_view{R"(,"value)"}}) {
-    if (!try_take(start) || !(try_take(R"(":")") || try_take(R"(_base64":")"))) return false;
-    while (line.size() > 1 && line.front() != '"') line.remove_prefix(line.front() == '\\' ? 2 : 1);
-    if (!try_take("\"")) return false;
-  }
-  return line == "}";
-}
-
 }  // namespace norikv::cli

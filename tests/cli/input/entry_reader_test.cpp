@@ -281,24 +281,15 @@ TEST_CASE("a table with the marks of a database export is refused, but a pipe on
   CHECK(entries_of("key\tvalue\tnote\nb\t1\t\\N\n") == Entries{{"b", "1"}});
 }
 
-TEST_CASE("an escaped apostrophe is decoded as escaped TSV, and otherwise kept with a warning and never refused") {
+TEST_CASE("an escaped apostrophe is decoded as escaped TSV, and otherwise counts like any other escape") {
   const std::string header = "key\tvalue\n";
   const std::string apostrophe = "a\tit\\'s\n";
   const std::string null = "b\t\\N\n";
   CHECK(entries_of(header + apostrophe, {.format = FileFormat::escaped_tsv}) == Entries{{"a", "it's"}});
   check_warning(header + apostrophe, 2, "--format escaped-tsv");
-  const std::string null_last = header + apostrophe + null;
-  const std::string null_first = header + null + apostrophe;
-  for (const bool is_pipe : {false, true}) {
-    const InputOptions options{.is_pipe = is_pipe};
-    CHECK(entries_of(null_last, options) == Entries{{"a", "it\\'s"}, {"b", "\\N"}});
-    CHECK(entries_of(null_first, options) == Entries{{"b", "\\N"}, {"a", "it\\'s"}});
-    check_warning(null_last, 2, "--format escaped-tsv", options);
-    check_warning(null_first, 2, "--format escaped-tsv", options);
-  }
+  check_refusal(header + apostrophe + null, 2, "--format escaped-tsv");
+  check_refusal(header + null + apostrophe, 2, "--format escaped-tsv");
   CHECK_FALSE(warning_of(header + null + apostrophe + "c\tC:\\dir\n"));
-  // This backslash is escaped itself, and the apostrophe is not.
-  check_refusal(header + "a\tit\\\\'s\n" + null, 2, "--format escaped-tsv");
 }
 
 TEST_CASE("a first row that is valid only as CSV is read so, with a warning if it may be TSV") {
