@@ -85,25 +85,20 @@ class Observable {
   /// its own key, which requires `==`; the client's events have none.
   ///
   /// The last key is kept as a copy. So is what a string view or a reference (as in `std::tie`) refers to, also inside
-  /// a tuple, pair or optional. Where such a reference is not copied, the next overload warns. Pointers and other views
-  /// are never followed, so they must not refer to the event.
+  /// a tuple, pair or optional. A reference to an uncopyable or polymorphic object does not compile. Pointers and other
+  /// views are never followed, so they must not refer to the event.
   template <class KeyFunction = std::identity>
   [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
-    return distinct_by(std::move(key_of));
+    constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
+    static_assert(fits,
+                  "distinct_until_changed needs events that have ==, or a copyable function that takes a const "
+                  "reference to the event and returns a copyable key that has ==");
+    if constexpr (fits) {
+      return filter(detail::operators::HasNewKey<Event, KeyFunction>{std::move(key_of)});
+    } else {
+      return *this;
+    }
   }
-
-  // The warning needs an overload, because it must arise in the program: compilers drop those in system headers.
-  // clang-format off
-  /// The same for a key with a reference that is not copied, and that would dangle if it referred to the event. Put the
-  /// object into the key by value. If it outlives the subscription and its identity is what matters, use its address.
-  template <class KeyFunction = std::identity>
-  requires detail::operators::KeepsReference<typename detail::operators::ResultFor<KeyFunction, Event>::Type>::value
-  [[nodiscard, deprecated("the key has a reference that is not copied, and can dangle: "
-                          "put the object into the key by value, as with std::make_tuple instead of std::tie")]]
-  Observable distinct_until_changed(KeyFunction key_of = {}) const {
-    return distinct_by(std::move(key_of));
-  }
-  // clang-format on
 
   /// The last event of each burst, once no other has followed it for `quiet`. With `max_wait`, a burst also ends that
   /// long after its first event. Negative times count as zero.
@@ -149,19 +144,6 @@ class Observable {
       on_end();
     }
     return subscription;
-  }
-
-  template <class KeyFunction>
-  [[nodiscard]] Observable distinct_by(KeyFunction key_of) const {
-    constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
-    static_assert(fits,
-                  "distinct_until_changed needs events that have ==, or a copyable function that takes a const "
-                  "reference to the event and returns a copyable key that has ==");
-    if constexpr (fits) {
-      return filter(detail::operators::HasNewKey<Event, KeyFunction>{std::move(key_of)});
-    } else {
-      return *this;
-    }
   }
 
   /// This observable followed by an operator.

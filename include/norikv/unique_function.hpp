@@ -39,15 +39,12 @@ class UniqueFunction<R(Args...)> {
   // `close({.grace = 2s})`.
   // clang-format off
   template <class F, class = std::remove_reference_t<F>*, class Decayed = std::decay_t<F>>
-  requires(!std::is_same_v<Decayed, UniqueFunction> && !detail::hides_failures<R(Args...), Decayed> &&
-           std::is_invocable_r_v<R, Decayed&, Args...>)
-  UniqueFunction(F&& callable) { store(std::forward<F>(callable)); }  // NOLINT(google-explicit-constructor)
-
-  // The warning is on a constructor, because it must arise in the program: compilers drop those in system headers.
-  template <class F, class = std::remove_reference_t<F>*, class Decayed = std::decay_t<F>>
-  requires(detail::hides_failures<R(Args...), Decayed> && std::is_invocable_r_v<R, Decayed&, Args...>)
-  [[deprecated("this callback sees every failure as a success: take BulkResult, or the vector of get_many, directly")]]
-  UniqueFunction(F&& callable) { store(std::forward<F>(callable)); }  // NOLINT(google-explicit-constructor)
+  requires(!std::is_same_v<Decayed, UniqueFunction> && std::is_invocable_r_v<R, Decayed&, Args...>)
+  UniqueFunction(F&& callable) {  // NOLINT(google-explicit-constructor)
+    static_assert(!detail::hides_failures<R(Args...), Decayed>,
+                  "this callback sees each failure as a success: take BulkResult, or the vector of get_many, directly");
+    store(std::forward<F>(callable));
+  }
   // clang-format on
 
   UniqueFunction(UniqueFunction&& other) noexcept { take(other); }

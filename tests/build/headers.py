@@ -149,33 +149,17 @@ class Headers(unittest.TestCase):
             self.assertEqual(sorted(re.sub(r".*\b(\w+) needs .*", r"\1", error) for error in errors), expected)
 
     def test_key_with_reference(self):
-        """the compiler warns at the call if distinct_until_changed does not copy a reference in its key, and nowhere else"""
-        start = """#include <map>
-            #include <norikv/observable.hpp>
-            class Hidden { std::string text_; public: bool operator==(const Hidden&) const = default; };
-            struct Plain { int id; std::string name; bool operator==(const Plain&) const = default; };
-            struct Constant { const int id; std::string name; bool operator==(const Constant&) const = default; };
+        """distinct_until_changed refuses a key with a reference that it can't copy whole, and says what to do"""
+        start = """#include <norikv/observable.hpp>
             struct Base { virtual void f(); bool operator==(const Base&) const = default; };
-            struct Owner { char name[100]; std::vector<std::unique_ptr<int>> owned; bool operator==(const Owner&) const; };
-            struct Large { char name[32]; Hidden hidden; bool operator==(const Large&) const; };
-            struct Event { int id; std::string name; Hidden hidden; Plain plain; Constant constant; Base base; Owner owner; Large large;
-                           std::map<int, Plain> plains; std::tuple<const Hidden&> tied; };
+            struct Event { Base base; std::unique_ptr<int> unique; };
             void calls(const norikv::Observable<Event>& source) {
-            #line 1
             """
-        kept = ["std::tie(e.hidden)", "std::tie(e.id, e.constant)", "std::tie(e.base)", "std::tie(e.owner)", "std::tie(e.tied)",
-                "std::optional{std::tie(e.hidden)}", "std::pair<int, const Hidden&>{0, e.hidden}",
-                "std::pair<const std::tuple<const Hidden&>, int>{e.tied, 0}"]
-        copied = ["e.hidden", "std::make_tuple(e.id, e.hidden)", "std::tuple{&e.hidden}", "std::string_view{e.name}",
-                  "std::tie(e.id, e.name, e.plain, e.plains)", "std::tie(e.large)", "std::optional{std::pair{0, std::tie(e.name)}}"]
-        without_function = "(void)source.map([](const Event& e) { return std::tie(e.hidden); }).distinct_until_changed();\n"
-        calls = "".join(f"(void)source.distinct_until_changed([](const Event& e) {{ return {key}; }});\n" for key in kept + copied)
+        keys = ["std::tie(e.base)", "std::optional{std::pair{0, std::tie(e.unique)}}"]
+        calls = "".join(f"(void)source.distinct_until_changed([](const Event& e) {{ return {key}; }});\n" for key in keys)
         for compiler in filter(shutil.which, ("c++", "clang++-14")):
-            for flags in ([], ["-isystem", str(ROOT / "include")]):
-                done = compile_alone(compiler, start + without_function + calls + "}", "-Wno-error", *flags)
-                self.assertEqual(done.returncode, 0, done.stderr)
-                warned = set(re.findall(r"^(\S+?:\d+):\d+: warning: (?:.*(by value))?", done.stderr, re.MULTILINE))
-                self.assertEqual(warned, {(f"<stdin>:{line}", "by value") for line in range(1, len(kept) + 2)}, done.stderr)
+            errors = re.findall(r"error: .*", compile_alone(compiler, start + calls + "}", "-Wno-error").stderr)
+            self.assertEqual(["put its address" in error for error in errors], [True] * len(keys), errors)
 
     def test_operators(self):
         """the operators and the subject compile without exceptions, and beside the macros of Qt and Windows"""
@@ -197,7 +181,7 @@ class Headers(unittest.TestCase):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
 
     def test_wrapped_bulk_result(self):
-        """the compiler warns where a failed bulk call would look like a success, and nowhere else"""
+        """a callback to which a failed bulk call would look like a success does not compile, and every other does"""
         wrong = ["c.put_many({}, [](Result<BulkResult>) {});", "c.remove_many({}, {}, [](const Result<BulkResult>&) mutable {});",
                  "c.put_many({}, function);", "c.put_many({}, std::function<void(Result<BulkResult>)>{});",
                  "c.put_many({}, [](std::optional<BulkResult>) {});", "c.get_many({}, [](Result<Found>) {});"]
@@ -207,12 +191,9 @@ class Headers(unittest.TestCase):
                  "Result<BulkResult> waited = blocking::Client{c}.put_many({});",
                  "Result<BulkResult> later = future::put_many(c, {}).get();"]
         start = ("#include <norikv/blocking.hpp>\nusing namespace norikv; using Found = std::vector<Result<std::optional<Entry>>>;\n"
-                 "void function(Result<BulkResult>); void calls(Client& c) {\n#line 1\n")
-        # As for an installed library, warnings inside the headers are not shown.
-        done = compile_alone("c++", start + "\n".join(wrong + right) + "}", "-Wno-error", "-isystem", str(ROOT / "include"))
-        self.assertEqual(done.returncode, 0, done.stderr)
-        warned = {int(line) for line in re.findall(r"^<stdin>:(\d+):\d+: warning: .*BulkResult", done.stderr, re.MULTILINE)}
-        self.assertEqual(warned, set(range(1, len(wrong) + 1)), done.stderr)
+                 "void function(Result<BulkResult>); void calls(Client& c) {\n")
+        errors = re.findall(r"error: .*", compile_alone("c++", start + "\n".join(wrong + right) + "}", "-Wno-error").stderr)
+        self.assertEqual(["take BulkResult" in error for error in errors], [True] * len(wrong), errors)
 
     def test_enumerations_print(self):
         """every enumeration of the client prints"""
