@@ -578,7 +578,7 @@ class Watch(Case):
     def test_wrong_shards(self):
         """watch warns when the server has a different number of shards, on stderr, and names the option"""
         with serving("--profile", "replicated", shards=8) as server:
-            with Running("watch", "--url", f"{server.addresses[0]}?shards=8&pin_shards=true", "--shards", "4") as watch:
+            with Running("watch", "--nodes", server.addresses[0], "--shards", "4") as watch:
                 watch.line_with(" up")
                 warning = watch.process.stderr.readline()
                 self.assertIn("--shards", warning)

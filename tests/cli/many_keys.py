@@ -236,7 +236,7 @@ class Import(WithServer):
 
     def test_warnings(self) -> None:
         """the commands for many keys show the client's warnings as they arrive"""
-        options = ["--url", self.url[1] + "&pin_shards=true", "--shards", "2"]
+        options = ["--nodes", self.server.addresses[0], "--shards", "2"]
         for command in (["import", "-", "--no-header"], ["get", "--keys", "-"]):
             with self.subTest(command=command), subprocess.Popen([end_to_end.norikv, *options, *command], stdin=subprocess.PIPE,
                                                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:

@@ -86,15 +86,17 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   }
 
   // Without a configured number there is nothing for the user to correct.
-  if (!knowledge.is_disproved() || !env_.options.total_shards) return warning_due_.reset();
+  if (!env_.options.total_shards || !trusted_shards_ || !knowledge.rules_out(*trusted_shards_))
+    return warning_due_.reset();
   if (!warning_due_) warning_due_ = now + longest_correction;
   if (warning_due_ == TimePoint::max() || (!knowledge.needs_correction() && now < *warning_due_)) return;
   warning_due_ = TimePoint::max();
+  const std::uint32_t wrong = *trusted_shards_;
   if (knowledge.is_count_unknown()) trusted_shards_.reset();  // a late correction is no second warning
   const ShardRange possible = knowledge.possible();
-  const bool has_more = total < possible.least;
+  const bool has_more = wrong < possible.least;
   warn_of_shard_count(node, has_more ? possible.least - 1 : possible.most,
-                      "ClientOptions::total_shards is " + std::to_string(total) + ", which is not the shard count of " +
+                      "ClientOptions::total_shards is " + std::to_string(wrong) + ", which is not the shard count of " +
                           cluster_.address(node) + ": " + std::string{has_more ? has_more_shards : has_fewer_shards});
 }
 

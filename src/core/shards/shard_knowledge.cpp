@@ -235,10 +235,13 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
 
 // --- the search ---
 
-/// A search can create shards, so it waits for what the client's own requests prove.
+/// A search can create shards, so it waits for what the client's own requests prove. It does not if views have ruled
+/// out the hint, because the user of an idle client should learn the right number too.
 bool ShardKnowledge::needs_search() const {
   if (!may_change() || !(is_count_unknown_ || (is_unchecked_hint() && !is_search_refused_))) return false;
-  return is_counting_ ? has_views() : any_evidence([](const NodeEvidence& each) { return each.most().has_value(); });
+  const bool has_wrong_hint = given_.number && !is_proven_ && is_count_unknown_;
+  if (is_counting_ || has_wrong_hint) return has_views();
+  return any_evidence([](const NodeEvidence& each) { return each.most().has_value(); });
 }
 
 std::optional<std::string> ShardKnowledge::take_search_key(TimePoint now) {

@@ -83,8 +83,9 @@ class ShardKnowledge {
   [[nodiscard]] bool is_guess() const { return is_count_unknown_ && !given_.number; }
   /// Whether `total` is a hint that the evidence has neither proven nor ruled out, and that can be checked.
   [[nodiscard]] bool is_unchecked_hint() const { return !is_count_unknown_ && !is_proven_ && !relies_on_total(); }
+  [[nodiscard]] bool rules_out(std::uint32_t shards) const { return !proven_.contains(shards); }
   /// Whether the evidence rules `total` out. That can last, if the number may not change.
-  [[nodiscard]] bool is_disproved() const { return !proven_.contains(total_); }
+  [[nodiscard]] bool is_disproved() const { return rules_out(total_); }
   /// The numbers that the server may have. For a proven or pinned number that is only itself, unless the evidence
   /// disproves it or is about to.
   [[nodiscard]] ShardRange possible() const;

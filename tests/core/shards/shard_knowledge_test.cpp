@@ -161,6 +161,14 @@ TEST_CASE("A hint is corrected in both directions, and hides no opening before t
   CHECK_FALSE(world.number.has_uncertain_openings());
 }
 
+TEST_CASE("A client without requests corrects a hint that views rule out") {
+  World idle{8, {2}};
+  idle.open_first(4);
+  idle.show(20);
+  CHECK(idle.number.total() == 8);
+  CHECK_FALSE(idle.number.is_count_unknown());
+}
+
 TEST_CASE("Checking a right hint opens at most two shards") {
   World world{100, {100}};
   world.use(1);
