@@ -56,6 +56,7 @@ void Session::follow_shard_count(TimePoint now) {
   }
   confirmer_.judge_suspects();
   if (topology_.publish_queueing_range() || has_new_total) move_operations(now);
+  writes_.set_shards_with_lane(knowledge.shards_with_own_queue());
   review_openings(now);
 }
 
@@ -75,8 +76,7 @@ void Session::move_operations(TimePoint now) {
   const std::uint32_t lanes = range ? range->least : total_shards_;
   // Without views the count is never found, so all queued writes queue again, in the order that the options give them.
   const bool relies_on_options = !range && shard_knowledge().is_count_unknown();
-  // Under a guessed number, the writes of a shard can be in any lane.
-  writes_.set_shards_with_lane(!range && shard_knowledge().is_guess() ? 0 : lanes);
+  writes_.set_shards_with_lane(shard_knowledge().shards_with_own_queue());
   writes_.move_settling(lanes);
   calls_.for_each([&](CallRecord& call) {
     if (!call.place || !is_of_key(call.method) || call.place->lane == jump_hash(call.key, lanes)) return;

@@ -67,6 +67,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
     Then then;
   };
   std::uint64_t submit(Ask ask);
+  [[nodiscard]] bool knows_shard_of(const std::string& key) const;
   /// A bulk call with one entry like `each` for each of the keys, which must differ. Requires a client from a URL.
   void submit_bulk(const Ask& each, const std::vector<std::string>& keys, std::function<Value()> next_value);
   /// An entry is cancelled with its whole bulk call.

@@ -89,6 +89,10 @@ std::uint64_t Host::submit(Ask ask) {
   return operation.number;
 }
 
+bool Host::knows_shard_of(const std::string& key) const {
+  return shard_of(key, scenario_.cluster.total_shards) < session_.cluster()->shards.size();
+}
+
 /// The record has the server's shard, which the client may not know.
 std::uint32_t Host::assumed_shard(const OperationRecord& record) const {
   return record.is_vector() || record.is_snapshot() ? record.shard : shard_of(record.key, session_.total_shards());

@@ -239,7 +239,10 @@ void draw_for_url(Scenario& scenario, Dice dice) {
   if (dice.chance(0.4)) scenario.service_time = dice.up_to(dice.chance(0.5) ? 2ms : 20ms);
   // Without topology streams a wrong hint would stay.
   if (dice.chance(0.1) && !scenario.options.total_shards) scenario.options.connection.watch_topology = false;
-  const bool needs_prompt_answers = scenario.cluster.profile != Profile::replicated && scenario.clients > 1;
+  // Read-backs need a commit interval and prompt answers if two clients write one key.
+  const bool is_replicated = scenario.cluster.profile == Profile::replicated;
+  scenario.dialects.says_it_keeps_writes = is_replicated && (scenario.clients > 1 || dice.chance(0.5));
+  const bool needs_prompt_answers = !is_replicated && scenario.clients > 1;
   if (dice.chance(0.5) && !needs_prompt_answers) scenario.faults.new_route = 300ms + dice.up_to(3s);
 }
 

@@ -71,6 +71,7 @@ struct Dialects {
   bool hints = true;
   bool not_leader_is_precondition = false;
   bool missing_is_not_found = false;
+  bool says_it_keeps_writes = false;  ///< As the test cluster does in the profile `replicated`.
   bool sdk_levels = false;  ///< It knows "lease", "linearizable" and "stale_ok" instead of the server's names.
 };
 

@@ -271,6 +271,7 @@ void Servers::poll_write(const std::shared_ptr<UnderWay>& write) {
 void Servers::finish_write(const Shared& server_call, Version version) {
   core::Reply made;
   made.body = server_call->method == wire::Method::put ? encode_put_response(version) : encode_remove_response(version);
+  if (scenario_.dialects.says_it_keeps_writes) made.body->append(wire::keeps_writes_field);
   reply(server_call, std::move(made));
 }
 

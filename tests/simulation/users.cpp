@@ -67,9 +67,11 @@ void Users::bulk_call() {
 
 void Users::ask(const std::string& key) {
   ++asked_;
-  Host::Ask request = snapshot_dice_.chance(scenario_.snapshots) ? some_snapshot(key)
-                      : vector_dice_.chance(scenario_.vectors)   ? some_vector(key)
-                                                                 : some_request(key);
+  // A client refuses the snapshot of a shard beyond a hint that it has not corrected yet.
+  const bool takes_snapshot = snapshot_dice_.chance(scenario_.snapshots) && host_.knows_shard_of(key);
+  Host::Ask request = takes_snapshot                           ? some_snapshot(key)
+                      : vector_dice_.chance(scenario_.vectors) ? some_vector(key)
+                                                               : some_request(key);
   choose_properties(request);
   request.then = [this](const OperationRecord& ended) { follow_up(ended); };
   const bool users_key = request.users_key;
@@ -243,7 +245,7 @@ void Users::try_everything(Duration timeout) {
     read.method = wire::Method::get;
     read.key = key;
     try_this(std::move(read));
-    if (scenario_.snapshots > 0) try_this(some_snapshot(key));
+    if (scenario_.snapshots > 0 && host_.knows_shard_of(key)) try_this(some_snapshot(key));
     if (scenario_.vectors > 0) try_this(some_vector(key));
   }
 }

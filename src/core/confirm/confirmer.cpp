@@ -162,7 +162,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
     sample = sample_of(write, found->version);
   // Only a conditional write needs to know who has stored equal bytes.
   if (sample && write.conditional) {
-    ShardOffset& offset = offsets_[request.shard].of_conditional;
+    ShardOffset& offset = conditional_offset(request);
     offset.learn(*sample);
     const ShardOffset::Owner owner = offset.owner_of(*sample);
     own = owner == ShardOffset::Owner::self;
@@ -181,10 +181,19 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
     typical_latency_ = typical_latency_ ? (*typical_latency_ * 7 + took) / 8 : took;
     if (sample && write.stream) {
       stored_.add({request.key, write.version.index, *write.stream, write.sent}, sample->offset);
-      offsets_[request.shard].of_all.learn(*sample);
+      if (shards_.is_certain(request.key) && !shards_.is_doubtful_hint()) offsets_[request.shard].of_all.learn(*sample);
     }
   }
   return finding;
+}
+
+/// While the number of shards is in doubt, two keys of one shard of the client can have the offsets of different shards
+/// of the server. An update would then take its own entry for another client's, so each key starts a new estimate.
+ShardOffset& Confirmer::conditional_offset(const Request& request) {
+  Offsets& offsets = offsets_[request.shard];
+  const bool is_other_key = std::exchange(offsets.conditional_key, request.key) != request.key;
+  if (is_other_key && (shards_.is_count_unknown() || shards_.is_doubtful_hint())) offsets.of_conditional = {};
+  return offsets.of_conditional;
 }
 
 std::optional<Collision> Confirmer::collision_of(const Request& request, const WriteHistory& write) const {

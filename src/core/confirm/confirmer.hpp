@@ -135,6 +135,7 @@ class Confirmer {
   struct Offsets {
     ShardOffset of_all;
     ShardOffset of_conditional;
+    std::uint64_t conditional_key = 0;  // of the latest sample of `of_conditional`
   };
   struct Losses {
     std::uint32_t in_a_row = 0;
@@ -142,6 +143,7 @@ class Confirmer {
     bool warned = false;
   };
 
+  [[nodiscard]] ShardOffset& conditional_offset(const Request& request);
   void on_collision(std::uint32_t shard, const Suspect& writes);
 
   Environment& env_;

@@ -194,6 +194,12 @@ std::optional<ShardRange> ShardKnowledge::queueing_range() const {
   return ShardRange{proven_.least, std::max(proven_.most, total_)};
 }
 
+/// Under a number that may be wrong, the writes of a shard can be in any queue.
+std::uint32_t ShardKnowledge::shards_with_own_queue() const {
+  if (const std::optional<ShardRange> range = queueing_range()) return range->least;
+  return is_guess() || is_unchecked_hint() ? 0 : total_;
+}
+
 // --- open shards ---
 
 /// A node that may have restarted can have another number of shards than the one that was proven.

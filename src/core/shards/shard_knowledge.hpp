@@ -83,6 +83,8 @@ class ShardKnowledge {
   [[nodiscard]] bool is_guess() const { return is_count_unknown_ && !given_.number; }
   /// Whether `total` is a hint that the evidence has neither proven nor ruled out, and that can be checked.
   [[nodiscard]] bool is_unchecked_hint() const { return !is_count_unknown_ && !is_proven_ && !relies_on_total(); }
+  /// The same, and no answer has made the hint likely yet.
+  [[nodiscard]] bool is_doubtful_hint() const { return is_unchecked_hint() && has_uncertain_openings(); }
   [[nodiscard]] bool rules_out(std::uint32_t shards) const { return !proven_.contains(shards); }
   /// Whether the evidence rules `total` out. That can last, if the number may not change.
   [[nodiscard]] bool is_disproved() const { return rules_out(total_); }
@@ -102,6 +104,8 @@ class ShardKnowledge {
   /// While writes are not queued by `total`: the numbers from the smallest possible one, by which they are queued, to
   /// the largest one that can give a key another shard.
   [[nodiscard]] std::optional<ShardRange> queueing_range() const;
+  /// The shards below this number have all their writes in the queue of the same number.
+  [[nodiscard]] std::uint32_t shards_with_own_queue() const;
   /// Changes whenever `total`, `queueing_range` or `may_open` may have changed for another reason than an answer.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 

@@ -86,7 +86,7 @@ class WritePipeline {
 
   // After a change of the number of lanes, for writes that have left their former places. None is rejected.
   /// Only the shards below `shards` have all their writes in their own lane.
-  void set_shards_with_lane(std::uint32_t shards) { shards_with_lane_ = shards; }
+  void set_shards_with_lane(std::uint32_t shards);
   /// Moves the places that are settling to their new lanes.
   void move_settling(std::uint32_t lanes);
   /// For a write that may be at the server. Its place must be ordered by key, and free.
