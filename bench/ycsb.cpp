@@ -159,7 +159,7 @@ class Workload {
 
 int serve() {
   const norikv::testing::Server server = required(norikv::testing::Server::start());
-  std::cout << server.address() << ' ' << server.client_options().total_shards.value() << std::endl;
+  std::cout << server.address() << std::endl;
   std::cin.ignore(std::numeric_limits<std::streamsize>::max());
   return 0;
 }

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """YCSB's workloads on the real server, whose program NORIKV_SERVER names: clients from a URL beside `ClientOptions{}`.
 
-Each transport gets a new server with 4 shards. Exits with 1 if an operation of a client from a URL fails in the loop or in
-one of YCSB's workloads.
+Each transport gets a new server with 4 shards. Exits with 1 if an operation fails in the loop or in one of YCSB's workloads.
 """
 
 import argparse
@@ -45,23 +44,23 @@ def in_words(errors: Counter[str]) -> str:
 
 
 @contextlib.contextmanager
-def real_server(program: Path) -> Iterator[list[str]]:
-    """Its address and its number of shards."""
+def real_server(program: Path) -> Iterator[str]:
+    """Its address."""
     with subprocess.Popen([program, "serve"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as host:
         assert host.stdout
         words = host.stdout.readline().split()
         if not words:
             raise RuntimeError("the server did not start")
-        yield words
+        yield words[0]
 
 
 class Run:
     """The measurements on one server."""
 
-    def __init__(self, options: argparse.Namespace, transport: str, address: str, shards: str) -> None:
+    def __init__(self, options: argparse.Namespace, transport: str, address: str) -> None:
         self.options = options
         url = f"norikv://{address}?transport={transport}"
-        self.urls = {"url": f"{url}&{options.parameters}", "plain": f"{url}&shards={shards}"}
+        self.urls = {"url": f"{url}&{options.parameters}", "plain": url}
         self.failed = False
 
     def call(self, client: str, *words: object) -> Figures:
@@ -81,7 +80,7 @@ class Run:
 
     def loop(self, client: str) -> None:
         got = self.call(client, "loop")
-        self.failed |= client == "url" and bool(got.errors)
+        self.failed |= bool(got.errors)
         print(f"1,000 puts in a loop, {client}: {got.succeeded:,} stored in {number(got.seconds)} s; errors: {in_words(errors_of([got]))}")
 
     def workload(self, name: str, programs: int) -> None:
@@ -91,7 +90,7 @@ class Run:
             rate = rates[client] = sum(one.measured for one in got) / self.options.seconds
             ratio = number(rate / rates["plain"]) if rates.get("plain") else "-"
             slowest = (max(getattr(one, field) for one in got) / 1000 for field in ("read_p99_us", "write_p50_us", "write_p99_us"))
-            self.failed |= client == "url" and bool(errors_of(got))
+            self.failed |= bool(errors_of(got))
             print(f"{name:8} {programs:8} {client:>6} {number(rate):>8} {ratio:>5}", *(f"{number(time):>9}" for time in slowest),
                   " " + in_words(errors_of(got)), flush=True)
 
@@ -140,8 +139,8 @@ def main(words: list[str]) -> int:
     failed = False
     for transport in options.transport:
         print(f"\n{transport}: {options.workers} workers per program, {options.seconds:g} s; latencies in ms, of the slowest program")
-        with real_server(options.build / "ycsb") as (address, shards):
-            measurements = Run(options, transport, address, shards)
+        with real_server(options.build / "ycsb") as address:
+            measurements = Run(options, transport, address)
             measurements.all()
             failed |= measurements.failed
     return int(failed)
