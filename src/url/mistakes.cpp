@@ -50,7 +50,6 @@ Problem find_leftover(std::string_view text) {
 Problem find_unseparated_parameter(std::string_view text) {
   const std::string lower = util::lower_case(text);
   for (const Parameter& parameter : parameters()) {
-    if (parameter.may_occur_in_text) continue;
     // Not `:` or `/`, which are usual in keys, as in `logs/shards=4/`.
     for (const char separator : {';', ',', ' ', '|', '&'}) {
       if (has(lower, separator + std::string{parameter.name} + "="))

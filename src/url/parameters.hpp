@@ -19,8 +19,6 @@ struct Parameter {
   Problem (*apply)(Settings& settings, const std::string& value);
   /// Nothing would reveal a wrong value later, so one that looks like a mistake is refused.
   bool takes_any_text = false;
-  /// A key prefix or a path may contain `;NAME=`. Set it for each new parameter, because such URLs were valid before.
-  bool may_occur_in_text = false;
 };
 
 [[nodiscard]] std::span<const Parameter> parameters();

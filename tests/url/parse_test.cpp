@@ -201,14 +201,15 @@ TEST_CASE("A key prefix that looks like a mistake is refused, unless it is perce
   CHECK(options_of("a?token_in_plaintext=true&token_file=/it's\\here").tokens.allow_plaintext);
 }
 
-TEST_CASE("A key prefix may have backslashes, apostrophes, other URLs and the names of newer parameters") {
+TEST_CASE("A key prefix may have backslashes, apostrophes and other URLs") {
   for (const std::string prefix : {"App\\Cache\\", "cache:https://shop.example/", "o'brien:", "l\u2019un:", "://",
-                                   "mynorikv://", "x-norikv://", "a;repeatable=1:", "a,fail_fast=1:"}) {
+                                   "mynorikv://", "x-norikv://"}) {
     CHECK(options_of("a?key_prefix=" + prefix).key_prefix == prefix);
     const ClientOptions options = options_of("norikv://a?key_prefix=" + prefix + "&timeout=2s");
     CHECK(options.key_prefix == prefix);
     CHECK(options.timeout == 2s);
   }
+  CHECK(error_of("a?key_prefix=app;fail_fast=true").find("the parameter fail_fast") != std::string::npos);
   CHECK(error_of("a?timeout=2s\\&shards=4").find("backslash") != std::string::npos);
 }
 
