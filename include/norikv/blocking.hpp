@@ -100,7 +100,7 @@ class Client {
     return owning(norikv::Client::create(std::move(options)));
   }
   /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp.
-  [[nodiscard]] static Result<Client> from_url(UrlText url) { return owning(norikv::Client::from_url(url.view())); }
+  [[nodiscard]] static Result<Client> from_url(UrlText url) { return owning(norikv::Client::from_url(url)); }
   /// `create` with the number of shards that `norikv::Client::find_total_shards` finds.
   [[nodiscard]] static Result<Client> connect(ClientOptions options, const ConnectOptions& how = {}) {
     Result<std::uint32_t> shards = norikv::Client::find_total_shards(options, how);

@@ -87,7 +87,6 @@ class Client {
   /// thread that runs the first turn becomes the loop's thread. If the loop later moves to another thread, the old
   /// thread must not call the client until a task posted (`post`) by the new thread has run. The client keeps the loop
   /// alive until the first turn and while operations are pending, but not while it is idle.
-  /// A plain `ClientOptions` sends one write per shard at a time, and is many times slower than `options_from_url`.
   /// Errors: `invalid_argument`, naming the field and its value; `unavailable` if libuv can't create a handle, or gRPC
   /// lacks descriptors or threads.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(uv_loop_s* loop, ClientOptions options);
@@ -96,19 +95,9 @@ class Client {
   /// `unavailable` if the loop, a handle or the thread can't be created.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(ClientOptions options);
 
-  /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp. The errors and events of this
-  /// client name the URL's parameters instead of the fields of `ClientOptions`.
-  [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(uv_loop_s* loop, std::string_view url);
-  [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(std::string_view url);
-  /// A null pointer, such as `std::getenv` returns for a variable that is not set, is an error like an empty URL.
-  template <class = void>  // so that a class which converts to both kinds of text is not ambiguous
-  [[nodiscard]] static Result<Client> from_url(uv_loop_s* loop, const char* url) {
-    return from_url(loop, UrlText{url}.view());
-  }
-  template <class = void>
-  [[nodiscard]] static Result<Client> from_url(const char* url) {
-    return from_url(UrlText{url}.view());
-  }
+  /// `create` with the options of a URL: see `options_from_url` in norikv/url.hpp.
+  [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(uv_loop_s* loop, UrlText url);
+  [[nodiscard]] static NORIKV_EXPORT Result<Client> from_url(UrlText url);
 
   /// `find_total_shards`, then `create` with that number in the place of `ClientOptions::total_shards`.
   static NORIKV_EXPORT void connect(uv_loop_s* loop, ClientOptions options, const ConnectOptions& how,
@@ -318,10 +307,7 @@ class Client {
   /// `max_duration`). Do not resubmit from a callback that received `closed`: that would loop forever.
   NORIKV_EXPORT void close(CloseOptions options, Task callback);
   NORIKV_EXPORT void close(Task callback = {});
-  template <class = void>  // so that `close({})` is not ambiguous
-  void close(CloseOptions options) {
-    close(options, Task{});
-  }
+  void close(CloseOptions options) { close(options, Task{}); }
   /// If the scope ends first, the client still closes, and then destroys the callback without calling it.
   NORIKV_EXPORT void close(CloseOptions options, ScopeOptions scope_options, Task callback);
 

@@ -109,7 +109,6 @@ class Events {
   }
 
   /// The same, but the events also end when the scope does, as if the client had closed.
-  template <class = void>  // so that `Events(source, {})` is not ambiguous
   Events(const Observable<Event>& source, ScopeOptions options, std::size_t capacity = 256)
       : owner_mark_(std::make_shared<bool>()) {
     buffer_->capacity = std::max<std::size_t>(capacity, 1);

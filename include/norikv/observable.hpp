@@ -33,7 +33,6 @@ class Observable {
   }
 
   /// The same, until the scope ends: that unsubscribes, and `on_end` is not called. The handle need not be kept.
-  template <class = void>  // so that `subscribe({}, {})` is not ambiguous
   ScopedSubscription subscribe(ScopeOptions options, UniqueFunction<void(const Event&)> on_event,
                                UniqueFunction<void()> on_end = {}) const {
     return ScopedSubscription{subscribe_in(std::move(options.scope), std::move(on_event), std::move(on_end))};

@@ -25,8 +25,7 @@ struct TokenFileOptions {
 [[nodiscard]] NORIKV_EXPORT Result<TokenSource> token_from_file(const std::string& path,
                                                                 const TokenFileOptions& options = {});
 /// A null pointer, such as `std::getenv` returns for a variable that is not set, is an error like a missing file.
-template <class = void>  // so that a class which converts to both kinds of text is not ambiguous
-[[nodiscard]] Result<TokenSource> token_from_file(const char* path, const TokenFileOptions& options = {}) {
+[[nodiscard]] inline Result<TokenSource> token_from_file(const char* path, const TokenFileOptions& options = {}) {
   return token_from_file(std::string{path == nullptr ? "" : path}, options);
 }
 

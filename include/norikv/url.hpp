@@ -19,17 +19,11 @@ class UrlText {
   template <std::convertible_to<std::string_view> Text>
   UrlText(Text&& text) : view_(view_of(std::forward<Text>(text))) {}
   // NOLINTEND(google-explicit-constructor, bugprone-forwarding-reference-overload)
-  /// `{data, size}` and `{begin, end}`.
-  template <class Begin, class End>
-  requires std::constructible_from<std::string_view, Begin, End> UrlText(Begin begin, End end) : view_(begin, end) {}
 
   [[nodiscard]] std::string_view view() const noexcept { return view_; }
 
  private:
-  template <class = void>  // so that a class which converts to both kinds of text is not ambiguous
-  static std::string_view view_of(const char* text) noexcept {
-    return text == nullptr ? "" : text;
-  }
+  static std::string_view view_of(const char* text) noexcept { return text == nullptr ? "" : text; }
   static std::string_view view_of(std::string_view text) noexcept { return text; }
   std::string_view view_;
 };

@@ -68,7 +68,7 @@ Result<ClientOptions> options_from_url(UrlText url) {
   return std::move(options);
 }
 
-Result<Client> Client::from_url(uv_loop_s* loop, std::string_view url) {
+Result<Client> Client::from_url(uv_loop_s* loop, UrlText url) {
   Result<ClientOptions> options = options_from_url(url);
   if (!options) return tl::make_unexpected(std::move(options.error()));
   Result<Client> client = create(loop, std::move(*options)).map_error(with_parameter_names);
@@ -76,7 +76,7 @@ Result<Client> Client::from_url(uv_loop_s* loop, std::string_view url) {
   return client;
 }
 
-Result<Client> Client::from_url(std::string_view url) {
+Result<Client> Client::from_url(UrlText url) {
   Result<ClientOptions> options = options_from_url(url);
   if (!options) return tl::make_unexpected(std::move(options.error()));
   Result<Client> client = create(std::move(*options)).map_error(with_parameter_names);

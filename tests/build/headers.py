@@ -125,9 +125,7 @@ class Headers(unittest.TestCase):
               c.load().subscribe({.scope = scope}, [](const auto&) {});
               c.vectors().drop_index("name", {});
               c.admin().snapshot_shard(0, {});
-              c.close({.grace = 2s}); c.close({}); c.close(nullptr); c.close({}, {}); c.drain({}); c.when_room(1, {});
-              static_assert(std::is_same_v<decltype(c.load().subscribe({}, {})), norikv::Subscription>);
-              static_assert(std::is_same_v<decltype(c.watch("key").subscribe({}, nullptr)), norikv::Subscription>);
+              c.close({.grace = 2s}); c.close(nullptr); c.close({}, {}); c.drain({}); c.when_room(1, {});
               std::bind_front(&norikv::Client::post, &c)([] {});
             }"""
         for compiler in filter(shutil.which, ("c++", "clang++-14")):

@@ -2,7 +2,6 @@
 #include <norikv/error.hpp>
 #include <norikv/format.hpp>
 #include <norikv/norikv.hpp>
-#include <norikv/token_file.hpp>
 
 #include <iomanip>
 #include <set>
@@ -337,20 +336,6 @@ TEST_CASE("The user's own text in a message is not taken for an option") {
   CHECK(with_option_names("5\" disk; put_many takes more", node) == "5\" disk; putMany takes more");
   for (const char* text : {R"("put_many/ca.pem")", "unix:/run/TlsOptions/a", "can't reach put_many:7447"})
     CHECK(with_option_names(text, command) == text);
-}
-
-TEST_CASE("A class that converts to a pointer and to a string can be a URL or a path") {
-  // NOLINTBEGIN(google-explicit-constructor)
-  struct Setting {
-    operator const char*() const { return "pointer"; }
-    operator std::string_view() const { return "view"; }
-    operator std::string() const { return "string"; }
-  };
-  // NOLINTEND(google-explicit-constructor)
-  CHECK(UrlText{Setting{}}.view() == "view");
-  STATIC_REQUIRE(std::is_same_v<decltype(Client::from_url(Setting{})), Result<Client>>);
-  STATIC_REQUIRE(std::is_same_v<decltype(Client::from_url(nullptr, Setting{})), Result<Client>>);
-  STATIC_REQUIRE(std::is_same_v<decltype(token_from_file(Setting{})), Result<TokenSource>>);
 }
 
 TEST_CASE("A function can return a BulkResult as a Result, without a warning of the compiler") {

@@ -183,7 +183,6 @@ TEST_CASE("The result of getenv for a variable that is not set is an error") {
 
 TEST_CASE("A URL can be any text, and options_from_url can be passed as a function") {
   CHECK(Result<std::string>{"a"}.and_then(options_from_url));
-  CHECK(options_from_url({"a,,", 1}));
   CHECK_FALSE(options_from_url({}));
   CHECK_FALSE(Client::from_url({}));
 }
