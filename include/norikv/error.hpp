@@ -76,19 +76,21 @@ enum class Advice : std::uint8_t {
 /// The likely cause of an error, where the client knows more than `ErrorCode` says. The numbers and names are stable;
 /// new causes are appended.
 enum class ErrorCause : std::uint8_t {
-  none,                ///< The code and the message are all that is known.
-  connection_refused,  ///< Nothing listens at the addresses that were tried.
-  no_connection,       ///< No connection could be made for another reason, such as the name, the network or TLS.
-  proxy_answer,        ///< A proxy answered in the node's place.
-  no_leader,           ///< Nodes answer, but none of them leads the shard.
-  leader_lost,         ///< The shard lost its leader during the write.
-  shard_opening,       ///< The server is probably still opening the shard, as after a restart.
-  wrong_shard_count,   ///< The server's number of shards is not `ClientOptions::total_shards`.
-  writes_dropped,      ///< The shard acknowledges writes and does not store them.
-  write_unconfirmed,   ///< The write was acknowledged, but no read has confirmed it.
-  busy_key,            ///< Too many writes of this client wait for the key. See `WriteOptions::combine`.
-  busy_shard,          ///< Too many writes of this client wait for the shard. See `Client::put_many`.
-  loop_blocked,        ///< The application blocked the event loop beyond the deadline.
+  none,                 ///< The code and the message are all that is known.
+  connection_refused,   ///< Nothing listens at the addresses that were tried.
+  no_connection,        ///< No connection could be made for another reason, such as the name, the network or TLS.
+  proxy_answer,         ///< A proxy answered in the node's place.
+  no_leader,            ///< Nodes answer, but none of them leads the shard.
+  leader_lost,          ///< The shard lost its leader during the write.
+  shard_opening,        ///< The server is probably still opening the shard, as after a restart.
+  wrong_shard_count,    ///< The server's number of shards is not `ClientOptions::total_shards`.
+  writes_dropped,       ///< The shard acknowledges writes and does not store them.
+  write_unconfirmed,    ///< The write was acknowledged, but no read has confirmed it.
+  busy_key,             ///< Too many writes of this client wait for the key. See `WriteOptions::combine`.
+  busy_shard,           ///< Too many writes of this client wait for the shard. See `Client::put_many`.
+  loop_blocked,         ///< The application blocked the event loop beyond the deadline.
+  shard_count_unknown,  ///< Requests for new keys wait while the client finds or checks the number of shards.
+  slow_loop,            ///< Long iterations of the event loop limit the writes to the shard.
 };
 
 /// The enumerator's name, such as "no_leader". [any thread]
@@ -115,7 +117,7 @@ struct Error {
   ErrorCode code{};
   std::string message;                      ///< One human-readable line.
   std::string node;                         ///< The last node that was asked, if any.
-  std::optional<std::uint32_t> shard;       ///< The shard of the key, if there is one.
+  std::optional<std::uint32_t> shard;       ///< The shard of the key; empty without a key, or while it is unknown.
   bool maybe_applied = false;               ///< Writes only: the server may have applied it, or may still do so.
   Phase phase = Phase::queued;              ///< The stage that the operation had reached.
   std::optional<VersionMismatch> mismatch;  ///< With `precondition_failed`, if the server reported them.
@@ -123,9 +125,11 @@ struct Error {
   std::uint32_t attempts_made = 0;          ///< Total number of failed or abandoned attempts.
   bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
   ErrorCause cause = ErrorCause::none;      ///< The likely cause. Branch on this, not on the text of `message`.
-  /// `shard` follows from a number of shards that is still in doubt, and the server may have no such shard. Then
-  /// neither `message` nor `describe` names it.
-  bool shard_may_not_exist = false;
+  /// The option that is invalid, as C++ spells it, such as "TlsOptions::ca". Empty for other errors.
+  std::string option;
+  /// What is wrong with `option`, such as "holds no certificate". It can follow your own name for that setting.
+  std::string problem;
+  std::string named_leader;  ///< The node that the last refusal has named as the shard's leader, if any.
 
   /// Whether and when to retry.
   [[nodiscard]] NORIKV_EXPORT Advice advice() const noexcept;

@@ -48,12 +48,12 @@ napi_value settings_of(napi_env env, const ClientOptions& options) {
       .value();
 }
 
-napi_value key_event(napi_env env, const KeyEvent& event, const Wording& wording) {
+napi_value key_event(napi_env env, const KeyEvent& event) {
   return Object{env}
       .set("change", to_string(event.change))
       .set("before", entry(env, event.before, with_version))
       .set("after", entry(env, event.after, with_version))
-      .set("error", event.error ? to_js(env, *event.error, wording) : null(env))
+      .set("error", event.error ? to_js(env, *event.error) : null(env))
       .value();
 }
 
@@ -106,14 +106,13 @@ napi_value NativeClient::construct(napi_env env, napi_callback_info info) {
   std::unique_ptr<NativeClient, void (*)(NativeClient*)> self{new NativeClient{env},
                                                               [](NativeClient* it) { delete it; }};
   if (!self->environment_.held()) return nullptr;
-  self->wording_ = wording_of(env, arguments[0]);
   Result<ClientOptions> options = client_options(env, arguments[0]);
-  if (!options) return throw_error(env, options.error(), self->wording_);
+  if (!options) return throw_error(env, options.error());
   options->around_callbacks = [it = self.get()](const std::function<void()>& run) { it->around_callbacks(run); };
   self->key_prefix_ = options->key_prefix;
   check(env, napi_set_named_property(env, arguments.self(), "settings", settings_of(env, *options)));
   Result<Client> client = Client::create(self->environment_.loop(), std::move(*options));
-  if (!client) return throw_error(env, client.error(), self->wording_);
+  if (!client) return throw_error(env, client.error());
   self->client_.emplace(std::move(*client));
   NativeClient* const created = self.release();
   if (check(env, napi_wrap(env, arguments.self(), created, on_collected, nullptr, nullptr))) return arguments.self();
@@ -220,7 +219,7 @@ napi_value NativeClient::ready(const Arguments& arguments) {
                         if (result) {
                           pending.resolve(null(env_));
                         } else {
-                          pending.reject(to_js(env_, result.error(), wording_));
+                          pending.reject(to_js(env_, result.error()));
                         }
                       });
   return promise;
@@ -233,7 +232,7 @@ napi_value NativeClient::outage(const Arguments&) {
   detail::QueueQueries::ask_fail_fast(*client_, [this, pending](Result<void> result, Duration from_age) {
     if (environment_.ends()) return;
     if (result) return pending.resolve(null(env_));
-    napi_value outage = to_js(env_, result.error(), wording_);
+    napi_value outage = to_js(env_, result.error());
     check(env_, napi_set_named_property(env_, outage, "fromAge", to_js(env_, from_age)));
     pending.resolve(outage);
   });
@@ -255,7 +254,7 @@ napi_value NativeClient::explain_refusal(const Arguments& arguments) {
   error.code = ErrorCode::overloaded;
   error.message = text(env_, arguments[1]);
   detail::QueueQueries::name_slow_loop(*client_, error, Bytes{env_, arguments[0]}.view());
-  return to_js(env_, error.message);
+  return error.cause == ErrorCause::slow_loop ? to_js(env_, error.message) : null(env_);
 }
 
 napi_value NativeClient::shard_of_key(const Arguments& arguments) {
@@ -268,7 +267,7 @@ Subscription NativeClient::forward(const Observable<Event>& events, const Argume
   return events.subscribe(
       [this, function = Function{env_, arguments[2]}, replay = truth(env_, arguments[3])](const Event& event) {
         if (!replay && is_replay(event)) return;
-        if (!environment_.ends()) function({to_js(env_, event, wording_)});
+        if (!environment_.ends()) function({to_js(env_, event)});
       });
 }
 
@@ -288,7 +287,7 @@ napi_value NativeClient::watch_key(const Arguments& arguments) {
   WatchOptions options;
   options.interval = milliseconds(env_, arguments[3]).value_or(options.interval);
   auto listener = [this, function = Function{env_, arguments[2]}](const KeyEvent& event) {
-    if (!environment_.ends()) function({key_event(env_, event, wording_)});
+    if (!environment_.ends()) function({key_event(env_, event)});
   };
   Subscription subscription = client_->watch(Bytes{env_, arguments[1]}.view(), options).subscribe(std::move(listener));
   subscriptions_.insert_or_assign(text(env_, arguments[0]), std::move(subscription));

@@ -80,7 +80,6 @@ class NativeClient {
   bool collected_ = false;
   std::optional<Client> client_;
   std::string key_prefix_;
-  Wording wording_;
   CallerLatency reads_;
   CallerLatency writes_;
   LatencyHistogram queue_time_;
@@ -102,7 +101,7 @@ napi_value NativeClient::start(napi_value call_id, Convert convert, const Submit
     } else if (result) {
       pending.resolve(convert(env_, *result));
     } else {
-      pending.reject(to_js(env_, result.error(), wording_));
+      pending.reject(to_js(env_, result.error()));
     }
   });
   if (id != 0) cancellable_.emplace(id, operation);

@@ -53,19 +53,17 @@ BulkOptions bulk_options(napi_env env, napi_value given) {
 
 /// Converts the result of a bulk call.
 struct BulkConversion {
-  const Wording& wording;
-
   napi_value operator()(napi_env env, const BulkResult& result) const {
     const auto named = [env](const auto& it) {
       return Object{env}.set("index", it.index).set("key", buffer(env, it.key));
     };
-    const auto failure = [&](const auto& it) { return named(it).set("error", to_js(env, it.error, wording)).value(); };
+    const auto failure = [&](const auto& it) { return named(it).set("error", to_js(env, it.error)).value(); };
     return Object{env}
         .set("succeeded", result.succeeded)
         .set("failed", list(env, result.failed, failure))
         .set("notTried", list(env, result.not_tried, [&](const auto& it) { return named(it).value(); }))
         .set("taken", result.taken)
-        .set("stopped", result.stopped ? to_js(env, *result.stopped, wording) : null(env))
+        .set("stopped", result.stopped ? to_js(env, *result.stopped) : null(env))
         .value();
   }
 };
@@ -73,13 +71,13 @@ struct BulkConversion {
 }  // namespace
 
 napi_value NativeClient::put_many(const Arguments& arguments) {
-  return start<BulkResult>(arguments[2], BulkConversion{wording_}, [&](auto done) {
+  return start<BulkResult>(arguments[2], BulkConversion{}, [&](auto done) {
     return client_->put_many(bulk_source<KeyValue>(env_, arguments[0]), bulk_options(env_, arguments[1]), done);
   });
 }
 
 napi_value NativeClient::remove_many(const Arguments& arguments) {
-  return start<BulkResult>(arguments[2], BulkConversion{wording_}, [&](auto done) {
+  return start<BulkResult>(arguments[2], BulkConversion{}, [&](auto done) {
     return client_->remove_many(bulk_source<std::string>(env_, arguments[0]), bulk_options(env_, arguments[1]), done);
   });
 }

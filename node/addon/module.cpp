@@ -27,18 +27,17 @@ struct ShardSearch {
 napi_value find_total_shards(napi_env env, const Arguments& arguments) {
   const auto search = std::make_shared<ShardSearch>(env);
   if (!search->environment.held()) return nullptr;
-  const Wording wording = wording_of(env, arguments[0]);
   Result<ClientOptions> options = client_options(env, arguments[0]);
-  if (!options) return throw_error(env, options.error(), wording);
+  if (!options) return throw_error(env, options.error());
   options->around_callbacks = [search](const std::function<void()>& run) { search->environment.enter(run); };
   ConnectOptions how{.scope = search->scope};
   how.timeout = milliseconds(env, arguments[1]).value_or(how.timeout);
-  auto finish = [env, wording, resolve = Function{env, arguments[2]},
+  auto finish = [env, resolve = Function{env, arguments[2]},
                  reject = Function{env, arguments[3]}](Result<std::uint32_t> count) {
     if (count) {
       resolve({to_js(env, *count)});
     } else {
-      reject({to_js(env, count.error(), wording)});
+      reject({to_js(env, count.error())});
     }
   };
   Client::find_total_shards(search->environment.loop(), std::move(*options), how, std::move(finish));

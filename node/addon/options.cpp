@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include <norikv/detail/option_names.hpp>
 #include <norikv/url.hpp>
 
 #include <uv.h>
@@ -135,27 +134,7 @@ void assign_security(napi_env env, napi_value given, ClientOptions& options) {
   assign(env, property(env, given, "allowPlaintextToken"), options.tokens.allow_plaintext);
 }
 
-/// Whether the options have a value for a name such as `timeout` or `tls.ca`.
-bool has_option(napi_env env, napi_value options, std::string_view name) {
-  const std::size_t dot = name.find('.');
-  const napi_value value = property(env, options, std::string{name.substr(0, dot)}.c_str());
-  if (dot != std::string_view::npos) return has_option(env, value, name.substr(dot + 1));
-  return value != nullptr && !is(env, value, napi_undefined);
-}
-
 }  // namespace
-
-Wording wording_of(napi_env env, napi_value given) {
-  std::string url = text(env, property(env, given, "url"));
-  for (const detail::OptionName& row : detail::option_names) {
-    if (row.parameter.empty() || !has_option(env, given, row.node)) continue;
-    for (const char separator : {'?', '&'}) {
-      const std::size_t at = url.find(separator + std::string{row.parameter} + '=');
-      if (at != std::string::npos) url.erase(at + 1, row.parameter.size());
-    }
-  }
-  return {.url = std::move(url), .sets_ca = has_option(env, given, "tls.ca")};
-}
 
 Result<ClientOptions> client_options(napi_env env, napi_value given) {
   Result<ClientOptions> result = base_options(env, given);

@@ -12,9 +12,6 @@ namespace norikv::node {
 /// Converts a `NativeOptions` object (src/native.ts). Its other fields override what its URL says.
 [[nodiscard]] Result<ClientOptions> client_options(napi_env env, napi_value given);
 
-/// The wording for a client with these `NativeOptions`.
-[[nodiscard]] Wording wording_of(napi_env env, napi_value given);
-
 /// Converts `true` (an automatic key), a string (the user's key) or undefined (no key).
 [[nodiscard]] IdempotencyKey idempotency_key(napi_env env, napi_value given);
 

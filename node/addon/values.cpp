@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include <norikv/detail/option_names.hpp>
-
 namespace norikv::node {
 namespace {
 
@@ -38,17 +36,22 @@ Object member_object(napi_env env, const MemberView& member) {
       .set("reportedBy", member.reported_by);
 }
 
-}  // namespace
-
-std::string Wording::operator()(std::string_view message) const {
-  std::string text = detail::with_option_names(message, detail::FrontEnd::node, url);
-  if (sets_ca) return text;
-  // The library gets the default certificates as `TlsOptions::ca`, so it can't know that the user has set none.
-  constexpr std::string_view blame = "not signed by tls.ca";
-  for (std::size_t at = text.find(blame); at != std::string::npos; at = text.find(blame, at))
-    text.replace(at, blame.size(), "not signed by a default CA (tls.ca is not set)");
-  return text;
+/// The name that an `Error::option` has in JavaScript. Most options have the name of their field, in camel case.
+std::string name_of(std::string_view option) {
+  if (option == "LimitOptions::entry_bytes") return "maxEntrySize";
+  if (option == "TokenOptions::allow_plaintext") return "allowPlaintextToken";
+  if (option == "TlsOptions::certificate") return "tls.cert";
+  if (option == "BreakerOptions::open") return "retry.breaker.open";
+  std::string name = option.starts_with("TlsOptions::") ? "tls." : option.starts_with("RetryOptions::") ? "retry." : "";
+  bool begins_word = false;
+  for (const char letter : option.substr(option.rfind(':') + 1)) {
+    if (letter != '_') name += begins_word ? static_cast<char>(letter - 'a' + 'A') : letter;
+    begins_word = letter == '_';
+  }
+  return name;
 }
+
+}  // namespace
 
 bool is(napi_env env, napi_value value, napi_valuetype type) {
   napi_valuetype found = napi_undefined;
@@ -180,18 +183,18 @@ std::optional<Version> parse_version(std::string_view text) {
   return version;
 }
 
-napi_value to_js(napi_env env, const Error& error, const Wording& wording) {
+napi_value to_js(napi_env env, const Error& error) {
   const auto attempt = [&](const Attempt& it) {
     return Object{env}
         .set("node", it.node)
         .set("code", to_string(it.outcome))
-        .set("detail", wording(it.detail))
+        .set("detail", it.detail)
         .set("duration", it.duration)
         .value();
   };
   return Object{env}
       .set("code", to_string(error.code))
-      .set("message", wording(error.message))
+      .set("message", error.option.empty() ? error.message : name_of(error.option) + " " + error.problem)
       .set("reason", error.cause == ErrorCause::none ? null(env) : to_js(env, to_string(error.cause)))
       .set("node", text_or_null(env, error.node))
       .set("shard", error.shard ? to_js(env, *error.shard) : null(env))
@@ -201,8 +204,8 @@ napi_value to_js(napi_env env, const Error& error, const Wording& wording) {
       .value();
 }
 
-napi_value throw_error(napi_env env, const Error& error, const Wording& wording) {
-  check(env, napi_throw(env, to_js(env, error, wording)));
+napi_value throw_error(napi_env env, const Error& error) {
+  check(env, napi_throw(env, to_js(env, error)));
   return nullptr;
 }
 
@@ -246,7 +249,7 @@ napi_value to_js(napi_env env, const Stats& stats, const LatencyHistogram& queue
       .value();
 }
 
-napi_value to_js(napi_env env, const TopologyEvent& event, const Wording& wording) {
+napi_value to_js(napi_env env, const TopologyEvent& event) {
   const auto change = [env](const LeaderChange& it) {
     return Object{env}
         .set("shard", it.shard)
@@ -255,7 +258,7 @@ napi_value to_js(napi_env env, const TopologyEvent& event, const Wording& wordin
         .value();
   };
   return Object{env}
-      .set("cause", wording(event.cause))
+      .set("cause", event.cause)
       .set("nodesAdded", event.nodes_added)
       .set("nodesRemoved", event.nodes_removed)
       .set("nodesChanged", event.nodes_changed)
@@ -263,25 +266,21 @@ napi_value to_js(napi_env env, const TopologyEvent& event, const Wording& wordin
       .value();
 }
 
-napi_value to_js(napi_env env, const MemberEvent& event, const Wording&) {
+napi_value to_js(napi_env env, const MemberEvent& event) {
   return member_object(env, event.member)
       .set("change", to_string(event.change))
       .set("replay", event.kind == EventKind::replay)
       .value();
 }
 
-napi_value to_js(napi_env env, const ConnectionEvent& event, const Wording& wording) {
-  return Object{env}
-      .set("node", event.node)
-      .set("state", to_string(event.state))
-      .set("detail", wording(event.detail))
-      .value();
+napi_value to_js(napi_env env, const ConnectionEvent& event) {
+  return Object{env}.set("node", event.node).set("state", to_string(event.state)).set("detail", event.detail).value();
 }
 
-napi_value to_js(napi_env env, const WarningEvent& event, const Wording& wording) {
+napi_value to_js(napi_env env, const WarningEvent& event) {
   return Object{env}
       .set("kind", to_string(event.kind))
-      .set("message", wording(event.message))
+      .set("message", event.message)
       .set("node", text_or_null(env, event.node))
       .set("shard", event.shard)
       .value();

@@ -21,13 +21,6 @@
 // `check`), and Node-API calls with that value have no effect.
 namespace norikv::node {
 
-/// Gives the options in a message of the library the names under which the user of one client knows them.
-struct Wording {
-  std::string url;       ///< The client's URL, without the parameters that options override; empty if it has none.
-  bool sets_ca = false;  ///< Whether the user has given the option `tls.ca`.
-  [[nodiscard]] std::string operator()(std::string_view message) const;
-};
-
 [[nodiscard]] bool is(napi_env env, napi_value value, napi_valuetype type);
 
 /// The bytes of a string (as UTF-8) or a typed array; not `valid` for other types. An array's bytes are not copied, and
@@ -84,15 +77,15 @@ template <class Enum>
 [[nodiscard]] napi_value to_js(napi_env env, std::uint32_t value);
 [[nodiscard]] napi_value to_js(napi_env env, Duration duration);  ///< In milliseconds.
 [[nodiscard]] napi_value to_js(napi_env env, const std::vector<std::string>& texts);
-[[nodiscard]] napi_value to_js(napi_env env, const Error& error, const Wording& wording);
+[[nodiscard]] napi_value to_js(napi_env env, const Error& error);
 [[nodiscard]] napi_value to_js(napi_env env, const ClusterView& cluster);
 [[nodiscard]] napi_value to_js(napi_env env, const Stats& stats, const LatencyHistogram& queue_time);
-[[nodiscard]] napi_value to_js(napi_env env, const TopologyEvent& event, const Wording& wording);
-[[nodiscard]] napi_value to_js(napi_env env, const MemberEvent& event, const Wording& wording);
-[[nodiscard]] napi_value to_js(napi_env env, const ConnectionEvent& event, const Wording& wording);
-[[nodiscard]] napi_value to_js(napi_env env, const WarningEvent& event, const Wording& wording);
+[[nodiscard]] napi_value to_js(napi_env env, const TopologyEvent& event);
+[[nodiscard]] napi_value to_js(napi_env env, const MemberEvent& event);
+[[nodiscard]] napi_value to_js(napi_env env, const ConnectionEvent& event);
+[[nodiscard]] napi_value to_js(napi_env env, const WarningEvent& event);
 /// Throws a `NativeError` in JavaScript, and returns null.
-napi_value throw_error(napi_env env, const Error& error, const Wording& wording);
+napi_value throw_error(napi_env env, const Error& error);
 [[nodiscard]] napi_value buffer(napi_env env, std::string_view bytes);
 
 template <class Range, class Convert>

@@ -29,7 +29,7 @@ export interface ClusterState {
   members: Member[];
   /** The number of shards that the client works with. `leaders` never shrinks, and is null from this index on. */
   totalShards: number;
-  /** Whether the client still considers other numbers. */
+  /** Whether the client is still finding the number. False for a hint that the server has not ruled out. */
   totalShardsInDoubt: boolean;
 }
 
@@ -62,7 +62,7 @@ export interface ConnectionEvent {
 /** A problem that no single call can report. */
 export interface WarningEvent {
   kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders'
-    | 'no_topology_stream';
+    | 'no_topology_stream' | 'shard_count_unchecked';
   message: string;
   node: string | null;
   shard: number;

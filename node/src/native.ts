@@ -66,8 +66,8 @@ export interface NativeClient {
   ready(timeout: number | undefined, allNodes: boolean): Promise<unknown>;
   /** Null if all calls would wait. Asking sends nothing. */
   outage(): Promise<Outage | null>;
-  /** Adds to the message of a refused write that the event loop is slow, if that limits the shard of the key. */
-  explainRefusal(key: Bytes, message: string): string;
+  /** The message with the words for a slow loop, if one limits the writes of the key's shard; otherwise null. */
+  explainRefusal(key: Bytes, message: string): string | null;
   cancel(call: number): void;
   cluster(): ClusterState;
   totalShards(): number;

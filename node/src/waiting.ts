@@ -44,8 +44,8 @@ export class Waiting implements Account {
   tryEnter(call: Call): NativeError | undefined {
     const refusal = this.room.tryTake(call.size);
     if (refusal !== undefined) {
-      if (this.kind === 'writes') refusal.message = this.native.explainRefusal(call.key, refusal.message);
-      return refusal;
+      const message = this.kind === 'writes' ? this.native.explainRefusal(call.key, refusal.message) : null;
+      return message === null ? refusal : { ...refusal, message, reason: 'slow_loop' };
     }
     this.#delayed += 1;
     this.#measure();

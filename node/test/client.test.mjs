@@ -119,8 +119,8 @@ test('keyPrefix applies to every call and to shardOf', async (t) => {
 test('retry settings reach the client, and wrong ones are named', async (t) => {
   const refused = (retry, message) => assert.throws(() => new Client({ ...options, retry }), { code: 'INVALID_ARGUMENT', message });
   for (const name of ['notLeader', 'unavailable', 'ambiguous', 'throttled'])
-    refused({ [name]: { base: 2, cap: 1 } }, `retry.${name}.cap is shorter than retry.${name}.base`);
-  refused({ breaker: { open: { base: 2, cap: 1 } } }, /^retry.breaker.open.cap is shorter/);
+    refused({ [name]: { base: 2, cap: 1 } }, `retry.${name} has a cap that is shorter than its base`);
+  refused({ breaker: { open: { base: 2, cap: 1 } } }, /^retry.breaker.open has a cap that is shorter/);
   refused({ maxAttempts: 3 }, /^retry has no option maxAttempts/);
   refused({ budget: { burst: 0 } }, /^burst must be/);
   const retry = { notLeader: { cap: 1 }, throttled: { base: 9000 }, hedgeAfter: 0, budget: { perSecond: 0 } };
@@ -157,10 +157,12 @@ test('what is no key or value is a TypeError, and what is too large is told', as
     await assert.rejects(client.put('key', wrong), TypeError);
   }
   await assert.rejects(client.get('x'.repeat(1025)), { code: 'INVALID_ARGUMENT' });
-  await assert.rejects(client.put('key', 'x'.repeat(131_062)), { code: 'INVALID_ARGUMENT', message: /maxEntrySize is 131062/ });
+  await assert.rejects(client.put('key', 'x'.repeat(131_062)), { code: 'INVALID_ARGUMENT', message: /^maxEntrySize is 131062/ });
+  for (const combineWrites of [true, false])
+    await assert.rejects(support.client(t, { ...options, combineWrites }).update('key', () => 'x'.repeat(131_062)), { message: /^maxEntrySize is/ });
   await assert.rejects(client.get('key', { timeout: -1 }), { code: 'INVALID_ARGUMENT' });
   await assert.rejects(client.put('key', '', { ttl: Number.NaN }), { code: 'INVALID_ARGUMENT' });
-  assert.throws(() => new Client({ nodes: 'no port' }), { name: 'NorikvError', code: 'INVALID_ARGUMENT', message: /^nodes\[0\]/ });
+  assert.throws(() => new Client({ nodes: 'no port' }), { name: 'NorikvError', code: 'INVALID_ARGUMENT', message: /^nodes has "no port"/ });
   assert.throws(() => new Client({ nodes: [] }), NorikvError);
 });
 

@@ -192,7 +192,7 @@ test('a wrong totalShards is printed once, unless somebody listens for warnings'
     ${prepare}`, { ...options, totalShards: 2 })).output;
   for (const prepare of ['', `client.on('warning', end).off('warning', end)`]) {
     const output = await outputAfter(prepare);
-    assert.equal(output.match(/\[NORIKV_SHARD_COUNT_MISMATCH\] NorikvWarning: totalShards is 2/g)?.length, 1, output);
+    assert.equal(output.match(/\[NORIKV_SHARD_COUNT_MISMATCH\] NorikvWarning: .* not 2: .*correct the configured number/g)?.length, 1, output);
   }
   assert.equal(await outputAfter(`client.on('warning', ({ kind }) => { console.log(kind); process.exit(); })`), 'shard_count_mismatch\n');
 });

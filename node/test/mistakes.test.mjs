@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-import { Client, TimeoutError } from 'norikv';
+import { Client } from 'norikv';
 import { serve } from 'norikv/testing';
 
 import * as support from './support.mjs';
@@ -78,9 +78,4 @@ test('a callback is refused, by an iterator at once', async (t) => {
     [() => client.watch(callback), /for await .*watch\(\)/],
     [() => client.members(callback), /for await .*members\(\)/],
   ]) assert.throws(attempt, { code: 'INVALID_ARGUMENT', message });
-});
-
-test('an error that a program makes without a reason has the reason null', () => {
-  const fields = { code: 'DEADLINE_EXCEEDED', message: '', node: null, shard: null, maybeApplied: true, advice: 'retry_later', attempts: [] };
-  assert.equal(new TimeoutError(fields).reason, null);
 });

@@ -42,7 +42,7 @@ test('a write that finds the queue full names an event loop whose long iteration
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
     await settled();
   }
-  await assert.rejects(client.put('a', ''), { code: 'OVERLOADED', message: /maxQueuedCalls is 0.*event loop is slow/ });
+  await assert.rejects(client.put('a', ''), { code: 'OVERLOADED', reason: 'slow_loop', message: /maxQueuedCalls is 0.*event loop is slow/ });
 });
 
 test('maxQueuedBytes counts the bytes of keys and values', async (t) => {

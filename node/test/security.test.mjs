@@ -7,8 +7,6 @@ import { test } from 'node:test';
 import * as tls from 'node:tls';
 import { inspect } from 'node:util';
 
-import { Client } from 'norikv';
-
 import * as support from './support.mjs';
 
 // The programs that these tests start would inherit the variables, and trust other certificates.
@@ -227,23 +225,10 @@ test("OpenSSL's store is not trusted after the program has replaced it", canRepl
   assert.deepEqual(await trustOf(options, ['--use-openssl-ca'], { SSL_CERT_FILE: 'replaced.pem' }, prelude), refused);
 });
 
-test('an untrusted certificate is blamed on tls.ca only if that is set', support.onHost, async (t) => {
+test('the error for an untrusted certificate is true with and without tls.ca', support.onHost, async (t) => {
   const options = { ...(await support.maybeSecure(t, true)), failFast: true };
   const other = support.certificate();
   t.after(other.remove);
-  await assert.rejects(support.client(t, { ...options, tls: true }).get('key'), /not signed by a default CA \(tls\.ca is not set\)/);
-  await assert.rejects(support.client(t, { ...options, tls: { ca: other.ca } }).get('key'), /not signed by tls\.ca/);
-});
-
-test('Client.connect blames an untrusted certificate on the tls.ca that it was given', support.onHost, async (t) => {
-  const { nodes } = await support.maybeSecure(t, true);
-  const other = support.certificate();
-  t.after(other.remove);
-  await assert.rejects(Client.connect({ nodes, tls: { ca: other.ca } }, { timeout: 1000 }), /not signed by tls\.ca/);
-});
-
-test('an error about several nodes blames none of them on a tls.ca that is not set', support.onHost, async (t) => {
-  const [first, second] = [await support.maybeSecure(t, true), await support.maybeSecure(t, true)];
-  const client = support.client(t, { ...first, nodes: [...first.nodes, ...second.nodes], tls: true });
-  await assert.rejects(client.ready({ allNodes: true, timeout: 1000 }), /tls\.ca is not set.*tls\.ca is not set/s);
+  for (const tls of [true, { ca: other.ca }])
+    await assert.rejects(support.client(t, { ...options, tls }).get('key'), /not signed by any of the client's CA certificates/);
 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 
@@ -57,8 +56,8 @@ test('totalShards and shardOf follow the number that the server proves, unless i
   for (const client of finding) {
     const watch = client.watchKey('followed', { interval: 3_600_000, encoding: 'utf8' });
     await watch.next();
-    while (client.cluster().totalShardsInDoubt) await Promise.all([client, ...pinned].map((each) => each.getMany(keys)));
-    assert.equal(client.totalShards, options.totalShards);
+    while (client.cluster().totalShardsInDoubt || client.totalShards !== options.totalShards)
+      await Promise.all([client, ...pinned].map((each) => each.getMany(keys)));
     assert.deepEqual(keys.map((key) => client.shardOf(key)), keys.map((key) => right.shardOf(key)));
     await client.put('followed', `${finding.indexOf(client)}`);
     assert.equal((await watch.next()).value.after.value, `${finding.indexOf(client)}`);
@@ -74,7 +73,9 @@ test('a wrong URL, and options that contradict it, are errors that name the caus
     ['', {}, /^URL: it is empty/],
     [url, { nodes: 'a:1' }, /a URL or nodes/],
     [url, { shards: 4 }, /no option shards/],
-    [url, { pinShards: true }, /shards/i],
+    [url, { pinShards: true }, /^pinShards needs a number/],
+    [url, { tls: { cert: 'x' } }, /^tls\.cert is set without/],
+    [url, { token: 'x' }, /^allowPlaintextToken is not set/],
     ['norikvs://127.0.0.1:1', { tls: false }, /^tls is false/],
   ]) assert.throws(() => new Client(given, more), { code: 'INVALID_ARGUMENT', message });
   assert.throws(() => new Client(options, { timeout: 5 }), TypeError);
@@ -97,15 +98,11 @@ test('norikvs:// trusts the authority of a parameter, of an option, or of Node',
   assert.equal(output, 'y\n');
 });
 
-test('a message names a setting as the user has given it', async (t) => {
-  const warning = async (...given) => (await once(support.client(t, ...given).ref(), 'warning'))[0].message;
-  assert.match(await warning(`${url}?shards=2`), /^the URL parameter shards is 2(?!.*totalShards)/);
-  assert.match(await warning(`${url}?shards=4`, { totalShards: 2 }), /^totalShards is 2/);
-});
-
-test('the parameter confirm applies, whatever the options say about writes', async (t) => {
+test('the parameter confirm applies, whatever the options say about writes', support.onHost, async (t) => {
+  // The default profile says that it keeps its writes, so they are never read back.
+  const losing = await support.cluster({ profile: 'norikv', totalShards: 1 });
   const attemptsOfPut = async (confirm) => {
-    const client = support.client(t, `${url}?shards=${options.totalShards}&confirm=${confirm}`, { combineWrites: false, repeatable: true });
+    const client = support.client(t, `${losing.url}&confirm=${confirm}`, { combineWrites: false, repeatable: true });
     await client.put('confirmed', '1');
     const before = client.stats().attempts;
     await client.put('confirmed', '2');

@@ -138,7 +138,8 @@ std::uint64_t ClientCore::write_many(flow::BulkOrder order, EntrySource source, 
                                      BulkCallback callback) {
   if (const auto deadline = client::deadline_of(options.timeout, std::nullopt, options_.timeout, now()); !deadline)
     refuse_with(order, deadline.error());
-  if (options.max_failures == 0) refuse_with(order, client::invalid("BulkOptions::max_failures must be at least 1"));
+  if (options.max_failures == 0)
+    refuse_with(order, util::invalid_option("BulkOptions::max_failures", "must be at least 1"));
   order.repeatable = options.repeatable;
   order.max_failures = options.max_failures;
   order.entries = std::move(source.entries_);
@@ -176,16 +177,9 @@ std::uint64_t ClientCore::start_bulk(flow::BulkOrder order, ScopeMember* member)
   }
   for (const KeyValue& entry : order.entries) order.admitted_bytes += entry.first.size() + entry.second.size();
   if (!admission_.try_admit_bulk(order.effect, order.admitted_bytes)) {
-    refuse_with(order,
-                util::make_error(ErrorCode::overloaded,
-                                 "too many bulk calls are pending (LimitOptions); wait for one, or use a source"));
+    refuse_with(order, util::make_error(ErrorCode::overloaded,
+                                        "too many bulk calls are pending; wait for one, or use a source"));
     order.entries = std::vector<KeyValue>{};
-  }
-  if (wording_.has_url_names() && order.callback) {
-    order.callback = [this, callback = std::move(order.callback)](BulkResult result) mutable {
-      wording_.apply(result);
-      callback(std::move(result));
-    };
   }
   const std::uint64_t id = order.refusal ? 0 : order.id;
   enter([this, member, order = std::move(order)](Context context) mutable {

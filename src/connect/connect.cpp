@@ -11,6 +11,7 @@
 #include "client/scope_state.hpp"
 #include "core/shards/shard_search.hpp"
 #include "platform/process.hpp"
+#include "util/make_error.hpp"
 #include "util/owned_handle.hpp"
 #include "util/text.hpp"
 
@@ -55,9 +56,9 @@ class ShardFinder {
 
   void open(uv_loop_s* loop, ClientOptions options) {
     if (timeout_ <= Duration{0})
-      return finish(not_counted(ErrorCode::invalid_argument, "ConnectOptions::timeout must be positive"));
+      return finish(tl::make_unexpected(util::invalid_option("ConnectOptions::timeout", "must be positive")));
     if (!options.connection.watch_topology)
-      return finish(not_counted(ErrorCode::invalid_argument, "ConnectionOptions::watch_topology is off"));
+      return finish(tl::make_unexpected(util::invalid_option("ConnectionOptions::watch_topology", "is off")));
     options.total_shards.reset();
     options.pin_shards = false;
     options.key_prefix.clear();

@@ -79,6 +79,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
         shard_knowledge().has_uncertain_openings() && has_only_recent_openings(*node, op.request());
   }
   facts.shard_may_not_exist = shard_knowledge().may_not_exist(op.shard());
+  facts.has_given_shards = env_.options.total_shards.has_value();
   if (shard_knowledge().needs_correction() && env_.options.total_shards) facts.wrong_shards = total_shards_;
   facts.lacks_token = !token_waiters_.empty() && facts.phase != Phase::sent;
   const bool is_refused = ending == Ending::attempt_failed && verdict.code == ErrorCode::unauthenticated;
@@ -94,6 +95,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   facts.noticed_late = noticed_late;
   facts.write.key_is_busy = op.writes() && is_of_key(op.request().method) && writes_.is_key_busy(op.request().place());
   facts.write.one_at_a_time = env_.options.writes.in_flight_per_shard == 1;
+  facts.write.combines = env_.options.writes.combine;
   if (op.writes()) facts.write.timer_lateness = timer_lateness(op.request().place().lane, now);
   return facts;
 }

@@ -120,10 +120,17 @@ void Session::on_write_answer(Operation& op, const CallRecord& call, Success&& a
 void Session::on_decided(Decide decided, Result<Change> change, std::string_view idempotency_key, TimePoint now) {
   Operation* const op = operations_.find(decided.operation);
   if (op == nullptr) return;
-  if (change)
+  if (change) {
     execute(*op, op->write.on_decided(std::move(decided), *change, idempotency_key), now);
-  else
-    fail(op->id(), change.error().code, change.error().message, now);
+  } else if (Error& wrong = change.error(); wrong.option.empty()) {
+    fail(op->id(), wrong.code, wrong.message, now);
+  } else {
+    Error error =
+        report_error(facts_of(*op, Ending::interrupted, verdict_of(wrong.code, wrong.message), Duration{0}, now));
+    error.option = std::move(wrong.option);
+    error.problem = std::move(wrong.problem);
+    finish(op->id(), tl::make_unexpected(std::move(error)), now);
+  }
   run(now);
 }
 

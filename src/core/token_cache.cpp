@@ -88,7 +88,7 @@ TokenCache::Step TokenCache::on_answer(AskId id, tl::expected<Token, std::string
 std::string TokenCache::why_invalid(const Token& token, TimePoint now) const {
   if (token.text.empty()) return "the token source gave an empty token";
   if (token.text.size() > longest_token) return "the token source gave a token of more than 8192 bytes";
-  if (const auto wrong = util::wrong_in_token(token.text, "Token::text"))
+  if (const auto wrong = util::wrong_in_token(token.text, "the token"))
     return "the token source gave a token that can't be sent: " + *wrong;
   if (token.expires && *token.expires <= now) return "the token source gave an expired token";
   return {};

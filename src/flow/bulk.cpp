@@ -240,7 +240,9 @@ void Bulk::on_stall(Stall stall, std::uint32_t shard, Error error, TimePoint now
 void Bulk::check_failures(TimePoint now) {
   if (stopped_ || tally_.listed() < order_.max_failures) return;
   Error why = tally_.last_error();
-  why.message += "; the call has reached BulkOptions::max_failures";
+  constexpr std::string_view reached = "; the call has reached its limit of failures";
+  why.message += reached;
+  if (!why.option.empty()) why.problem += reached;
   stop(std::move(why), now);
 }
 

@@ -161,7 +161,12 @@ void Combiner::on_updated(core::Decide updated, Result<Change> change, TimePoint
   if (found == members_.end()) return;  // the function has cancelled its own update
   Member& member = *found->second.member;
   member.request.conditional->update = std::move(updated.update);
-  if (!change) return fail_alone(found->second, change.error().code, change.error().message, now);
+  if (!change) {
+    Error error = error_alone(found->second, change.error().code, change.error().message, now);
+    error.option = std::move(change.error().option);
+    error.problem = std::move(change.error().problem);
+    return finish_alone(found->second, std::move(error), now);
+  }
   Round& round = *found->second.key->group.round;
   if (change->value()) {
     member.stores = true;
@@ -343,6 +348,10 @@ void Combiner::leave(Position position, ErrorCode code, TimePoint now) {
 }
 
 void Combiner::fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now) {
+  finish_alone(position, error_alone(position, code, why, now), now);
+}
+
+Error Combiner::error_alone(Position position, ErrorCode code, std::string_view why, TimePoint now) {
   const Member& member = *position.member;
   const Key& key = *position.key;
   // The attempts of the group also explain why a write behind it has waited.
@@ -354,7 +363,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
     error.message = why;
     error.cause = ErrorCause::none;
     error.shard = session_.leader_table().shard_of(member.request);
-    error.shard_may_not_exist = session_.shard_knowledge().may_not_exist(*error.shard);
+    if (session_.shard_knowledge().may_not_exist(*error.shard)) error.shard.reset();
     error.phase = Phase::queued;
     error.maybe_applied = member.has_stored;
     if (facts) core::name_slow_loop(error, facts->write.timer_lateness);
@@ -364,7 +373,7 @@ void Combiner::fail_alone(Position position, ErrorCode code, std::string_view wh
   }
   const bool names_obstacle = is_in_running_group && core::obstacle_of(*facts);
   if (!names_obstacle) explain_timeout(error, member, key);
-  finish_alone(position, std::move(error), now);
+  return error;
 }
 
 void Combiner::finish_alone(Position position, Error error, TimePoint now) {

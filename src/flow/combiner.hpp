@@ -102,6 +102,7 @@ class Combiner {
   bool postpone(Member& member, TimePoint now);
   void leave(Position position, ErrorCode code, TimePoint now);
   void fail_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);
+  [[nodiscard]] Error error_alone(Position position, ErrorCode code, std::string_view why, TimePoint now);
   static void note_obstacle(Key& key, const std::optional<core::Obstacle>& obstacle, TimePoint now);
   static void explain_timeout(Error& error, const Member& member, const Key& key);
   void finish_alone(Position position, Error error, TimePoint now);

@@ -206,6 +206,10 @@ std::string_view to_string(ErrorCause cause) noexcept {
       return "busy_shard";
     case ErrorCause::loop_blocked:
       return "loop_blocked";
+    case ErrorCause::shard_count_unknown:
+      return "shard_count_unknown";
+    case ErrorCause::slow_loop:
+      return "slow_loop";
   }
   return "unknown";
 }
@@ -228,7 +232,7 @@ std::string Error::describe() const {
   }
   if (has_phase(*this)) line += fmt::format("; {}", while_it(phase));
   if (!node.empty()) line += fmt::format("; node {}", util::one_line(node));
-  if (shard && !shard_may_not_exist) line += fmt::format("; shard {}", *shard);
+  if (shard) line += fmt::format("; shard {}", *shard);
   if (maybe_applied) line += "; the write may have been applied";
   if (attempts_made > 0) {
     line += fmt::format("; {} attempt{}", attempts_made, attempts_made == 1 ? "" : "s");

@@ -1,12 +1,13 @@
 #include <norikv/client.hpp>
-#include <norikv/detail/option_names.hpp>
 #include <norikv/token_file.hpp>
 #include <norikv/url.hpp>
 
 #include <array>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
-#include "client/client_core.hpp"
+#include "client/connections/tls.hpp"
 #include "client/connections/transports.hpp"
 #include "client/requests/validation.hpp"
 #include "platform/errors.hpp"
@@ -19,31 +20,36 @@ namespace {
 
 struct PemParameter {
   std::string_view name;
+  std::string_view option;
   Pem TlsOptions::*pem;
 };
 
-constexpr std::array pem_parameters{PemParameter{"tls_ca", &TlsOptions::ca},
-                                    PemParameter{"tls_cert", &TlsOptions::certificate},
-                                    PemParameter{"tls_key", &TlsOptions::key}};
+constexpr std::array pem_parameters{PemParameter{"tls_ca", "TlsOptions::ca", &TlsOptions::ca},
+                                    PemParameter{"tls_cert", "TlsOptions::certificate", &TlsOptions::certificate},
+                                    PemParameter{"tls_key", "TlsOptions::key", &TlsOptions::key}};
 
-/// Does not open the files, because a pipe can be read only once.
-std::optional<Error> check_readable(const TlsOptions& tls) {
+/// The error of a URL for that of an option. The parser has checked all options but the content of these files.
+Error of_url(Error error) {
   for (const PemParameter& parameter : pem_parameters) {
-    const std::string& path = (tls.*parameter.pem).file;
-    const int error = path.empty() ? 0 : platform::check_readable(path);
-    if (error == 0) continue;
-    return client::invalid(url::about(parameter.name) + ": can't read the file: " + platform::error_text(error));
+    if (error.option == parameter.option) error.message = url::about(parameter.name) + ": it " + error.problem;
   }
-  return std::nullopt;
+  return error;
 }
 
-/// Words an error of `Client::create`, which checks the content of the files, like the other errors of a URL.
-Error with_parameter_names(Error error) {
-  const detail::OptionName* const first = detail::option_at(error.message);
-  if (first != nullptr && !first->parameter.empty())
-    error.message.replace(0, first->cpp.size(), url::about(first->parameter) + ": it");
-  error.message = detail::with_option_names(error.message, detail::FrontEnd::url);
-  return error;
+/// Leaves the content to `Client::create` if there is a pipe or a device, which can be read only once.
+std::optional<Error> check_files(const TlsOptions& tls) {
+  bool can_read_twice = true;
+  for (const PemParameter& parameter : pem_parameters) {
+    const std::string& path = (tls.*parameter.pem).file;
+    if (path.empty()) continue;
+    if (const int error = platform::check_readable(path); error != 0)
+      return client::invalid(url::about(parameter.name) + ": can't read the file: " + platform::error_text(error));
+    std::error_code ignored;
+    if (std::filesystem::is_other(platform::to_path(path), ignored)) can_read_twice = false;
+  }
+  if (!can_read_twice) return std::nullopt;
+  const Result<core::TlsMaterial> loaded = client::load_given(tls);
+  return loaded ? std::nullopt : std::optional{of_url(loaded.error())};
 }
 
 }  // namespace
@@ -57,7 +63,7 @@ Result<ClientOptions> options_from_url(UrlText url) {
     return tl::make_unexpected(client::invalid(url::about("transport") + ": this build of norikv has no " +
                                                std::string{to_string(transport)} + " transport"));
   }
-  if (std::optional<Error> error = options.tls ? check_readable(*options.tls) : std::nullopt)
+  if (std::optional<Error> error = options.tls ? check_files(*options.tls) : std::nullopt)
     return tl::make_unexpected(std::move(*error));
   if (!settings->token_file.empty()) {
     Result<TokenSource> source =
@@ -71,17 +77,13 @@ Result<ClientOptions> options_from_url(UrlText url) {
 Result<Client> Client::from_url(uv_loop_s* loop, UrlText url) {
   Result<ClientOptions> options = options_from_url(url);
   if (!options) return tl::make_unexpected(std::move(options.error()));
-  Result<Client> client = create(loop, std::move(*options)).map_error(with_parameter_names);
-  if (client) client->core()->use_url_names();
-  return client;
+  return create(loop, std::move(*options)).map_error(of_url);
 }
 
 Result<Client> Client::from_url(UrlText url) {
   Result<ClientOptions> options = options_from_url(url);
   if (!options) return tl::make_unexpected(std::move(options.error()));
-  Result<Client> client = create(std::move(*options)).map_error(with_parameter_names);
-  if (client) client->core()->use_url_names();
-  return client;
+  return create(std::move(*options)).map_error(of_url);
 }
 
 }  // namespace norikv

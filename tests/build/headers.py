@@ -55,21 +55,11 @@ def compile_alone(compiler, source, *flags):
                           capture_output=True, text=True)
 
 
-def option_rows():
-    """The cells for a URL, the command and Node in the table of option names, by the C++ name."""
-    table = (ROOT / "include/norikv/detail/option_names.hpp").read_text().split("clang-format o")[1]
-    rows = [re.findall(r'"([^"]*)"|\{\}', row) for row in re.findall(r'\{("(?:[^{}]|\{\})*)\}', table)]
-    return {row[0]: (row[1:] + [""] * 3)[:3] for row in rows}
-
-
-def options_in_messages():
-    """The C++ names in the library's string literals, with the file of each."""
-    for path in sorted((ROOT / "src").rglob("*.?pp")):
-        if path.relative_to(ROOT / "src").parts[0] not in ("cli", "testing"):
-            code = re.sub(r"^\s*(#include|//).*", "", path.read_text(), flags=re.MULTILINE)
-            for literal in re.findall(r'"((?:[^"\\\n]|\\.)*)"', code):
-                for found in re.findall(r"\b[A-Za-z]\w+::\w+|\b[A-Z]\w+Options\b", literal):
-                    yield found, path.name
+def literals_with_names() -> list[str]:
+    """The library's string literals that contain a C++ name."""
+    sources = [path for path in (ROOT / "src").rglob("*.?pp") if "testing" not in path.relative_to(ROOT).parts]
+    code = re.sub(r"^\s*(#include|//).*|'\\?.'", "", "".join(path.read_text() for path in sources), flags=re.MULTILINE)
+    return [text for text in re.findall(r'"((?:[^"\\\n]|\\.)*)"', code) if re.search(r"[a-zA-Z]::[a-zA-Z]|[A-Z][a-z]+Options\b", text)]
 
 
 class Alone(unittest.TestCase):
@@ -201,19 +191,12 @@ class Headers(unittest.TestCase):
                              "".join(f" << norikv::{each}{{}}" for each in found) + "; }")
         self.assertEqual(done.stderr, "")
 
-    def test_option_names(self):
-        """the table of option names has every name that a message uses, and no other"""
-        used = {found for found, _ in options_in_messages()}
-        self.assertGreater(len(used), 50)
-        self.assertEqual(used, {row for row in option_rows() if "::" in row and not row.startswith("ServerTls::") or row in used})
-
-    def test_option_names_of_front_ends(self):
-        """each front end has words for the client's options that a message names although nobody has set them"""
-        of_client = re.compile(r"(Client|Write|Retry|Breaker|Limit|Connection|Tls|Token)Options|RetryBudget")
-        # Only an invalid value leads to the messages of validation.cpp, and only C++ can turn the topology streams off.
-        unasked = {found for found, file in options_in_messages() if of_client.match(found) and file != "validation.cpp"}
-        rows = option_rows()
-        self.assertEqual([found for found in unasked - {"ConnectionOptions::watch_topology"} if not all(rows[found])], [])
+    def test_option_names(self) -> None:
+        """a C++ name stands alone, for Error::option, unless only a C++ program's own call can cause the message"""
+        found = literals_with_names()
+        self.assertGreater(len(found), 50)
+        allowed = re.compile(r"^\w+::\w*$|norikv::at\(|RemoveOptions::unenforced")
+        self.assertEqual([text for text in found if not allowed.search(text)], [])
 
     def test_includes(self):
         """public headers include only the standard library, tl/expected.hpp and each other"""

@@ -991,10 +991,10 @@ class Security(unittest.TestCase):
             self.assertNotIn("secret", err)
 
     def test_failures(self):
-        """TLS errors refer to the command's flags"""
+        """TLS errors say what is wrong, and name the flag of an invalid file"""
         with serving("--tls-cert", self.file("node.pem"), "--tls-key", self.file("node.key")) as server:
-            for options, words in [([], "--tls is not set"), (["--tls-ca", self.file("other.pem")], "not signed by --tls-ca"),
-                                   (["--tls-ca", self.file("node.pem"), "--tls-server-name", "elsewhere"], "--tls-server-name")]:
+            for options, words in [([], "the client has TLS off"), (["--tls-ca", self.file("other.pem")], "CA certificates"),
+                                   (["--tls-ca", self.file("node.pem"), "--tls-server-name", "elsewhere"], "server name")]:
                 # On a busy machine the handshake may time out at first, before there is a TLS error to report.
                 for time in ["500ms", "4s", "16s"]:
                     code, _, err = run("get", *server.options, "--timeout", time, "k", *options, GRPC_VERBOSITY="NONE")

@@ -76,7 +76,7 @@ TEST_CASE("A put that a full client refuses names the slow loop that has filled 
   }
   REQUIRE(guest.close());
   INFO(message);
-  CHECK(message.find("LimitOptions") != std::string::npos);
+  CHECK(message.find("the client is full") != std::string::npos);
   CHECK(message.find("loop is slow") != std::string::npos);
 }
 

@@ -108,7 +108,7 @@ TEST_CASE("Nodes can be replaced while operations go on") {
   CHECK_FALSE(guest->set_nodes({}));
   const auto wrong = guest->set_nodes({"no port"});
   REQUIRE_FALSE(wrong);
-  CHECK(wrong.error().message.find("ClientOptions::nodes[0]") != std::string::npos);
+  CHECK(wrong.error().message.find("ClientOptions::nodes") != std::string::npos);
 }
 
 TEST_CASE("A client that gives every write an idempotency key repeats writes after a lost connection") {

@@ -232,7 +232,7 @@ TEST_CASE("An operation that is larger than the limit is refused for good, and t
   const auto subscription = guest->load().subscribe([&](const LoadEvent&) { ++events; });
   const auto refused = guest.put("key", std::string(2000, 'v'));
   CHECK(ended(refused) == "invalid_argument");
-  CHECK(refused.error().message.find("LimitOptions::bytes") != std::string::npos);
+  CHECK(refused.error().message.find("byte limit") != std::string::npos);
   CHECK(guest->has_room());
   CHECK(events == 1);  // the replay
   CHECK(ended(guest.put("key", std::string(900, 'v'))) == "ok");
@@ -247,7 +247,7 @@ TEST_CASE("A lane that is full refuses with overloaded, and says which limit it 
   for (const auto& write : writes) guest->put(key_of(1), "value", write.callback());
   REQUIRE(guest.wait(writes[3]));
   CHECK(ended(writes[3]) == "overloaded");
-  CHECK(writes[3].error().message.find("queued_per_shard") != std::string::npos);
+  CHECK(writes[3].error().message.find("the limit per shard") != std::string::npos);
   CHECK_FALSE(writes[3].error().maybe_applied);
   CHECK_FALSE(writes[2].came());
 }

@@ -126,7 +126,7 @@ TEST_CASE("A follower's refusal leaves no put in doubt while the number of shard
   }
 }
 
-TEST_CASE("An error names no shard that may not exist, and no option that the URL has not set") {
+TEST_CASE("An error names no shard that may not exist") {
   Cluster cluster = start();
   cluster.stop(0);
   Guest guest{options_of(cluster.plain_url())};
@@ -135,8 +135,7 @@ TEST_CASE("An error names no shard that may not exist, and no option that the UR
   const std::string message = found.error().describe();
   INFO(message);
   CHECK(message.find("shard 700") == std::string::npos);
-  CHECK(message.find("total_shards") == std::string::npos);
-  CHECK(found.error().shard == 700);
+  CHECK_FALSE(found.error().shard);
 }
 
 TEST_CASE("A watcher that starts before the server has its first value as soon as a get has it") {

@@ -39,8 +39,8 @@ std::vector<BadTls> bad_tls() {
       {"a file without an end", {.ca = {.file = "/dev/zero"}}, {"TlsOptions::ca", "4 MiB"}},
       {"no key",
        {.certificate = {.text = client().certificate}},
-       {"TlsOptions::certificate", "without TlsOptions::key"}},
-      {"no certificate", {.key = {.text = client().key}}, {"TlsOptions::key", "without TlsOptions::certificate"}},
+       {"TlsOptions::certificate", "without its private key"}},
+      {"no certificate", {.key = {.text = client().key}}, {"TlsOptions::key", "without a client certificate"}},
       {"another's key",
        identified({client().certificate, certificates().server.key}),
        {"TlsOptions::key", "does not belong"}},
@@ -145,7 +145,7 @@ TEST_CASE("Tokens over plain text are refused at create unless they are allowed"
   const Result<Client> refused = Client::create(loop.loop(), options);
   REQUIRE_FALSE(refused.has_value());
   CHECK(refused.error().code == ErrorCode::invalid_argument);
-  for (const char* word : {"TokenOptions::source", "ClientOptions::tls", "TokenOptions::allow_plaintext"})
+  for (const char* word : {"TLS", "TokenOptions::allow_plaintext"})
     CHECK(refused.error().message.find(word) != std::string::npos);
 
   options.tokens.allow_plaintext = true;

@@ -112,7 +112,8 @@ TEST_CASE("TLS with several authorities takes a server of any of them") {
   check_success(shown(certificates().server), trusting(certificates().other_ca + certificates().ca));
 }
 TEST_CASE("A server certificate of another authority is reported as such, or as expired") {
-  check_failure(shown(certificates().foreign_server), trusting(certificates().ca), "not signed by TlsOptions::ca");
+  check_failure(shown(certificates().foreign_server), trusting(certificates().ca),
+                "not signed by any of the client's CA certificates");
 }
 TEST_CASE("Without an authority of its own the client trusts the system's") {
   check_failure(shown(certificates().server), TlsOptions{}, "not signed by an authority of the system");
@@ -124,11 +125,11 @@ TEST_CASE("A server that does not hold the expected name is reported with that n
 
 TEST_CASE("A client certificate of another authority is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().foreign_client),
-                "may refuse TlsOptions::certificate (CA, revocation, clientAuth)");
+                "may refuse the client certificate (CA, revocation, clientAuth)");
 }
 TEST_CASE("An expired client certificate is reported as the likely cause") {
   check_failure(shown(certificates().server, certificates().ca), known_as(certificates().expired_client),
-                "TlsOptions::certificate, which has expired");
+                "the client certificate, which has expired");
 }
 
 TEST_CASE("An operation that waits for a connection goes on when the right certificates come") {
@@ -293,7 +294,7 @@ TEST_CASE("Files that are incomplete or do not belong together are not taken, an
   for (int i = 0; i < 3; ++i) CHECK_FALSE(files.take_renewed());
   CHECK_FALSE(files.take_problem());  // a renewal may be in progress
   for (int i = 0; i < 2; ++i) CHECK_FALSE(files.take_renewed());
-  CHECK(files.take_problem().value().starts_with("TlsOptions::"));
+  CHECK(files.take_problem().value().starts_with("the "));
   CHECK_FALSE(files.take_renewed());
   CHECK_FALSE(files.take_problem());
   secret.folder.write("ca", certificates().ca);
@@ -309,7 +310,7 @@ TEST_CASE("Files that stay invalid are logged, and the last valid ones stay in u
   Heard heard;
   Guest guest{options_for(cluster, secret.options, &heard)};
   secret.folder.write("key", certificates().renewed_client.key);
-  CHECK(guest.loop().run_until([&] { return heard.log.find("TlsOptions::key does not belong") != std::string::npos; },
+  CHECK(guest.loop().run_until([&] { return heard.log.find("the key setting does not belong") != std::string::npos; },
                                30s));
   CHECK(ended(guest.get("key", {.timeout = 20s})) == "ok");
 }

@@ -345,8 +345,8 @@ TEST_CASE("A server with more shards than the client was told is reported") {
   for (std::uint32_t shard = 0; shard < 16; ++shard) static_cast<void>(guest.get(key_of(shard, 16)));
   REQUIRE(guest.loop().run_until([&] { return !warnings.empty(); }));
   CHECK(warnings[0].kind == WarningKind::shard_count_mismatch);
-  CHECK(warnings[0].message.find("total_shards") != std::string::npos);
-  CHECK(log.find("total_shards") != std::string::npos);
+  CHECK(warnings[0].message.find("the configured number") != std::string::npos);
+  CHECK(log.find("the configured number") != std::string::npos);
   CHECK(guest->stats().shard_count_mismatches >= 1);
 }
 

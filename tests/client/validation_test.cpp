@@ -18,7 +18,7 @@ struct BadOptions {
 
 BadOptions bad_node(const std::string& text, const std::string& why) {
   return {[text](ClientOptions& options) { options.nodes.push_back(text); },
-          {"ClientOptions::nodes[1]", "\"" + text + "\"", why}};
+          {"ClientOptions::nodes", "\"" + text + "\"", why}};
 }
 
 const std::vector<BadOptions>& bad_options() {
@@ -53,10 +53,10 @@ const std::vector<BadOptions>& bad_options() {
       {[](ClientOptions& o) { o.writes.queued_per_shard = 0; }, {"WriteOptions::queued_per_shard", "0"}},
       {[](ClientOptions& o) { o.writes.lane_settle = Duration::min(); }, {"WriteOptions::lane_settle"}},
       {[](ClientOptions& o) { o.writes.confirm = Confirm{77}; }, {"WriteOptions::confirm", "automatic"}},
-      {[](ClientOptions& o) { o.retry.not_leader.base = 0s; }, {"RetryOptions::not_leader.base", "0 s"}},
-      {[](ClientOptions& o) { o.retry.unavailable.cap = 1ms; }, {"RetryOptions::unavailable.cap", "shorter"}},
-      {[](ClientOptions& o) { o.retry.ambiguous.cap = max_duration + 1ns; }, {"RetryOptions::ambiguous.cap"}},
-      {[](ClientOptions& o) { o.retry.throttled.base = -1s; }, {"RetryOptions::throttled.base", "-1 s"}},
+      {[](ClientOptions& o) { o.retry.not_leader.base = 0s; }, {"RetryOptions::not_leader has a base", "0 s"}},
+      {[](ClientOptions& o) { o.retry.unavailable.cap = 1ms; }, {"RetryOptions::unavailable has a cap", "shorter"}},
+      {[](ClientOptions& o) { o.retry.ambiguous.cap = max_duration + 1ns; }, {"RetryOptions::ambiguous has a cap"}},
+      {[](ClientOptions& o) { o.retry.throttled.base = -1s; }, {"RetryOptions::throttled has a base", "-1 s"}},
       {[](ClientOptions& o) { o.retry.attempt_timeout = 0s; }, {"RetryOptions::attempt_timeout", "0 s"}},
       {[](ClientOptions& o) { o.limits.operations = 0; }, {"LimitOptions::operations", "0"}},
       {[](ClientOptions& o) { o.limits.bytes = 0; }, {"LimitOptions::bytes", "0"}},
@@ -66,7 +66,7 @@ const std::vector<BadOptions>& bad_options() {
       {[](ClientOptions& o) { o.connection.per_node = 0; }, {"ConnectionOptions::per_node", "0"}},
       {[](ClientOptions& o) { o.connection.per_node = 1000; }, {"ConnectionOptions::per_node", "1000"}},
       {[](ClientOptions& o) { o.connection.connect_timeout = 0s; }, {"ConnectionOptions::connect_timeout", "0 s"}},
-      {[](ClientOptions& o) { o.connection.reconnect.base = 0s; }, {"ConnectionOptions::reconnect.base", "0 s"}},
+      {[](ClientOptions& o) { o.connection.reconnect.base = 0s; }, {"ConnectionOptions::reconnect has a base", "0 s"}},
       {[](ClientOptions& o) { o.connection.keepalive = -1s; }, {"ConnectionOptions::keepalive", "-1 s"}},
       {[](ClientOptions& o) { o.connection.keepalive_timeout = 0s; }, {"ConnectionOptions::keepalive_timeout"}},
       {[](ClientOptions& o) { o.connection.heartbeat = -1ms; }, {"ConnectionOptions::heartbeat", "-1 ms"}},
@@ -129,7 +129,8 @@ TEST_CASE("The limit of an entry counts key and value together, and its refusal 
   REQUIRE(refused);
   CHECK(refused->code == ErrorCode::invalid_argument);
   CHECK_FALSE(refused->maybe_applied);
-  for (const char* word : {"131063 bytes", "LimitOptions::entry_bytes is 131062", "restart", "1049600"}) {
+  for (const char* word :
+       {"131063 bytes", "limits.entry_bytes in the client's options is 131062", "restart", "1049600"}) {
     INFO(refused->message);
     CHECK(refused->message.find(word) != std::string::npos);
   }
@@ -162,7 +163,7 @@ TEST_CASE("White space around a node does not belong to it") {
 
   const Result<void> twice = guest->set_nodes({node, node + "\n"});
   REQUIRE_FALSE(twice);
-  CHECK(twice.error().message == "ClientOptions::nodes[1] \"" + node + "\": named twice");
+  CHECK(twice.error().message == "ClientOptions::nodes has \"" + node + "\": named twice");
 }
 
 TEST_CASE("Every form of an address is taken") {

@@ -125,7 +125,7 @@ TEST_CASE("(11) An entry over the limit is refused before it is sent") {
   ClientOptions options = endpoint().options();
   options.limits = {};
   Guest guest{options};
-  check_refused(guest.put(fresh_key(), std::string(LimitOptions{}.entry_bytes, 'v')), "LimitOptions::entry_bytes");
+  check_refused(guest.put(fresh_key(), std::string(LimitOptions{}.entry_bytes, 'v')), "limits.entry_bytes");
   CHECK(guest->stats().attempts == 0);
 }
 

@@ -362,8 +362,8 @@ TEST_CASE("An invalid token is a failure whose message does not reveal it") {
   const std::vector<std::pair<Token, std::string>> bad = {
       {{""}, "an empty token"},
       {{" \n"}, "an empty token"},
-      {{"secret\nsecret"}, "character 7 of Token::text is a line break"},
-      {{" secret\xc3\xa9"}, "character 7 of Token::text is 0xc3"},
+      {{"secret\nsecret"}, "character 7 of the token is a line break"},
+      {{" secret\xc3\xa9"}, "character 7 of the token is 0xc3"},
       {{std::string(8193, 's')}, "more than 8192 bytes"},
       {{"secret", start}, "an expired token"},
       {{"secret", TimePoint::min()}, "an expired token"},

@@ -1,4 +1,3 @@
-#include <norikv/detail/option_names.hpp>
 #include <norikv/error.hpp>
 #include <norikv/format.hpp>
 #include <norikv/norikv.hpp>
@@ -206,7 +205,7 @@ TEST_CASE("Causes keep their numbers and names") {
   int number = 0;
   for (const char* name : {"none", "connection_refused", "no_connection", "proxy_answer", "no_leader", "leader_lost",
                            "shard_opening", "wrong_shard_count", "writes_dropped", "write_unconfirmed", "busy_key",
-                           "busy_shard", "loop_blocked", "unknown"})
+                           "busy_shard", "loop_blocked", "shard_count_unknown", "slow_loop", "unknown"})
     CHECK(to_string(static_cast<ErrorCause>(number++)) == name);
 }
 
@@ -228,55 +227,6 @@ TEST_CASE("Phases and advices have names") {
   CHECK(to_string(Advice::do_not_retry) == "do_not_retry");
   CHECK(to_string(Advice::retry_now) == "retry_now");
   CHECK(to_string(Advice::retry_later) == "retry_later");
-}
-
-TEST_CASE("A message names options as each front end sets them") {
-  using enum detail::FrontEnd;
-  const std::string message = "correct ClientOptions::total_shards, or use Client::connect";
-  CHECK(with_option_names(message, url) == "correct the URL parameter shards, or use a URL without shards");
-  CHECK(with_option_names(message, command) == "correct --shards, or use --shards auto");
-  CHECK(with_option_names(message, node) == "correct totalShards, or use Client.connect");
-  CHECK(with_option_names("PutOptions::ttl is 0 s", url) == "PutOptions::ttl is 0 s");
-  CHECK(with_option_names("RetryOptions::not_leader.base is 0 s", node) == "retry.notLeader.base is 0 s");
-}
-
-TEST_CASE("An option that a URL sets is named as its parameter, also for the command and for Node") {
-  using enum detail::FrontEnd;
-  const std::string message = "ClientOptions::total_shards, TlsOptions::ca";
-  CHECK(with_option_names(message, command, "a?shards=4") == "the URL parameter shards, --tls-ca");
-  CHECK(with_option_names(message, node, "a?timeout=1s&tls_ca=f") == "totalShards, the URL parameter tls_ca");
-  CHECK(with_option_names("ClientOptions::timeout", node, "a?connect_timeout=1s") == "timeout");
-}
-
-TEST_CASE("Only whole option names are replaced") {
-  using enum detail::FrontEnd;
-  CHECK(with_option_names("(TlsOptions) TlsOptions::key", node) == "(tls) tls.key");
-  for (const char* text : {"TlsOptions::keys", "MyTlsOptions::key", "input_many", "put_many2", ""})
-    CHECK(with_option_names(text, node) == text);
-}
-
-TEST_CASE("Every row of the table of option names is found") {
-  using enum detail::FrontEnd;
-  for (const detail::OptionName& row : detail::option_names) {
-    CAPTURE(row.cpp);
-    const auto message = [&](std::string_view name) {
-      return fmt::format("{0} or ({0}).", name.empty() ? row.cpp : name);
-    };
-    CHECK(detail::option_at(row.cpp) == &row);
-    CHECK(with_option_names(message(row.cpp), url) == message(row.url));
-    CHECK(with_option_names(message(row.cpp), command) == message(row.command));
-    CHECK(with_option_names(message(row.cpp), node) == message(row.node));
-  }
-}
-
-TEST_CASE("Bytes above 127 stay unchanged when option names are replaced") {
-  for (int code = 128; code < 256; ++code) {
-    CAPTURE(code);
-    const auto message = [&](std::string_view name) {
-      return fmt::format("{0} {0}{1}{0} {0}", static_cast<char>(code), name);
-    };
-    CHECK(with_option_names(message("TlsOptions::key"), detail::FrontEnd::node) == message("tls.key"));
-  }
 }
 
 TEST_CASE("Errors, results, values and enumerators print to a stream") {
@@ -327,15 +277,6 @@ TEST_CASE("A program's own operators and formatters take precedence") {
   CHECK(own_printing::line() == "own error, own 2, 1:2");
   CHECK(own_printing::event_line() == "own event");
   CHECK(fmt::format("{}", Removed{}) == "7");
-}
-
-TEST_CASE("The user's own text in a message is not taken for an option") {
-  using enum detail::FrontEnd;
-  CHECK(with_option_names(R"(TlsOptions::ca "my TlsOptions" TlsOptions::key)", node) ==
-        R"(tls.ca "my TlsOptions" tls.key)");
-  CHECK(with_option_names("5\" disk; put_many takes more", node) == "5\" disk; putMany takes more");
-  for (const char* text : {R"("put_many/ca.pem")", "unix:/run/TlsOptions/a", "can't reach put_many:7447"})
-    CHECK(with_option_names(text, command) == text);
 }
 
 TEST_CASE("A function can return a BulkResult as a Result, without a warning of the compiler") {

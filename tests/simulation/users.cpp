@@ -273,8 +273,7 @@ void Users::check_recovered() const {
     if (trial.error && trial.error->maybe_applied && write != nullptr && write->succeeded()) continue;
     // So it is if a former leader refuses, and no view has told the client of the change. Views say nothing about the
     // shards that it only assumes.
-    const bool is_assumed = trial.error && trial.error->maybe_applied && trial.error->shard_may_not_exist &&
-                            trial.error->shard >= scenario_.cluster.total_shards;
+    const bool is_assumed = trial.error && trial.error->maybe_applied && !trial.error->shard;
     const bool had_no_view = !scenario_.options.connection.watch_topology || is_assumed;
     if (write != nullptr && write->meaning.may_follow_append && had_no_view) continue;
     if (trial.error)

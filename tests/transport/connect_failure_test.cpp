@@ -51,21 +51,24 @@ struct Case {
 const std::vector<Case>& cases() {
   static const std::vector<Case> table = {
       // The server's certificate: an unknown issuer and invalid dates produce the same text.
-      {own_ca, verify, {"not signed by TlsOptions::ca", "expired", "not valid yet"}, {"of the system", "client"}},
-      {tls, verify, {"an authority of the system", "TlsOptions::ca is not set", "expired"}, {"client"}},
+      {own_ca,
+       verify,
+       {"not signed by any of the client's CA certificates", "expired", "not valid yet"},
+       {"of the system", "client certificate"}},
+      {tls, verify, {"an authority of the system", "no CA is configured", "expired"}, {"client"}},
       {own_ca,
        name,
-       {"does not match the node's host name or address", "TlsOptions::server_name"},
+       {"does not match the node's host name or address", "no server name is configured"},
        {"expired", "signed"}},
-      {with_name, name, {"TlsOptions::server_name \"node.test\""}, {"host name", "expired"}},
+      {with_name, name, {"the configured server name \"node.test\""}, {"host name", "expired"}},
       // A server without TLS.
       {own_ca, version, {"speaks no TLS"}, {"certificate"}},
       {with_certificate, version, {"speaks no TLS"}, {"certificate"}},
       // A client's certificate: the server closes without an alert.
       {own_ca, "Socket closed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
       {with_certificate, "Socket closed", {"CA, revocation, clientAuth", "speaks no TLS"}, {"expired", "has none"}},
-      {with_ended, "Socket closed", {"TlsOptions::certificate, which has expired", "speaks no TLS"}, {"has none"}},
-      {with_certificate, "recvmsg:Connection reset by peer", {"may refuse TlsOptions::certificate"}, {}},
+      {with_ended, "Socket closed", {"the client certificate, which has expired", "speaks no TLS"}, {"has none"}},
+      {with_certificate, "recvmsg:Connection reset by peer", {"may refuse the client certificate"}, {}},
       {own_ca, "Endpoint read failed", {"may ask for a client certificate", "speaks no TLS"}, {"expired"}},
       {own_ca, "Unwrap failed", {"may ask for a client certificate"}, {"expired"}},
       // Failed negotiation of cipher, version, protocol or name.
@@ -73,10 +76,10 @@ const std::vector<Case>& cases() {
       {own_ca, old_version, {"does not support TLS 1.2"}, {"certificate"}},
       {own_ca, no_http2, {"does not agree to speak HTTP/2 (ALPN)"}, {"certificate"}},
       {own_ca, no_alpn, {"does not agree to speak HTTP/2 (ALPN)"}, {"certificate"}},
-      {with_name, no_such_name, {"does not recognize TlsOptions::server_name \"node.test\""}, {"certificate"}},
+      {with_name, no_such_name, {"does not recognize the configured server name \"node.test\""}, {"certificate"}},
       {own_ca, no_such_name, {"does not recognize the node's host name"}, {"certificate"}},
       // A client without TLS.
-      {plaintext, "Socket closed", {"may want TLS", "ClientOptions::tls is not set"}, {"certificate"}},
+      {plaintext, "Socket closed", {"may want TLS", "the client has TLS off"}, {"certificate"}},
       {plaintext, "recvmsg:Connection reset by peer", {"may want TLS"}, {"certificate"}},
       // Other handshake errors.
       {own_ca, other_handshake, {"the TLS handshake failed"}, {"expired", "certificate"}},
@@ -106,14 +109,14 @@ TEST_CASE("A refused client certificate is explained with the server's alert") {
     return explain_connect_failure(failed(why), facts);
   };
   CHECK(explained("tlsv13 alert certificate required", own_ca) ==
-        "the server asks for a client certificate, and TlsOptions::certificate has none (alert certificate required)");
+        "the server asks for a client certificate, and none is configured (alert certificate required)");
   CHECK(explained("tlsv1 alert unknown ca", with_ended) ==
-        "the server does not accept TlsOptions::certificate, which has expired (alert unknown ca)");
+        "the server does not accept the client certificate, which has expired (alert unknown ca)");
   CHECK(explained("sslv3 alert certificate revoked", with_certificate) ==
-        "the server does not accept TlsOptions::certificate (alert certificate revoked): check its authority, dates, "
+        "the server does not accept the client certificate (alert certificate revoked): check its authority, dates, "
         "revocation and key usage (clientAuth)");
   CHECK(explained("tlsv1 alert decrypt error", with_certificate)
-            .starts_with("the server does not accept TlsOptions::certificate (alert decrypt error): check its"));
+            .starts_with("the server does not accept the client certificate (alert decrypt error): check its"));
 }
 
 TEST_CASE("An error has room for the alert about a client certificate, and with a short address for all causes") {

@@ -92,7 +92,7 @@ TEST_CASE("an answer in HTTP/1 is explained by missing TLS or a wrong port") {
   TestClient client(each_kind(), {peer.address()});
   const std::string quoted = client.call(peer.address()).message.substr(0, 200);
   CAPTURE(quoted);
-  CHECK(holds(quoted, "ClientOptions::tls"));
+  CHECK(holds(quoted, "the client has TLS off"));
   CHECK(holds(quoted, "gRPC port"));
 }
 

@@ -114,7 +114,7 @@ TEST_CASE("tls: a name to expect may end with a dot") {
 
 TEST_CASE("tls: a server certificate of another authority") {
   check_refusal(serving(certificates().foreign_server), trusting(certificates().ca), {"certificate verify failed"},
-                "not signed by TlsOptions::ca");
+                "not signed by any of the client's CA certificates");
 }
 
 TEST_CASE("tls: a server certificate of an authority the system does not know") {
@@ -139,12 +139,11 @@ TEST_CASE("tls: a server certificate for another name") {
 
 TEST_CASE("tls: a server certificate that does not hold the name to expect") {
   check_refusal(serving(certificates().server), naming("node.norikv.test"), {"is not in peer certificate", "mismatch"},
-                "TlsOptions::server_name \"node.norikv.test\"");
+                "the configured server name \"node.norikv.test\"");
 }
 
 TEST_CASE("tls: a plaintext client at a TLS server") {
-  check_refusal(serving(certificates().server), std::nullopt, silent_end,
-                "may want TLS (ClientOptions::tls is not set)");
+  check_refusal(serving(certificates().server), std::nullopt, silent_end, "may want TLS (the client has TLS off)");
 }
 
 TEST_CASE("tls: a TLS client at a plaintext server") {
@@ -153,17 +152,17 @@ TEST_CASE("tls: a TLS client at a plaintext server") {
 
 TEST_CASE("tls: a client without the certificate that the server asks for") {
   check_refusal(serving(certificates().server, certificates().ca), trusting(certificates().ca), silent_end,
-                "may ask for a client certificate (TlsOptions::certificate)");
+                "may ask for a client certificate");
 }
 
 TEST_CASE("tls: a client whose certificate is of an authority the server does not know") {
   check_refusal(serving(certificates().server, certificates().ca), known_as(certificates().foreign_client), silent_end,
-                "may refuse TlsOptions::certificate (CA, revocation, clientAuth)");
+                "may refuse the client certificate (CA, revocation, clientAuth)");
 }
 
 TEST_CASE("tls: a client whose certificate has expired") {
   check_refusal(serving(certificates().server, certificates().ca), known_as_expired(), silent_end,
-                "TlsOptions::certificate, which has expired");
+                "the client certificate, which has expired");
 }
 
 TEST_CASE("tls: a refused connection is reported as it is without TLS") {

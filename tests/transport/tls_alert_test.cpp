@@ -65,13 +65,13 @@ void check_success(const Options& options, const TlsMaterial& material) {
 TEST_CASE("tls: a server that wants a certificate says so in an alert of its own, with TLS 1.3") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   check_refusal(both(with_client_auth, {"-tls1_3"}), without_certificate(), "alert certificate required",
-                "asks for a client certificate, and TlsOptions::certificate has none");
+                "asks for a client certificate, and none is configured");
 }
 
 TEST_CASE("tls: a server that wants a certificate refuses the handshake, with TLS 1.2") {
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   check_refusal(both(with_client_auth, {"-tls1_2"}), without_certificate(), "alert handshake failure",
-                "asks for a client certificate, and TlsOptions::certificate has none");
+                "asks for a client certificate, and none is configured");
 }
 
 TEST_CASE("tls: a server that wants a certificate takes a good one, with either version") {
@@ -94,7 +94,7 @@ TEST_CASE("tls: a certificate from a former authority of the same name is explai
   if (!OpensslServer::available()) return skip("the command openssl is missing");
   const char* const version = GENERATE("-tls1_2", "-tls1_3");
   check_refusal(both(with_client_auth, {version}), known_as(certificates().former_client), "alert decrypt error",
-                "the server does not accept TlsOptions::certificate");
+                "the server does not accept the client certificate");
 }
 
 TEST_CASE("tls: the alert decrypt error is not about a certificate if the client has none") {
@@ -155,7 +155,7 @@ TEST_CASE("tls: a server that does not recognize the server name") {
   TlsMaterial material = without_certificate();
   material.server_name = "node.norikv.test";
   check_refusal({"-servername", "other.test", "-servername_fatal", "-cert2", "cert.pem", "-key2", "key.pem"}, material,
-                "unrecognized name", "the server does not recognize TlsOptions::server_name \"node.norikv.test\"");
+                "unrecognized name", "the server does not recognize the configured server name \"node.norikv.test\"");
 }
 
 }  // namespace

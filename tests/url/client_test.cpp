@@ -1,5 +1,4 @@
 #include <filesystem>
-#include <future>
 #include <set>
 #include <string>
 #include <utility>
@@ -113,8 +112,9 @@ TEST_CASE("The error for a file of a URL names the parameter, and not the path, 
   CHECK(error_of(start + "?token_file=s3cret") ==
         "URL parameter token_file: can't read the file: No such file or directory");
   CHECK(error_of(start + "?tls_ca=s3cret") == "URL parameter tls_ca: can't read the file: No such file or directory");
-  CHECK(error_of(start + "?tls_ca=" + folder.path("text")) ==
+  CHECK(options_from_url(start + "?tls_ca=" + folder.path("text")).error().message ==
         "URL parameter tls_ca: it holds no certificate in the PEM format");
+  CHECK(error_of(start + "?tls_ca=/dev/null") == "URL parameter tls_ca: it holds no certificate in the PEM format");
   CHECK_FALSE(blocking::Client::from_url(start + "?timeout=2"));
 }
 
@@ -122,41 +122,19 @@ TEST_CASE("The errors of a client from a URL name no option of ClientOptions") {
   const Cluster cluster = start({.election = 60s});
   blocking::Client client = client_of(url_of(cluster) + "&writes=ordered");
   const std::string large(200'000, 'x');
-  const std::string advice = "limits.entry_bytes in the result of options_from_url";
+  const std::string advice = "limits.entry_bytes in the client's options";
   CHECK(says(client.put("key", large).error().message, advice));
   CHECK(says(client.put_many({{"key", large}}).error().message, advice));
-  CHECK(says(client.put("key", "1", {.ttl = 0s}).error().message, "PutOptions::ttl"));
+  CHECK(client.put("key", "1", {.ttl = 0s}).error().option == "PutOptions::ttl");
 
   for (int i = 0; i < 100; ++i) client.client().put("key", "1", {});
   const std::string busy = client.put("key", "1").error().message;
   CAPTURE(busy);
-  CHECK(says(busy, "set writes=combined in the URL"));
+  CHECK(says(busy, "set to ordered writes"));
   CHECK_FALSE(says(busy, "Options"));
 }
 
-TEST_CASE("The attempts and events of a client from a URL name its parameters") {
-  const Certificates& made = certificates();
-  const Cluster cluster = start({.tls = testing::ServerTls{made.named_server.certificate, made.named_server.key}});
-  const Folder folder;
-  folder.write("ca", made.ca);
-  std::promise<std::string> stream;
-  blocking::Client client =
-      client_of(url_of(cluster, "norikvs") + "&tls_server_name=other.test&tls_ca=" + folder.path("ca"));
-  const auto on_event = [&stream, is_first = true](const ConnectionEvent& event) mutable {
-    if (says(event.detail, "other.test") && std::exchange(is_first, false)) stream.set_value(event.detail);
-  };
-  const Subscription subscription = client.client().connections().subscribe(on_event);
-  std::future<std::string> detail = stream.get_future();
-  REQUIRE(detail.wait_for(30s) == std::future_status::ready);
-  CHECK(says(detail.get(), "the URL parameter tls_server_name"));
-
-  const std::string described = client.get("key", {.timeout = 300ms}).error().describe();
-  CAPTURE(described);
-  CHECK(says(described, "the URL parameter tls_server_name"));
-  CHECK_FALSE(says(described, "Options"));
-}
-
-TEST_CASE("The warning about a wrong number of shards in a URL names the parameter") {
+TEST_CASE("The warning about a wrong number of shards in a URL is in plain words") {
   const Cluster cluster = start();
   testing::LoopRunner loop;
   Client client = made(Client::from_url(loop.loop(), cluster.addresses().front() + "?shards=2&pin_shards=true"));
@@ -165,7 +143,7 @@ TEST_CASE("The warning about a wrong number of shards in a URL names the paramet
   client.get(key_of(3), {});
   REQUIRE(loop.run_until([&] { return !warning.empty(); }, 30s));
   CAPTURE(warning);
-  CHECK(says(warning, "the URL parameter shards is 2"));
+  CHECK(says(warning, "the configured number of shards is 2"));
   client.close();
   CHECK(loop.run_until_idle(60s));
 }

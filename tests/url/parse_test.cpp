@@ -202,8 +202,8 @@ TEST_CASE("A key prefix that looks like a mistake is refused, unless it is perce
 }
 
 TEST_CASE("A key prefix may have backslashes, apostrophes and other URLs") {
-  for (const std::string prefix : {"App\\Cache\\", "cache:https://shop.example/", "o'brien:", "l\u2019un:", "://",
-                                   "mynorikv://", "x-norikv://"}) {
+  for (const std::string prefix :
+       {"App\\Cache\\", "cache:https://shop.example/", "o'brien:", "l\u2019un:", "://", "mynorikv://", "x-norikv://"}) {
     CHECK(options_of("a?key_prefix=" + prefix).key_prefix == prefix);
     const ClientOptions options = options_of("norikv://a?key_prefix=" + prefix + "&timeout=2s");
     CHECK(options.key_prefix == prefix);

@@ -36,8 +36,6 @@ struct Target {
   /// Where `shards` is from, for error messages: "--shards", "NORIKV_SHARDS" or "the URL parameter shards". Empty = the
   /// user has not given it.
   std::string shards_source{};
-  /// The query of the URL, without the parameters that an option overrides. Messages name these parameters.
-  std::string url_query{};
 };
 
 struct Put {

@@ -15,15 +15,6 @@ ClientOptions checked_url(std::string_view source, std::string_view url) {
   return checked(source, options_from_url(url).map_error([](const Error& error) { return error.message; }));
 }
 
-/// Removes the name of the parameter that `option` overrides: tls_ca for --tls-ca.
-void drop_parameter(std::string& query, std::string_view option) {
-  std::string name = fmt::format("{}=", option.substr(2));
-  std::ranges::replace(name, '-', '_');
-  for (const char separator : {'?', '&'}) {
-    if (const std::size_t at = query.find(separator + name); at != std::string::npos) query.erase(at + 1, name.size());
-  }
-}
-
 }  // namespace
 
 CLI::Option* add_text(CLI::App& app, const std::string& name, const char* type, const std::string& help) {
@@ -131,11 +122,9 @@ Target Settings::target(const SharedOptions& own, std::optional<Duration> timeou
   target.shards = target.base.total_shards;
   target.timeout = timeout.value_or(target.base.timeout);
   target.tls = target.base.tls;
-  if (address) target.url_query = address->text.substr(std::min(address->text.find('?'), address->text.size()));
   if (target.base.total_shards) target.shards_source = "the URL parameter shards";
   if (const auto count = look_up(own.shards, program_.shards, "--shards", address ? nullptr : "NORIKV_SHARDS")) {
     target.shards_source = count->source;
-    drop_parameter(target.url_query, count->source);
     target.shards = shards(own);
   }
   if (address) {
@@ -162,7 +151,6 @@ void Settings::secure(Target& target, const SharedOptions& own) const {
     if (!found) return;
     if (found->text.empty()) throw UsageError{found->source + ": must not be empty"};
     text = found->text;
-    drop_parameter(target.url_query, name);
     wanted = true;
   };
   take(own.tls_ca, program_.tls_ca, "--tls-ca", tls.ca.file);

@@ -30,10 +30,10 @@ std::optional<Shards> led_by(const NodeReport& node) {
   return led;
 }
 
-std::string reason_of(const Error& error, const Target& target) {
+std::string reason_of(const Error& error) {
   if (error.cause == ErrorCause::connection_refused) return "Connection refused";
   if (error.cause == ErrorCause::none && error.code == ErrorCode::deadline_exceeded) return "timeout";
-  return with_flag_names(detail_of(error), target);
+  return detail_of(error);
 }
 
 /// Describes the node's problem; nullopt if it is healthy.
@@ -41,7 +41,7 @@ std::optional<std::string> problem_of(const NodeReport& node, const Target& targ
   if (node.error) {
     Failure failure = client_failure(*node.error, target);
     if (failure.exit_code != ExitCode::unreachable) return std::move(failure.message);
-    return fmt::format("{}: {}; start it, or correct its address", node.address, reason_of(*node.error, target));
+    return fmt::format("{}: {}; start it, or correct its address", node.address, reason_of(*node.error));
   }
   if (!has_view(node)) return fmt::format("{}: no topology view; check the node, and any proxy", node.address);
   if (!led_by(node)) return fmt::format("{}: the cluster uses another address; pass that with --nodes", node.address);

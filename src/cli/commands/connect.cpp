@@ -30,19 +30,10 @@ ClientOptions options_for(const Target& target, ClientOptions options) {
   return options;
 }
 
-/// Only the command knows whether the nodes are from an option or a variable, so it names the source of a wrong one.
-Failure connect_failure(Error error, const Target& target) {
-  if (const std::size_t node = error.message.find('"');
-      error.message.starts_with("ClientOptions::nodes[") && node != std::string::npos) {
-    error.message.replace(0, node, target.nodes_source + ": ");
-  }
-  return client_failure(std::move(error), target);
-}
-
 /// The message of the search says what it was waiting for, which the advice for a key would hide.
 Failure search_failure(const Error& error, const Target& target) {
-  Failure failure = connect_failure(error, target);
-  if (failure.exit_code == ExitCode::unreachable) failure.message = with_flag_names(error.message, target);
+  Failure failure = client_failure(error, target);
+  if (failure.exit_code == ExitCode::unreachable) failure.message = error.message;
   return failure;
 }
 
@@ -100,7 +91,7 @@ Outcome<Client> connect(const Target& target, ClientOptions options) {
   Outcome<Target> resolved = with_reusable_token(target);
   if (!resolved) return tl::unexpected(std::move(resolved.error()));
   Result<Client> made = Client::create(options_for(*resolved, std::move(options)));
-  if (!made) return tl::unexpected(connect_failure(std::move(made.error()), target));
+  if (!made) return tl::unexpected(client_failure(std::move(made.error()), target));
   return std::move(*made);
 }
 

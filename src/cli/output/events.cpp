@@ -75,15 +75,16 @@ std::string leaders_json(const std::vector<LeaderChange>& changes) {
 }
 
 std::string message_of(const WarningEvent& event, const Target& target) {
-  if (event.kind != WarningKind::shard_count_mismatch) return with_flag_names(event.message, target);
+  if (event.kind != WarningKind::shard_count_mismatch) return event.message;
   return fmt::format("{} has a different number of shards than this command assumes: {}", event.node,
                      shards_advice(target));
 }
 
-/// The command's own advice for these two causes is about a timeout, and a watch has none.
+/// The command's own advice for these causes is about a timeout, and a watch has none.
 std::string interruption_message(const Error& error, const Target& target) {
-  if (error.cause == ErrorCause::no_leader || error.cause == ErrorCause::shard_opening)
-    return with_flag_names(error.message, target);
+  if (error.cause == ErrorCause::no_leader || error.cause == ErrorCause::shard_opening ||
+      error.cause == ErrorCause::shard_count_unknown)
+    return error.message;
   return client_failure(error, target).message;
 }
 
@@ -103,7 +104,7 @@ std::string to_line(const TopologyEvent& event) {
   for (std::string& text : leader_texts(event)) parts.push_back(std::move(text));
   if (event.kind == EventKind::replay && parts.size() == after.nodes.size()) parts.emplace_back("no leader known");
   const bool has_cause = event.kind == EventKind::change && !event.cause.empty();
-  const std::string cause = has_cause ? fmt::format(" ({})", with_flag_names(event.cause)) : "";
+  const std::string cause = has_cause ? fmt::format(" ({})", event.cause) : "";
   return one_line(fmt::format("{} {}: {}{}", after.generation, event.kind == EventKind::replay ? "now" : "change",
                               joined(parts, "; "), cause));
 }
@@ -112,7 +113,7 @@ std::string to_json(const TopologyEvent& event) {
   return JsonObject{}
       .text("event", event.kind == EventKind::replay ? "replay" : "change")
       .number("generation", event.after->generation)
-      .text("cause", with_flag_names(event.cause))
+      .text("cause", event.cause)
       .raw("nodes", nodes_json(event.after->nodes))
       .raw("leaders", leaders_json(leaders_of(event)))
       .str();

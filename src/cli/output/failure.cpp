@@ -9,8 +9,6 @@
 
 #include <fmt/format.h>
 
-#include <norikv/detail/option_names.hpp>
-
 #include "cli/arguments/parse.hpp"
 #include "cli/output/joined.hpp"
 #include "cli/output/json.hpp"
@@ -34,11 +32,18 @@ ExitCode exit_code_of(ErrorCode code) {
   }
 }
 
-/// For advice of the client that has no `ErrorCause` of its own, and that the command can't improve.
-bool says(const Error& error, std::string_view words) { return error.message.find(words) != std::string::npos; }
+/// What the user has typed to set an `Error::option`. Most flags have the name of their field.
+std::string name_of(std::string_view option, const Target& target) {
+  if (option == "ClientOptions::nodes") return target.nodes_source;
+  if (option == "LimitOptions::entry_bytes") return "the limit without --allow-large";
+  const bool is_tls = option.starts_with("TlsOptions::") || option.starts_with("ServerTls::");
+  const std::string_view field = option.substr(option.rfind(':') + 1);
+  std::string flag = fmt::format("--{}{}", is_tls ? "tls-" : "", field == "certificate" ? "cert" : field);
+  std::ranges::replace(flag, '_', '-');
+  return flag;
+}
 
 std::string opening_message(const Error& error, const Target& target) {
-  if (says(error, "number of shards is unknown")) return error.message;
   if (target.timeout >= std::chrono::seconds{60}) return error.message;  // the client waits no longer for an opening
   return fmt::format(
       "{}; the opening is cancelled when this command exits: repeat it with a longer --timeout, up to 60s",
@@ -88,7 +93,7 @@ std::string timeout_message(const Error& error, const Target& target) {
 
 /// The shard has no number here: the client has computed it from a number of shards that may be wrong.
 std::string no_leader_message(const Error& error, const Target& target) {
-  if (says(error, "its leader is said to be")) return error.message;
+  if (!error.named_leader.empty()) return error.message;
   const std::string start = fmt::format("no node leads the key's shard, after {} attempts in {}", error.attempts_made,
                                         to_text(target.timeout));
   if (target.nodes.size() > 1) {
@@ -129,7 +134,8 @@ std::string mismatch_message(const Error& error) {
 /// The message of an error whose cause is not known, or needs no advice of the command.
 std::string message_by_code(Error error, const Target& target) {
   if (error.code == ErrorCode::precondition_failed) return mismatch_message(error);
-  if (error.code == ErrorCode::invalid_argument) return error.message;
+  if (error.code == ErrorCode::invalid_argument)
+    return error.option.empty() ? error.message : name_of(error.option, target) + " " + error.problem;
   if (error.code == ErrorCode::unauthenticated && !error.maybe_applied) return token_message(error, target);
   if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
   error.maybe_applied = false;  // `client_failure` appends its own note about that
@@ -149,6 +155,8 @@ std::string message_of(const Error& error, const Target& target) {
       return no_leader_message(error, target);
     case ErrorCause::shard_opening:
       return opening_message(error, target);
+    case ErrorCause::shard_count_unknown:
+      return target.shards ? error.message : error.message + " with --shards";
     case ErrorCause::wrong_shard_count:
       if (!target.shards) return error.message;
       return fmt::format("the server's number of shards is not {}: {}", *target.shards, shards_advice(target));
@@ -158,13 +166,6 @@ std::string message_of(const Error& error, const Target& target) {
     default:
       return message_by_code(error, target);
   }
-}
-
-/// Applied before a message is composed, because `Error::describe` puts the details of attempts in quotes.
-Error in_words_of_command(Error error, const Target& target) {
-  error.message = with_flag_names(error.message, target);
-  for (Attempt& attempt : error.attempts) attempt.detail = with_flag_names(attempt.detail, target);
-  return error;
 }
 
 }  // namespace
@@ -179,10 +180,6 @@ std::string shards_advice(const Target& target) {
   if (target.shards_source.empty()) return "`norikv count-shards` finds the right number";
   if (target.shards_source == "--shards") return "pass the right one with --shards";
   return "correct " + target.shards_source;
-}
-
-std::string with_flag_names(std::string_view message, const Target& target) {
-  return detail::with_option_names(message, detail::FrontEnd::command, target.url_query);
 }
 
 Failure usage_failure(std::string message) { return {ExitCode::usage, "usage", std::move(message)}; }
@@ -206,8 +203,7 @@ std::optional<Failure> check_entry(std::size_t size, bool allow_large) {
 }
 
 Failure client_failure(Error error, const Target& target) {
-  Failure failure{exit_code_of(error.code), std::string{to_string(error.code)},
-                  message_of(in_words_of_command(error, target), target)};
+  Failure failure{exit_code_of(error.code), std::string{to_string(error.code)}, message_of(error, target)};
   if (error.maybe_applied) failure.message += "; the write may have been applied: read the key before you repeat it";
   failure.error = std::move(error);
   return failure;
@@ -223,7 +219,7 @@ std::string to_json(const Failure& failure) {
   if (!failure.error) return json.str();
   const Error& error = *failure.error;
   if (!error.node.empty()) json.text("node", error.node);
-  if (error.shard && !error.shard_may_not_exist) json.number("shard", *error.shard);
+  if (error.shard) json.number("shard", *error.shard);
   json.number("attempts", error.attempts_made).boolean("maybe_applied", error.maybe_applied);
   if (error.cause != ErrorCause::none) json.text("cause", to_string(error.cause));
   if (error.mismatch) {

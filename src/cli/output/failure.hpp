@@ -47,8 +47,6 @@ using Outcome = tl::expected<T, Failure>;
 [[nodiscard]] std::string detail_of(const Error& error);
 /// What to do about a wrong number of shards. It names an option only if the user has set it.
 [[nodiscard]] std::string shards_advice(const Target& target);
-/// A text of the library with the names that the user knows: --tls-ca, or the URL's tls_ca, for TlsOptions::ca.
-[[nodiscard]] std::string with_flag_names(std::string_view message, const Target& target = {});
 
 /// "norikv: MESSAGE" in one line, without the newline.
 [[nodiscard]] std::string to_line(const Failure& failure);

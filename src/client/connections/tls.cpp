@@ -14,9 +14,8 @@
 namespace norikv::client {
 namespace {
 
-tl::unexpected<Error> refused(std::string_view field, std::string_view why) {
-  return tl::unexpected(
-      util::make_error(ErrorCode::invalid_argument, "TlsOptions::" + std::string(field) + " " + std::string(why)));
+tl::unexpected<Error> refused(std::string_view option, std::string_view why) {
+  return tl::unexpected(invalid_option(option, why));
 }
 
 /// The text of one field; empty = it is not set.
@@ -34,8 +33,9 @@ Result<core::TlsMaterial> load(const TlsOptions& options) {
   if (!material || !material->ca.empty()) return material;
   const std::optional<std::string> roots = transport::roots_of_environment();
   if (roots && roots->empty())
-    return refused(
-        "ca", "is not set, and GRPC_DEFAULT_SSL_ROOTS_FILE_PATH, SSL_CERT_FILE or SSL_CERT_DIR selects no certificate");
+    return tl::unexpected(
+        invalid("no CA certificate is configured, and GRPC_DEFAULT_SSL_ROOTS_FILE_PATH, SSL_CERT_FILE or SSL_CERT_DIR "
+                "selects no certificate"));
   material->default_ca = roots.value_or("");
   return material;
 }
@@ -45,28 +45,28 @@ Result<core::TlsMaterial> load_given(const TlsOptions& options) {
   if (!openssl) return tl::unexpected(util::make_error(ErrorCode::unavailable, transport::openssl_has_ended));
   core::TlsMaterial material;
   if (!options.server_name.empty() && !util::is_host(options.server_name))
-    return refused("server_name", "is not the name or address of a host, without a port");
+    return refused("TlsOptions::server_name", "is not the name or address of a host, without a port");
   material.server_name = options.server_name;
 
   if (is_set(options.ca)) {
     auto ca = text_of(options.ca);
-    if (!ca) return refused("ca", ca.error());
-    if (auto good = transport::check_authorities(*ca); !good) return refused("ca", good.error());
+    if (!ca) return refused("TlsOptions::ca", ca.error());
+    if (auto good = transport::check_authorities(*ca); !good) return refused("TlsOptions::ca", good.error());
     material.ca = std::move(*ca);
   }
   if (is_set(options.certificate) != is_set(options.key)) {
-    return is_set(options.key) ? refused("key", "is set without TlsOptions::certificate")
-                               : refused("certificate", "is set without TlsOptions::key");
+    return is_set(options.key) ? refused("TlsOptions::key", "is set without a client certificate")
+                               : refused("TlsOptions::certificate", "is set without its private key");
   }
   if (!is_set(options.certificate)) return material;
 
   auto certificate = text_of(options.certificate);
-  if (!certificate) return refused("certificate", certificate.error());
+  if (!certificate) return refused("TlsOptions::certificate", certificate.error());
   const auto facts = transport::check_certificate(*certificate);
-  if (!facts) return refused("certificate", facts.error());
+  if (!facts) return refused("TlsOptions::certificate", facts.error());
   auto key = text_of(options.key);
-  if (!key) return refused("key", key.error());
-  if (auto good = transport::check_pair(*certificate, *key); !good) return refused("key", good.error());
+  if (!key) return refused("TlsOptions::key", key.error());
+  if (auto good = transport::check_pair(*certificate, *key); !good) return refused("TlsOptions::key", good.error());
   material.certificate = std::move(*certificate);
   material.key = std::move(*key);
   material.certificate_ends = facts->ends;

@@ -22,7 +22,18 @@ constexpr auto between_reads = std::chrono::milliseconds{500};
 // A renewal replaces one file after the other, so a problem counts only when it has lasted for two seconds.
 constexpr std::uint64_t lasting_reads = 4;
 
-constexpr std::array fields{"ca", "certificate", "key"};
+// The names of the three files in C++ and in the log.
+constexpr std::array<std::string_view, 3> options_of_files{"TlsOptions::ca", "TlsOptions::certificate",
+                                                           "TlsOptions::key"};
+constexpr std::array<std::string_view, 3> names_of_files{"the CA setting ", "the certificate setting ",
+                                                         "the key setting "};
+
+std::string in_plain_words(const Error& error) {
+  for (std::size_t i = 0; i < options_of_files.size(); ++i) {
+    if (error.option == options_of_files[i]) return std::string{names_of_files[i]} + error.problem;
+  }
+  return error.message;
+}
 
 // Absolute, because the process may change its directory. Links stay unresolved: renewals replace them.
 std::string path_to_watch(const Pem& pem) {
@@ -48,7 +59,7 @@ std::optional<core::TlsMaterial> TlsFiles::take_renewed() {
     const transport::Checked<std::string> text = transport::read_pem_file(paths_[i]);
     texts[i] = text.value_or("");
     if (!texts[i].empty()) continue;  // an empty text would mean "not set"
-    count_problem(std::string("TlsOptions::") + fields[i] + " " + (text ? "names an empty file" : text.error()));
+    count_problem(std::string{names_of_files[i]} + (text ? "names an empty file" : text.error()));
     return std::nullopt;
   }
   if (std::exchange(read_, texts) != texts) return std::nullopt;
@@ -62,7 +73,7 @@ std::optional<core::TlsMaterial> TlsFiles::check(const Texts& texts) {
   const transport::OpensslUse openssl;
   Result<core::TlsMaterial> material = load_given({{texts[0]}, {texts[1]}, {texts[2]}, server_name_});
   openssl.release_thread();
-  checked_problem_ = material ? "" : material.error().message;
+  checked_problem_ = material ? "" : in_plain_words(material.error());
   if (!material) return std::nullopt;
   material->default_ca = default_ca_;
   return std::move(*material);
@@ -95,8 +106,8 @@ Result<std::unique_ptr<TlsWatcher>> TlsWatcher::start(TlsFiles files) {
   auto thread = loop::start_thread(
       [shared = watcher->shared_, files = std::move(files)]() mutable { run(shared, std::move(files)); });
   if (!thread) {
-    return tl::unexpected(util::make_error(
-        ErrorCode::unavailable, "can't start a thread for the files of TlsOptions: " + thread.error().message()));
+    return tl::unexpected(util::make_error(ErrorCode::unavailable,
+                                           "can't start a thread for the TLS files: " + thread.error().message()));
   }
   watcher->thread_ = std::move(*thread);
   return watcher;

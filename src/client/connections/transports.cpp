@@ -35,8 +35,7 @@ std::optional<Error> prepare_transport([[maybe_unused]] TransportKind kind) {
     const bool has_h2 = transport_maker(TransportKind::h2) != nullptr;
     return util::make_error(ErrorCode::invalid_argument,
                             std::string{"gRPC does not work in the child of a process that has used it: "} +
-                                (has_h2 ? "set ConnectionOptions::transport to TransportKind::h2, or " : "") +
-                                "fork before the first client");
+                                (has_h2 ? "choose the transport h2, or " : "") + "fork before the first client");
   }
   if (const std::string missing = transport::start_grpc(); !missing.empty())
     return util::make_error(ErrorCode::unavailable, missing);

@@ -21,7 +21,7 @@ KeyWatches::KeyWatches(const ClientOptions& options, core::Session& session, con
 void KeyWatches::add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options, TimePoint now) {
   client::Draft draft = client::Drafts{options_, now}.get(key, {});
   if (options.interval < std::chrono::milliseconds{1} || options.interval > max_duration)
-    draft.check(client::invalid("WatchOptions::interval must be between 1 ms and ten years"));
+    draft.check(util::invalid_option("WatchOptions::interval", "must be between 1 ms and ten years"));
   if (draft.invalid) return reject(slot, key, std::move(*draft.invalid));
   const auto id = poller_.try_subscribe(key, draft.request.key, options.interval, now);
   if (!id) {

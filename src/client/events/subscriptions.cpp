@@ -23,9 +23,7 @@ template <class Event>
 void ClientCore::subscribe(SlotOf<Event> new_slot) {
   add_slot(std::move(new_slot), [this](const SlotOf<Event>& slot) {
     // Undelivered events are older than the replayed state, so add the subscriber only after they are delivered.
-    std::vector<ConnectionEvent> states = session_.connection_states();
-    for (ConnectionEvent& state : states) wording_.apply(state.detail);
-    session_.defer([this, slot, view = session_.cluster(), streams = std::move(states)] {
+    session_.defer([this, slot, view = session_.cluster(), streams = session_.connection_states()] {
       if (shutdown_.stage >= Shutdown::Stage::dropping_connections)
         return slot->end();  // the publishers end, or have ended
       if (!slot->is_open()) return slot->release();

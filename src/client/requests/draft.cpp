@@ -39,7 +39,7 @@ void set_consistency(Draft& draft, std::string_view field, const Options& option
   draft.request.consistency = options.consistency;
   if (!options.consistency_text) return;
   draft.request.consistency_text = options.consistency_text;
-  draft.check(check_text(field, *options.consistency_text));
+  draft.check(check_text_option(field, *options.consistency_text));
 }
 
 core::Conditional read_first(core::Conditional::Kind kind, std::string_view key) {
@@ -80,21 +80,21 @@ void Drafts::finish(Draft& draft, const Options& options) const {
   draft.request.deadline = *deadline;
   // Not `overloaded`: there will never be room for it.
   if (draft.request.ticket.bytes > client_.limits.bytes)
-    draft.check(invalid("the operation is larger than LimitOptions::bytes"));
+    draft.check(invalid("the operation is larger than the client's byte limit"));
 }
 
 void Drafts::set_idempotency(Draft& draft, std::string_view field, const IdempotencyKey& key) const {
   draft.request.has_idempotency_key = key.is_set() || client_.writes.automatic_idempotency_keys;
   draft.request.user_idempotency_key = !key.text().empty();
   draft.request.ticket.bytes += key.text().size();
-  draft.check(check_text(field, key.text()));
+  draft.check(check_text_option(field, key.text()));
 }
 
 void Drafts::set_repeatable(Draft& draft, std::string_view field, std::optional<bool> repeatable) const {
   if (draft.request.is_plain_write())
     draft.request.may_apply_twice = repeatable.value_or(client_.writes.repeatable);
   else if (repeatable.value_or(false))
-    draft.check(invalid(std::string{field} + " can't be combined with a precondition or your own idempotency key"));
+    draft.check(invalid_option(field, "can't be combined with a precondition or your own idempotency key"));
 }
 
 // --- keys ---

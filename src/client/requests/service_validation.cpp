@@ -37,8 +37,9 @@ std::optional<Error> check_vector_id(std::string_view id) {
 
 std::optional<Error> check_index(const VectorIndex& index) {
   if (std::optional<Error> wrong = check_dimensions("the index", index.dimensions)) return wrong;
-  if (index.distance > Distance::inner_product) return invalid("VectorIndex::distance is not a valid Distance");
-  if (index.type > IndexType::hnsw) return invalid("VectorIndex::type is not a valid IndexType");
+  if (index.distance > Distance::inner_product)
+    return invalid_option("VectorIndex::distance", "is not a valid Distance");
+  if (index.type > IndexType::hnsw) return invalid_option("VectorIndex::type", "is not a valid IndexType");
   return std::nullopt;
 }
 

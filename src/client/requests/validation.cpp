@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::uint32_t max_connections_per_node = 64;
 constexpr std::size_t max_entry_size = max_key_size + max_value_size;
+constexpr std::string_view not_utf8 = "is not UTF-8, which the server refuses";
 
 /// Records the first validation error.
 class Checker {
@@ -28,27 +29,28 @@ class Checker {
   void range(std::string_view field, std::uint64_t value, std::uint64_t least, std::uint64_t most) {
     if (value >= least && value <= most) return;
     const std::string limit = value < least ? "at least " + std::to_string(least) : "at most " + std::to_string(most);
-    fail(std::string{field} + " is " + std::to_string(value) + "; it must be " + limit);
+    fail(field, "is " + std::to_string(value) + "; it must be " + limit);
   }
   void positive(std::string_view field, Duration value) { duration(field, value, Duration{1}); }
   void not_negative(std::string_view field, Duration value) { duration(field, value, Duration{0}); }
-  void backoff(const std::string& field, const Backoff& value) {
-    positive(field + ".base", value.base);
-    positive(field + ".cap", value.cap);
-    if (value.cap < value.base) fail(field + ".cap is shorter than " + field + ".base");
+  void backoff(std::string_view field, const Backoff& value) {
+    duration(field, value.base, Duration{1}, "has a base that ");
+    duration(field, value.cap, Duration{1}, "has a cap that ");
+    if (value.cap < value.base) fail(field, "has a cap that is shorter than its base");
   }
-  void fail(const std::string& message) {
-    if (!error_) error_ = invalid(message);
+  void fail(std::string_view field, std::string_view problem) { fail(invalid_option(field, problem)); }
+  void fail(Error error) {
+    if (!error_) error_ = std::move(error);
   }
   [[nodiscard]] std::optional<Error> take() { return std::move(error_); }
 
  private:
-  void duration(std::string_view field, Duration value, Duration least) {
+  void duration(std::string_view field, Duration value, Duration least, const std::string& part = {}) {
     if (value < least) {
-      fail(std::string{field} + " is " + util::to_text(value) + "; it must " +
-           (least == Duration{0} ? "not be negative" : "be positive"));
+      fail(field, part + "is " + util::to_text(value) + "; it must " +
+                      (least == Duration{0} ? "not be negative" : "be positive"));
     } else if (value > max_duration) {
-      fail(std::string{field} + " is longer than ten years");
+      fail(field, part + "is longer than ten years");
     }
   }
 
@@ -58,24 +60,25 @@ class Checker {
 Duration or_longest(Duration time) { return time == Duration::max() ? max_duration : time; }
 
 void check_nodes(const std::vector<std::string>& nodes, Checker& checker) {
-  if (nodes.empty()) checker.fail("ClientOptions::nodes is empty; name at least one node as host:port");
+  if (nodes.empty()) checker.fail("ClientOptions::nodes", "is empty; name at least one node as host:port");
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const std::string_view node = util::trimmed(nodes[i]);
-    const auto quoted = [&] {
-      return "ClientOptions::nodes[" + std::to_string(i) + "] \"" + util::one_line(node) + "\": ";
+    const auto refuse = [&](const std::string& why) {
+      checker.fail("ClientOptions::nodes",
+                   std::string{"has \""}.append(util::one_line(node)).append("\": ").append(why));
     };
-    if (const auto address = util::parse_address(node); !address) checker.fail(quoted() + address.error());
+    if (const auto address = util::parse_address(node); !address) refuse(address.error());
     const auto here = nodes.begin() + static_cast<std::ptrdiff_t>(i);
-    if (std::ranges::find(nodes.begin(), here, node, util::trimmed) != here) checker.fail(quoted() + "named twice");
+    if (std::ranges::find(nodes.begin(), here, node, util::trimmed) != here) refuse("named twice");
   }
 }
 
 void check_transport(TransportKind kind, Checker& checker) {
   const std::string name{to_string(kind)};
-  if (name == "unknown") return checker.fail("ConnectionOptions::transport is not a valid TransportKind");
+  if (name == "unknown") return checker.fail("ConnectionOptions::transport", "is not a valid TransportKind");
   if (kind == TransportKind::automatic || transport_maker(kind) != nullptr) return;
-  checker.fail("ConnectionOptions::transport is " + name + ", and this build of norikv has no " + name +
-               " transport (Meson option " + name + ")");
+  checker.fail("ConnectionOptions::transport",
+               "is " + name + ", and this build of norikv has no " + name + " transport (Meson option " + name + ")");
 }
 
 void check_connection(const ConnectionOptions& connection, Checker& checker) {
@@ -97,14 +100,13 @@ void check_tokens(const ClientOptions& options, Checker& checker) {
   const std::string& key = tokens.metadata_key;
   if (!core::is_metadata_key(key) || key.ends_with("-bin")) {
     checker.fail(
-        "TokenOptions::metadata_key \"" + util::one_line(key) +
-        "\" is not valid: use lower-case letters, digits, -, _ and ., without grpc- in front or -bin at the end");
+        "TokenOptions::metadata_key",
+        "\"" + util::one_line(key) +
+            "\" is not valid: use lower-case letters, digits, -, _ and ., without grpc- in front or -bin at the end");
   }
-  if (!core::is_metadata_text(tokens.prefix)) checker.fail("TokenOptions::prefix is not printable ASCII");
+  if (!core::is_metadata_text(tokens.prefix)) checker.fail("TokenOptions::prefix", "is not printable ASCII");
   if (tokens.source && !options.tls && !tokens.allow_plaintext) {
-    checker.fail(
-        "TokenOptions::source is set without ClientOptions::tls: tokens are not sent in plain text unless "
-        "TokenOptions::allow_plaintext is set");
+    checker.fail("TokenOptions::allow_plaintext", "is not set, so a token is not sent in plain text: turn TLS on");
   }
 }
 
@@ -128,14 +130,15 @@ std::optional<Error> check(const ClientOptions& options) {
   if (options.total_shards)
     checker.range("ClientOptions::total_shards", *options.total_shards, 1, max_total_shards);
   else if (options.pin_shards)
-    checker.fail("ClientOptions::pin_shards needs ClientOptions::total_shards");
-  checker.range("the size of ClientOptions::key_prefix", options.key_prefix.size(), 0, max_key_size);
+    checker.fail("ClientOptions::pin_shards", "needs a number of shards to pin");
+  if (options.key_prefix.size() > max_key_size)
+    checker.fail("ClientOptions::key_prefix", "is longer than a key may be, 1024 bytes");
   checker.positive("ClientOptions::timeout", options.timeout);
   checker.not_negative("WriteOptions::spacing", options.writes.spacing);
   checker.at_least("WriteOptions::queued_per_shard", options.writes.queued_per_shard, 1);
   checker.not_negative("WriteOptions::lane_settle", options.writes.lane_settle);
   if (to_string(options.writes.confirm) == "unknown")
-    checker.fail("WriteOptions::confirm must be automatic, always or never");
+    checker.fail("WriteOptions::confirm", "must be automatic, always or never");
   checker.backoff("RetryOptions::not_leader", options.retry.not_leader);
   checker.backoff("RetryOptions::unavailable", options.retry.unavailable);
   checker.backoff("RetryOptions::ambiguous", options.retry.ambiguous);
@@ -181,10 +184,15 @@ std::optional<Error> check_value(std::string_view value) {
 std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, std::size_t limit) {
   const std::size_t size = key_size + value_size;
   if (size <= limit) return std::nullopt;
-  return invalid("key and value have " + std::to_string(size) + " bytes together, and LimitOptions::entry_bytes is " +
-                 std::to_string(limit) + ": after a restart NoriKV 0.1.0 can't open a shard that was given more than " +
-                 std::to_string(LimitOptions{}.entry_bytes) + "; for a server that can, set the option to at most " +
-                 std::to_string(max_entry_size));
+  Error error =
+      invalid_option("LimitOptions::entry_bytes",
+                     "is " + std::to_string(limit) + ", and key and value have " + std::to_string(size) +
+                         " bytes together: after a restart NoriKV 0.1.0 can't open a shard that was given more than " +
+                         std::to_string(LimitOptions{}.entry_bytes) +
+                         "; for a server that can, set the option to at most " + std::to_string(max_entry_size));
+  // A URL can't set this limit, so its user needs the way to the field.
+  error.message = "limits.entry_bytes in the client's options " + error.problem;
+  return error;
 }
 
 std::optional<Error> check_ttl(std::string_view field, const std::optional<Duration>& ttl) {
@@ -195,12 +203,12 @@ std::optional<Error> check_ttl(std::string_view field, const std::optional<Durat
 
 std::optional<Error> check_precondition(std::string_view field, const Precondition& precondition) {
   if (precondition.version.has_value() != precondition.is_absent) return std::nullopt;
-  return invalid(std::string{field} + " is neither a version nor absent; use norikv::at(version) or norikv::absent");
+  return invalid_option(field, "is neither a version nor absent; use norikv::at(version) or norikv::absent");
 }
 
 std::optional<Error> check_remove_precondition(const Precondition& precondition, bool unenforced) {
   if (!precondition.version || precondition.is_absent)
-    return invalid("RemoveOptions::precondition has no version; use norikv::at(version)");
+    return invalid_option("RemoveOptions::precondition", "has no version; use norikv::at(version)");
   if (unenforced) return std::nullopt;
   return util::make_error(
       ErrorCode::not_supported,
@@ -210,11 +218,11 @@ std::optional<Error> check_remove_precondition(const Precondition& precondition,
 
 std::optional<Error> check_update(const UpdateOptions& options, bool has_function) {
   Checker checker;
-  if (!has_function) checker.fail("the update function is empty");
+  if (!has_function) checker.fail(invalid("the update function is empty"));
   checker.at_least("UpdateOptions::max_rounds", options.max_rounds, 1);
   if (!options.idempotency_key.text().empty())
-    checker.fail(
-        "UpdateOptions::idempotency_key must be `automatic` or unset, because each round stores another value");
+    checker.fail("UpdateOptions::idempotency_key",
+                 "must be `automatic` or unset, because each round stores another value");
   return checker.take();
 }
 
@@ -223,9 +231,14 @@ std::optional<Error> check_change(const Change& change) {
   return wrong ? wrong : check_ttl("Change::ttl", change.ttl());
 }
 
-std::optional<Error> check_text(std::string_view field, std::string_view text) {
+std::optional<Error> check_text(std::string_view what, std::string_view text) {
   if (util::is_utf8(text)) return std::nullopt;
-  return invalid(std::string{field} + " is not UTF-8, which the server refuses");
+  return invalid(std::string{what}.append(" ").append(not_utf8));
+}
+
+std::optional<Error> check_text_option(std::string_view field, std::string_view text) {
+  if (util::is_utf8(text)) return std::nullopt;
+  return invalid_option(field, not_utf8);
 }
 
 Result<TimePoint> deadline_of(const std::optional<Duration>& timeout, const std::optional<TimePoint>& deadline,

@@ -16,6 +16,8 @@
 // Pure validation of user input. An error is `invalid_argument` and names the field.
 namespace norikv::client {
 
+using util::invalid_option;
+
 /// Clusters use at most 65,536 shards in practice; each shard costs a few bytes per node.
 inline constexpr std::uint32_t max_total_shards = 1u << 20;
 
@@ -41,8 +43,9 @@ void trim(std::vector<std::string>& nodes);
 /// Checks the value and TTL returned by an update function.
 [[nodiscard]] std::optional<Error> check_change(const Change& change);
 
-/// Checks that `text` is UTF-8, as a protobuf `string` requires. `field` names it in the error.
-[[nodiscard]] std::optional<Error> check_text(std::string_view field, std::string_view text);
+/// Checks that `text` is UTF-8, as a protobuf `string` requires. `what` names it in the error.
+[[nodiscard]] std::optional<Error> check_text(std::string_view what, std::string_view text);
+[[nodiscard]] std::optional<Error> check_text_option(std::string_view field, std::string_view text);
 
 /// The effective deadline of an operation submitted at `now`: the earlier of its timeout and its deadline. Error: a
 /// timeout that is not positive or longer than `max_duration`, unless it is `Duration::max()`: no limit.

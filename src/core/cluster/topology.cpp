@@ -82,7 +82,8 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   if (before && before != total) {
     warn_of_shard_count(node, total - 1,
                         "the shard count of " + cluster_.address(node) + " is " + std::to_string(total) + ", not " +
-                            std::to_string(*before) + ": the client has corrected its number");
+                            std::to_string(*before) + ": the client has corrected its number" +
+                            (before == env_.options.total_shards ? ", so correct the configured number too" : ""));
   }
 
   // Without a configured number there is nothing for the user to correct.
@@ -96,8 +97,9 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
   const ShardRange possible = knowledge.possible();
   const bool has_more = wrong < possible.least;
   warn_of_shard_count(node, has_more ? possible.least - 1 : possible.most,
-                      "ClientOptions::total_shards is " + std::to_string(wrong) + ", which is not the shard count of " +
-                          cluster_.address(node) + ": " + std::string{has_more ? has_more_shards : has_fewer_shards});
+                      "the configured number of shards is " + std::to_string(wrong) +
+                          ", which is not the shard count of " + cluster_.address(node) + ": " +
+                          std::string{has_more ? has_more_shards : has_fewer_shards});
 }
 
 void Topology::warn_of_unchecked_hint(std::size_t node, std::string_view refused) {

@@ -231,7 +231,7 @@ void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
   if (std::exchange(has_warned_unconfirmed_, true)) return;
   const std::string text = node +
                            " does not let this client read what it writes: writes that the server acknowledges and "
-                           "loses are not noticed (WriteOptions::confirm)";
+                           "loses are not noticed";
   env_.out.deliveries.emplace_back(warning(WarningKind::writes_unconfirmed, shard, node, text));
 }
 

@@ -43,8 +43,8 @@ Error without_words(const ErrorFacts& facts) {
   Error error;
   error.code = code_of(facts);
   error.node = facts.node;
-  error.shard = facts.shard;
-  error.shard_may_not_exist = facts.shard_may_not_exist;
+  if (!facts.shard_may_not_exist) error.shard = facts.shard;
+  error.named_leader = util::one_line(facts.named_leader).substr(0, max_detail);
   error.phase = facts.phase;
   error.attempts = facts.attempts;
   error.attempts_made = facts.attempts_made;
@@ -116,19 +116,22 @@ bool found_no_leader(ErrorCode code, const ErrorFacts& facts) {
   });
 }
 
-std::string advice_without_leader(const ErrorFacts& facts) {
+std::string advice_without_leader(const std::string& named_leader) {
   // NoriKV 0.1.0 also answers NOT_LEADER for a shard that it can't create.
-  if (facts.named_leader.empty())
+  if (named_leader.empty())
     return "if that lasts, check the list of nodes, the number of shards, and whether the server's disk is full";
-  return "its leader is said to be " + util::one_line(facts.named_leader).substr(0, max_detail) +
+  return "its leader is said to be " + named_leader +
          ", so check that the list of nodes has that node, and that it can be reached";
 }
 
 void add_shard_causes(Error& error, const ErrorFacts& facts) {
   if (waited_for_opening(facts) && facts.awaits_shard_count) {
-    add(error, ErrorCause::shard_opening,
-        "while the number of shards is unknown, the client sends only " + std::to_string(server::max_openings) +
-            " requests for new keys at a time: set ClientOptions::total_shards");
+    const std::string limit =
+        " sends only " + std::to_string(server::max_openings) + " requests for new keys at a time";
+    add(error, ErrorCause::shard_count_unknown,
+        facts.has_given_shards
+            ? "while the client checks the number of shards, it" + limit
+            : "while the number of shards is unknown, the client" + limit + ": configure the number of shards");
   } else if (waited_for_opening(facts)) {
     add(error, ErrorCause::shard_opening,
         "the shard is probably being opened on " + facts.opening_node +
@@ -136,29 +139,35 @@ void add_shard_causes(Error& error, const ErrorFacts& facts) {
   }
   if (facts.wrong_shards != 0 && may_come_from_shard_count(error.code, facts)) {
     add(error, ErrorCause::wrong_shard_count,
-        "the server does not have " + std::to_string(facts.wrong_shards) +
-            " shards: correct ClientOptions::total_shards, or use Client::connect");
+        "the server does not have " + std::to_string(facts.wrong_shards) + " shards: correct the configured number");
   }
   if (error.code == ErrorCode::not_leader && error.maybe_applied) {
     add(error, ErrorCause::leader_lost, "the shard lost its leader during the write");
   } else if (error.code == ErrorCode::not_leader || found_no_leader(error.code, facts)) {
-    add(error, ErrorCause::no_leader, "no node that answers leads the shard: " + advice_without_leader(facts));
+    add(error, ErrorCause::no_leader,
+        "no node that answers leads the shard: " + advice_without_leader(error.named_leader));
   }
 }
 
 // --- the ending ---
 
+std::string_view why_not_combined(const WriteSummary& write) {
+  if (write.combines) return "its writes can't be combined, as when they have a condition";
+  if (write.one_at_a_time)
+    return "this client is set to ordered writes: by default, a key's waiting writes are sent as one";
+  return "this client is set not to combine writes: by default, a key's waiting writes are sent as one";
+}
+
 void add_refusal(Error& error, const WriteSummary& write, const std::string& refusal) {
   if (write.key_is_busy) {
-    add(error, ErrorCause::busy_key,
-        "the key is busy: set WriteOptions::combine to send the waiting writes of a key as one");
+    add(error, ErrorCause::busy_key, std::string{"the key is busy, and "}.append(why_not_combined(write)));
     return add(error, ErrorCause::none, refusal);
   }
   // The other ways to write have the same limit on a slow loop.
-  if (write.timer_lateness) return add(error, ErrorCause::busy_shard, refusal);
+  if (write.timer_lateness) return add(error, ErrorCause::slow_loop, refusal);
   add(error, ErrorCause::busy_shard,
-      refusal + "; put_many takes any number of entries" +
-          (write.one_at_a_time ? ", and norikv::pipelined is faster" : ""));
+      refusal + "; a bulk write takes any number of entries" +
+          (write.one_at_a_time ? ", and the default writes are faster than ordered ones" : ""));
 }
 
 std::string_view failed_condition(const VersionMismatch& mismatch) {
@@ -186,7 +195,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       add(error, verdict.cause, verdict.detail);
       return say("every node is down, so the operation has ended early");
     case Ending::queue_full:
-      return add_refusal(error, facts.write, "too many writes wait for this shard (WriteOptions::queued_per_shard)");
+      return add_refusal(error, facts.write, "too many writes wait for this shard (the limit per shard)");
     case Ending::would_time_out:
       return add_refusal(error, facts.write, "the write would time out in this shard's queue");
     case Ending::waited_too_long:
@@ -212,7 +221,7 @@ void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
   if (facts.write.acknowledged)
     add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");
   if (error.code == ErrorCode::aborted && error.maybe_applied && facts.write.could_be_repeatable)
-    add(error, ErrorCause::none, "with the option `repeatable` it would be sent again");
+    add(error, ErrorCause::none, "with the repeatable option it would be sent again");
 }
 
 // --- the whole error ---
@@ -288,8 +297,9 @@ std::optional<Obstacle> obstacle_of(const ErrorFacts& facts) {
 }
 
 void explain_timeout(Error& error, const Obstacle& obstacle) {
-  if (error.code != ErrorCode::deadline_exceeded || error.cause != ErrorCause::none) return;
-  error.cause = obstacle.cause;
+  const bool has_cause = error.cause != ErrorCause::none && error.cause != ErrorCause::slow_loop;
+  if (error.code != ErrorCode::deadline_exceeded || has_cause) return;
+  if (obstacle.cause != ErrorCause::none) error.cause = obstacle.cause;
   error.message = obstacle.text + "; " + error.message;
   set_code_of_connect_failure(error);
 }
@@ -299,7 +309,7 @@ void name_slow_loop(Error& error, std::optional<Duration> timer_lateness) {
   const bool may_come_from_waiting =
       code == ErrorCode::overloaded || code == ErrorCode::deadline_exceeded || code == ErrorCode::aborted;
   if (!timer_lateness || !may_come_from_waiting) return;
-  add(error, ErrorCause::none,
+  add(error, ErrorCause::slow_loop,
       "the event loop is slow: its timers are " + util::to_text(*timer_lateness) +
           " late, and a shard gets one write in each iteration, so run the client on a thread without long work");
 }

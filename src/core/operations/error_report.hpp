@@ -48,6 +48,7 @@ struct WriteSummary {
   bool could_be_repeatable = false;          ///< The option `repeatable` applies to this write, and is not set.
   bool key_is_busy = false;                  ///< Most writes in the queue of the shard wait for this write's key.
   bool one_at_a_time = false;                ///< `WriteOptions::in_flight_per_shard` is 1.
+  bool combines = false;                     ///< `WriteOptions::combine` is in effect.
   std::optional<Duration> timer_lateness{};  ///< Set if a slow loop limits the writes of the shard (`LateTimers`).
 };
 
@@ -68,8 +69,9 @@ struct ErrorFacts {
   bool has_recovered = false;        ///< A request of the operation has succeeded after its last failure.
   bool searches_leader = false;      ///< The operation asks the nodes for the leader.
   bool awaits_search = false;        ///< The operation waits while another one asks the nodes.
-  /// `opening_node` answers promptly. Requests count as openings only because the shard count is unknown.
+  /// `opening_node` answers promptly. Requests count as openings only because the shard count is not proven.
   bool awaits_shard_count = false;
+  bool has_given_shards = false;     ///< The user has given a number of shards.
   std::string opening_node{};        ///< The node that is probably opening the shard; empty if there is none.
   std::uint32_t wrong_shards = 0;    ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
   std::string token_failure{};       ///< Why the token source has failed, if the operation lacks a valid token.
@@ -96,7 +98,7 @@ inline constexpr std::size_t max_detail = 200;
 /// None if the error concerns only this operation, or is a timeout without a known reason.
 [[nodiscard]] std::optional<Obstacle> obstacle_of(const ErrorFacts& facts);
 
-/// Puts the obstacle of an earlier operation in front of a timeout that has no cause. Other errors stay as they are.
+/// Puts the obstacle of an earlier operation in front of a timeout that has no cause but a slow loop.
 void explain_timeout(Error& error, const Obstacle& obstacle);
 
 /// Adds to the error of a write that a slow loop limits its shard, if that can have caused the error.

@@ -21,8 +21,7 @@ std::shared_ptr<grpc::ServerCredentials> credentials_of(const ServerTls& tls) {
 
 Result<void> named(std::string_view field, const transport::Checked<void>& checked) {
   if (checked) return {};
-  const std::string message = "ServerTls::" + std::string(field) + " " + checked.error();
-  return tl::unexpected(util::make_error(ErrorCode::invalid_argument, message));
+  return tl::unexpected(util::invalid_option("ServerTls::" + std::string(field), checked.error()));
 }
 
 }  // namespace

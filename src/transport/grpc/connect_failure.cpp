@@ -29,8 +29,7 @@ std::string cause(std::string_view text, const SecurityFacts& facts) {
     if (says(text, Says::name_unknown)) return unknown_name(facts);
     if (says(text, Says::options_rejected))
       return facts.own_ca ? "gRPC rejects the TLS options"
-                          : "gRPC rejects the TLS options, or finds no authorities in the system (TlsOptions::ca "
-                            "is not set)";
+                          : "gRPC rejects the TLS options, or finds no authorities in the system (no CA is configured)";
     // With TLS 1.3 the alert about a client's certificate follows the handshake. Newer versions do not pass it on.
     if (says(text, Says::alert_hidden)) return silent_end(facts);
     if (says(text, Says::handshake_failed)) return "the TLS handshake failed";

@@ -125,7 +125,7 @@ std::string start_grpc() {
       return "gRPC can't start: " + platform::error_text(error) + " (it needs five file descriptors)";
     if (!try_threads(needed_threads())) {
       return "gRPC can't start: it needs " + std::to_string(needed_threads()) +
-             " threads (check ulimit -u and the container's process limit); TransportKind::h2 needs none";
+             " threads (check ulimit -u and the container's process limit); the transport h2 needs none";
     }
     started = true;
   }
@@ -134,7 +134,7 @@ std::string start_grpc() {
   // If the process may create threads, those of gRPC are probably only slow to start.
   if (try_threads(1) && keeper.works(std::chrono::seconds{10})) return {};
   return "gRPC has no threads: it could not create any at startup (check ulimit -u and the "
-         "container's process limit); TransportKind::h2 needs none";
+         "container's process limit); the transport h2 needs none";
 }
 
 TimePoint heartbeat(TimePoint now, Duration interval) { return Keeper::instance().beat(now, interval); }

@@ -14,7 +14,7 @@ constexpr std::size_t most_metadata = 16;
 
 Outcome too_large() {
   return {.status = Status::resource_exhausted,
-          .message = "The server's answer is larger than ConnectionOptions::max_reply_size",
+          .message = "The server's answer is larger than the client's limit for replies",
           .incident = core::Incident::too_large};
 }
 

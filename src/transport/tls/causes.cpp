@@ -6,7 +6,7 @@ namespace {
 std::string_view likely_cause(int http_status) {
   switch (http_status) {
     case 400:  // nginx completes the handshake with any certificate, and then refuses each request
-      return "it may want a client certificate (TlsOptions::certificate), or not accept this one";
+      return "it may want a client certificate, or not accept this one";
     case 401:
       return "it wants a valid token";
     case 403:
@@ -40,20 +40,19 @@ std::string proxy_answer(int http_status) {
 std::string name_mismatch(const SecurityFacts& facts) {
   if (facts.server_name.empty())
     return "the server's certificate does not match the node's host name or address, and "
-           "TlsOptions::server_name is not set";
-  return "the server's certificate does not match TlsOptions::server_name \"" + facts.server_name + "\"";
+           "no server name is configured";
+  return "the server's certificate does not match the configured server name \"" + facts.server_name + "\"";
 }
 
 std::string unknown_name(const SecurityFacts& facts) {
   if (facts.server_name.empty())
-    return "the server does not recognize the node's host name, and TlsOptions::server_name "
-           "is not set";
-  return "the server does not recognize TlsOptions::server_name \"" + facts.server_name + "\"";
+    return "the server does not recognize the node's host name, and no server name is configured";
+  return "the server does not recognize the configured server name \"" + facts.server_name + "\"";
 }
 
 std::string bad_server_certificate(const SecurityFacts& facts) {
   return std::string("the server's certificate is not signed by ") +
-         (facts.own_ca ? "TlsOptions::ca" : "an authority of the system (TlsOptions::ca is not set)") +
+         (facts.own_ca ? "any of the client's CA certificates" : "an authority of the system (no CA is configured)") +
          ", has expired or is not valid yet";
 }
 
@@ -61,12 +60,12 @@ std::string refused_certificate(const SecurityFacts& facts, std::string_view ale
   const std::string reason = " (" + std::string(alert) + ")";
   switch (facts.certificate) {
     case SecurityFacts::Certificate::none:
-      return "the server asks for a client certificate, and TlsOptions::certificate has none" + reason;
+      return "the server asks for a client certificate, and none is configured" + reason;
     case SecurityFacts::Certificate::ended:
-      return "the server does not accept TlsOptions::certificate, which has expired" + reason;
+      return "the server does not accept the client certificate, which has expired" + reason;
     case SecurityFacts::Certificate::valid:
       // An error quotes 200 bytes. The alert comes before the possible causes, so that a long address cuts off those.
-      return "the server does not accept TlsOptions::certificate" + reason +
+      return "the server does not accept the client certificate" + reason +
              ": check its authority, dates, revocation and key usage (clientAuth)";
   }
   return {};
@@ -76,14 +75,14 @@ std::string silent_end(const SecurityFacts& facts) {
   // An error quotes 200 bytes, which include the node's address. The proxy comes first, so that a long address never
   // cuts off the only cause that explains an outage of a node which has worked before.
   const std::string start = "the server closed the new connection: it may be a proxy whose server is down, ";
-  if (!facts.tls) return start + "may want TLS (ClientOptions::tls is not set), or this is not its gRPC port";
+  if (!facts.tls) return start + "may want TLS (the client has TLS off), or this is not its gRPC port";
   switch (facts.certificate) {
     case SecurityFacts::Certificate::none:
-      return start + "may ask for a client certificate (TlsOptions::certificate), or speaks no TLS";
+      return start + "may ask for a client certificate, or speaks no TLS";
     case SecurityFacts::Certificate::ended:
-      return start + "may refuse TlsOptions::certificate, which has expired, or speaks no TLS";
+      return start + "may refuse the client certificate, which has expired, or speaks no TLS";
     case SecurityFacts::Certificate::valid:
-      return start + "may refuse TlsOptions::certificate (CA, revocation, clientAuth), or speaks no TLS";
+      return start + "may refuse the client certificate (CA, revocation, clientAuth), or speaks no TLS";
   }
   return {};
 }

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-// Error texts for failures that probably come from TLS or a proxy. They name the options to check. Pure.
+// Error texts for failures that probably come from TLS or a proxy. Pure.
 namespace norikv::transport {
 
 /// The parts of the configuration that narrow down the causes of a connection failure.
@@ -39,8 +39,7 @@ struct SecurityFacts {
 [[nodiscard]] std::string proxy_answer(int http_status);
 
 /// The received data is not TLS.
-inline constexpr std::string_view speaks_no_tls =
-    "the server speaks no TLS on this port, and ClientOptions::tls is set";
+inline constexpr std::string_view speaks_no_tls = "the server speaks no TLS on this port, and the client has TLS on";
 
 /// ALPN did not select HTTP/2.
 inline constexpr std::string_view speaks_no_http2 = "the server does not agree to speak HTTP/2 (ALPN)";

@@ -409,14 +409,6 @@ TEST_CASE("the version is the library's") {
   CHECK(parsed<Show>({"--version"}).text == std::string{"norikv "} + version() + "\n");
 }
 
-TEST_CASE("messages name a parameter of the URL only if no option overrides it") {
-  const auto named = [](const Words& words) {
-    return with_flag_names("ClientOptions::total_shards", parsed<Get>(words).target);
-  };
-  CHECK(named({"get", "k", "--url", "a:1?shards=4"}) == "the URL parameter shards");
-  CHECK(named({"get", "k", "--url", "a:1?shards=4", "--shards", "8"}) == "--shards");
-}
-
 TEST_CASE("--json is detected in an invalid command line") {
   CHECK(asks_for_json({"frob", "--json"}));
   CHECK_FALSE(asks_for_json({"put", "--", "--json"}));

@@ -87,22 +87,23 @@ TEST_CASE("when every connection was refused the user is told to start a server"
         "nothing listens at 127.0.0.1:7447: start a server with `norikv serve`, or name its nodes with --nodes");
 }
 
-TEST_CASE("TLS errors refer to the command's flags, or to the parameters that the URL sets") {
-  const Attempt closed =
-      not_connected("the server may want TLS, and ClientOptions::tls is not set; or TlsOptions::certificate has none");
-  const std::string line = message_for(ErrorCause::no_connection, {closed});
-  CHECK(contains(line, "--tls is not set"));
-  CHECK(contains(line, "--tls-cert has none"));
-  Target from_url = target;
-  from_url.url_query = "?tls_cert=own.pem";
-  CHECK(contains(message_for(ErrorCause::no_connection, {closed}, from_url), "the URL parameter tls_cert has none"));
+TEST_CASE("an invalid option is reported under the name that the user has typed") {
+  Error error = error_of(ErrorCode::invalid_argument);
+  error.problem = "is wrong";
+  for (const auto& [option, name] : {std::pair{"TlsOptions::certificate", "--tls-cert"},
+                                     {"ServerTls::client_ca", "--tls-client-ca"},
+                                     {"PutOptions::idempotency_key", "--idempotency-key"},
+                                     {"ClientOptions::nodes", "NORIKV_NODES"}}) {
+    error.option = option;
+    CHECK(client_failure(error, {{"a:1"}, "NORIKV_NODES"}).message == std::string{name} + " is wrong");
+  }
 }
 
 TEST_CASE("an attempt in flight at the deadline does not hide why the others failed") {
-  const Attempt tls = not_connected("the server's certificate was not signed by TlsOptions::ca");
+  const Attempt tls = not_connected("the server's certificate was not signed by a CA");
   const Attempt unanswered{"127.0.0.1:7447", ErrorCode::deadline_exceeded, "no answer yet", 1ms};
   CHECK(contains(message_for(ErrorCause::no_connection, {tls, tls, unanswered}),
-                 "can't reach 127.0.0.1:7447 (the server's certificate was not signed by --tls-ca)"));
+                 "can't reach 127.0.0.1:7447 (the server's certificate was not signed by a CA)"));
 }
 
 TEST_CASE("earlier attempts do not make a cause that the client has not named") {
@@ -154,10 +155,11 @@ TEST_CASE("advice about a named leader or an unknown number of shards is passed 
   Error error = error_of(ErrorCode::deadline_exceeded, {});
   error.cause = ErrorCause::no_leader;
   error.message = "its leader is said to be node2";
+  error.named_leader = "node2";
   CHECK(client_failure(error, target).message == error.message);
-  error.cause = ErrorCause::shard_opening;
-  error.message = "while the number of shards is unknown: set ClientOptions::total_shards";
-  CHECK(client_failure(error, target).message.ends_with("set --shards"));
+  error.cause = ErrorCause::shard_count_unknown;
+  CHECK(client_failure(error, target).message == error.message);
+  CHECK(client_failure(error, {}).message == error.message + " with --shards");
 }
 
 TEST_CASE("a write that may have been applied says so") {
@@ -225,14 +227,6 @@ TEST_CASE("a client error in JSON has its cause, if one is known") {
   CHECK(contains(to_json(client_failure(error, target)), R"("cause":"shard_opening")"));
 }
 
-TEST_CASE("a shard that may not exist is named neither in the message nor in JSON") {
-  Error error = error_of(ErrorCode::permission_denied);
-  error.shard = 934;
-  CHECK(contains(to_json(client_failure(error, target)), "934"));
-  error.shard_may_not_exist = true;
-  CHECK_FALSE(contains(to_json(client_failure(error, target)), "934"));
-}
-
 TEST_CASE("a wrong number of shards is reported with its source") {
   Target given = target;
   given.shards_source = "the URL parameter shards";
@@ -272,23 +266,14 @@ TEST_CASE("a write that a deposed leader refused is not blamed on the configurat
   CHECK_FALSE(contains(text, "no node leads"));
 }
 
-TEST_CASE("a proxy's answer is passed on, with the names of flags") {
-  const Attempt answer{"a:1", ErrorCode::unavailable, "A proxy answered: TlsOptions::certificate", 1ms,
-                       ErrorCause::proxy_answer};
+TEST_CASE("a proxy's answer is passed on") {
+  const Attempt answer{"a:1", ErrorCode::unavailable, "A proxy answered: 400", 1ms, ErrorCause::proxy_answer};
   Error error = error_of(ErrorCode::deadline_exceeded, {answer});
   error.cause = ErrorCause::proxy_answer;
   error.maybe_applied = GENERATE(false, true);
   const std::string text = client_failure(error, target).message;
-  CHECK(contains(text, "A proxy answered: --tls-cert"));
+  CHECK(contains(text, "A proxy answered: 400"));
   CHECK_FALSE(contains(text, "check th"));
-}
-
-TEST_CASE("the details of attempts name the command's options, and keep the user's text") {
-  Error error;
-  error.code = ErrorCode::unauthenticated;
-  error.attempts_made = 1;
-  error.attempts.emplace_back().detail = R"(TlsOptions::server_name "TlsOptions")";
-  CHECK(client_failure(error, {}).message.find(R"(--tls-server-name "TlsOptions")") != std::string::npos);
 }
 
 }  // namespace norikv::failure_test

@@ -122,14 +122,16 @@ TEST_CASE("Of several causes the message names all, and the most likely one firs
   CHECK(says(error, "no node that answers leads"));
 }
 
-TEST_CASE("A refused write names combine if its key is busy, and otherwise put_many") {
+TEST_CASE("A refused write says why a busy key is not combined, and otherwise names bulk writes") {
   ErrorFacts facts =
       ended(GENERATE(Ending::queue_full, Ending::would_time_out, Ending::waited_too_long), ErrorCode::overloaded);
   CHECK(report_error(facts).cause == ErrorCause::busy_shard);
-  CHECK(says(report_error(facts), "put_many"));
+  CHECK(says(report_error(facts), "bulk write"));
   facts.write.key_is_busy = true;
   CHECK(report_error(facts).cause == ErrorCause::busy_key);
-  CHECK(report_error(facts).message.starts_with("the key is busy: set WriteOptions::combine"));
+  CHECK(report_error(facts).message.starts_with("the key is busy, and this client is set not to combine"));
+  facts.write.combines = true;
+  CHECK(says(report_error(facts), "can't be combined"));
 }
 
 TEST_CASE("An acknowledged write is unconfirmed, unless its shard drops writes") {
@@ -150,15 +152,21 @@ TEST_CASE("A deadline that was noticed late names the blocked loop") {
   CHECK(says(report_error(facts), "2 s late"));
 }
 
-TEST_CASE("An error does not name a shard that may not exist, and keeps it as a member") {
+TEST_CASE("An error has no shard that may not exist") {
   ErrorFacts facts = timeout({follower("a:1")});
   facts.shard = 934;
-  CHECK(report_error(facts).describe().find("shard 934") != std::string::npos);
+  CHECK(report_error(facts).shard == 934U);
   facts.shard_may_not_exist = true;
-  const Error error = report_error(facts);
-  CHECK(error.describe().find("934") == std::string::npos);
-  CHECK(error.shard == 934U);
-  CHECK(error.shard_may_not_exist);
+  CHECK_FALSE(report_error(facts).shard);
+}
+
+TEST_CASE("Only a user who has given no number of shards is told to configure it") {
+  ErrorFacts facts = timeout();
+  facts.opening_node = "a:1";
+  facts.awaits_shard_count = true;
+  facts.has_given_shards = GENERATE(false, true);
+  CHECK(report_error(facts).cause == ErrorCause::shard_count_unknown);
+  CHECK(says(report_error(facts), "configure") == !facts.has_given_shards);
 }
 
 TEST_CASE("A read that has only waited for a token is failing with unauthenticated, unless all nodes are down") {

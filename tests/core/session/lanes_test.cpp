@@ -64,9 +64,10 @@ TEST_CASE("The error of a write names a loop that limits its shard, and then rec
   const auto says = [](const Submitted& write, const char* text) {
     return write.error().message.find(text) != std::string::npos;
   };
-  CHECK((refused.failed_with(ErrorCode::overloaded) && refused.error().cause == ErrorCause::busy_shard));
+  CHECK((refused.failed_with(ErrorCode::overloaded) &&
+         refused.error().cause == (is_slow ? ErrorCause::slow_loop : ErrorCause::busy_shard)));
   CHECK(says(refused, "loop is slow: its timers are 40 ms late") == is_slow);
-  CHECK(says(refused, "put_many") == !is_slow);
+  CHECK(says(refused, "bulk write") == !is_slow);
   CHECK(unanswered.failed_with(ErrorCode::deadline_exceeded));
   CHECK(says(unanswered, "loop") == is_slow);
   CHECK_FALSE(says(of_idle_shard, "loop"));

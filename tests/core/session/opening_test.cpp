@@ -5,7 +5,10 @@ namespace norikv::core_session_opening_test {
 using namespace norikv::test;
 using namespace std::chrono_literals;
 
-bool blames_opening(const Submitted& operation) { return operation.error().cause == ErrorCause::shard_opening; }
+bool blames_opening(const Submitted& operation) {
+  const ErrorCause cause = operation.error().cause;
+  return cause == ErrorCause::shard_opening || cause == ErrorCause::shard_count_unknown;
+}
 
 TEST_CASE("The request that opens a shard outlives the operations behind it, and is the only one") {
   Led script;

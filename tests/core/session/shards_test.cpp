@@ -207,7 +207,9 @@ TEST_CASE("At a change of the number of shards, queued writes go on in their ord
   CHECK(client.succeeded.size() == 5);
   CHECK(client.session().held().keys == 0);
   REQUIRE(client.warnings.size() == 1);
-  CHECK(client.warnings[0].message == "the shard count of a:1 is 1, not 16: the client has corrected its number");
+  CHECK(
+      client.warnings[0].message ==
+      "the shard count of a:1 is 1, not 16: the client has corrected its number, so correct the configured number too");
   CHECK(client.session().cluster()->shards.size() == 16);
   CHECK(client.session().cluster()->leader_of(5) == nullptr);
 }

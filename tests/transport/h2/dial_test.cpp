@@ -196,7 +196,7 @@ TEST_CASE("h2: a name whose addresses are all silent fails after the connect tim
   INFO(reply.message);
   CHECK(reply.status == unavailable);
   CHECK(reply.sent == Sent::not_sent);
-  CHECK(reply.message.find("ConnectionOptions::connect_timeout (400 ms)") != std::string::npos);
+  CHECK(reply.message.find("the connect timeout (400 ms)") != std::string::npos);
   CHECK(all_closed(opened));
   // As after every failed attempt there is a pause.
   CHECK(client.call(node).message == reply.message);
@@ -208,7 +208,7 @@ TEST_CASE("h2: when the addresses of a name fail in different ways, the failure 
   TestClient client(h2, {node}, {.connect_timeout = 400ms});
   const std::string text = client.call(node).message;
   INFO(text);
-  CHECK(text.find("connect_timeout") != std::string::npos);
+  CHECK(text.find("connect timeout") != std::string::npos);
   CHECK(text.find("closed the new connection") != std::string::npos);
 }
 
