@@ -471,7 +471,7 @@ TEST_CASE("A write that was not answered reads its key before it is repeated") {
 }
 
 TEST_CASE("An unanswered write is retried without a read if reading is forbidden or the server is trusted") {
-  Confirming script{{.confirm = Confirm::automatic}};
+  Confirming script{{.in_flight_per_shard = 1, .confirm = Confirm::automatic}};
   SECTION("forbidden") {
     const auto put = script.put(0, {.idempotent = true});
     script.before(status(7, "this token may only write"));

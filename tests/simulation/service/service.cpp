@@ -130,8 +130,9 @@ void Service::on_end(Work& work, const Error* error, Call call) {
     ++work.unconfirmed;
     return;
   }
-  if (error->code == ErrorCode::deadline_exceeded && error->cause == ErrorCause::shard_opening)
-    ++work.timed_out_at_opening;
+  const bool awaited_opening =
+      error->cause == ErrorCause::shard_opening || error->cause == ErrorCause::shard_count_unknown;
+  if (error->code == ErrorCode::deadline_exceeded && awaited_opening) ++work.timed_out_at_opening;
   if (work.failed++ == 0) work.first_error = error->describe();
 }
 
