@@ -1,3 +1,5 @@
+#include <norikv/testing/proxy.hpp>
+
 #include "client/guest.hpp"
 
 // These take real time: the proof of a number needs two views, and a quarter of a second.
@@ -48,6 +50,18 @@ TEST_CASE("The reads that check a hint use up no fault of the test cluster, and 
   REQUIRE(guest.loop().run_until([&] { return guest->stats().views > views + 5; }));
   CHECK(fault.hits() == 0);
   CHECK(cluster.counters().gets == 1);
+}
+
+TEST_CASE("Checking a hint uses up no answer of a proxy") {
+  const Cluster cluster = start({.total_shards = 64, .election = 5ms, .view_interval = 20ms});
+  testing::Proxy proxy = testing::Proxy::start(cluster.addresses().front()).value();
+  Guest guest{{.nodes = {proxy.address()}, .total_shards = 64}};
+  REQUIRE(guest.get("key"));
+  const testing::Fault fault = proxy.reply_with(404, {.times = 1});
+  REQUIRE(guest.loop().run_until([&] { return guest->stats().probes > 0; }));
+  const std::uint64_t views = guest->stats().views;
+  REQUIRE(guest.loop().run_until([&] { return guest->stats().views > views + 5; }));
+  CHECK(fault.hits() == 0);
 }
 
 TEST_CASE("A client warns once if it can't check its hint, because topology streams or reads are refused") {

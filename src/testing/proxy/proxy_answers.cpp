@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "util/search_keys.hpp"
+
 namespace norikv::testing {
 namespace {
 
@@ -32,18 +34,21 @@ template <class Before>
 std::string Interceptor::copy(Side& side, std::string_view bytes, Before before) {
   std::string out = std::exchange(side.held, {}).append(bytes);
   for (FrameHeaders::Header header; side.frames.next(bytes, header);) {
-    const std::string inserted = before(header);
+    const std::string inserted = before(header, bytes);
     if (!inserted.empty()) out.insert(out.size() - bytes.size() - FrameHeaders::size, inserted);
   }
-  if (side.answers.empty()) return out;
+  if (side.answers.empty() && side.undecided.empty()) return out;
   side.held = out.substr(out.size() - std::min(out.size(), side.frames.begun()));
   out.resize(out.size() - side.held.size());
   return out;
 }
 
-void Interceptor::on_request(std::uint32_t stream, std::vector<AnswerPlan>& plans) {
-  last_stream_ = stream;
+/// A test can't know when a client checks its number of shards, so those reads must not use up a counted answer.
+void Interceptor::on_request(std::uint32_t stream, std::string_view message, std::vector<AnswerPlan>& plans) {
+  constexpr std::size_t start_of_key = 7;  // after gRPC's prefix, and the tag and length of the field
+  const bool is_search = message.substr(std::min(start_of_key, message.size())).starts_with(util::search_key_prefix);
   for (AnswerPlan& plan : plans) {
+    if (is_search && (plan.requests.times || plan.requests.skip > 0)) continue;
     if (plan.requests.times && *plan.hits >= *plan.requests.times) continue;
     if (plan.requests.skip > 0) {
       --plan.requests.skip;
@@ -60,8 +65,12 @@ std::string Interceptor::from_client(std::string_view bytes, std::vector<AnswerP
   const std::string start{bytes.substr(0, http2_preface.size() - preface_.size())};
   preface_ += start;
   if (preface_ != http2_preface) return std::string{bytes};
-  const auto before = [&](const FrameHeaders::Header& header) -> std::string {
-    if (header.type == headers_frame && header.stream > last_stream_) on_request(header.stream, plans);
+  const auto before = [&](const FrameHeaders::Header& header, std::string_view rest) -> std::string {
+    if (header.type == headers_frame && header.stream > last_stream_) {
+      last_stream_ = header.stream;
+      if (!plans.empty()) client_.undecided.insert(header.stream);
+    }
+    if (header.type == data_frame && client_.undecided.erase(header.stream) > 0) on_request(header.stream, rest, plans);
     if (header.type != data_frame || !client_.answers.contains(header.stream)) return {};
     due_ += client_.answers.extract(header.stream).mapped();
     return short_frame(reset_frame, 0, header.stream, {0, 0, 0, cancel_code});
@@ -70,7 +79,7 @@ std::string Interceptor::from_client(std::string_view bytes, std::vector<AnswerP
 }
 
 std::string Interceptor::from_server(std::string_view bytes) {
-  return copy(server_, bytes, [this](const FrameHeaders::Header& header) -> std::string {
+  return copy(server_, bytes, [this](const FrameHeaders::Header& header, std::string_view) -> std::string {
     const bool has_fields = header.type == headers_frame || header.type == continuation_frame;
     may_insert_ = !has_fields || (header.flags & end_headers_flag) != 0;
     if (header.type != headers_frame || !server_.answers.contains(header.stream)) return {};

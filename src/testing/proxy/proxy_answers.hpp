@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,12 +38,13 @@ class Interceptor {
     FrameHeaders frames;
     std::string held;                              ///< An incomplete header: a frame may have to go before it.
     std::map<std::uint32_t, std::string> answers;  ///< By stream: those that wait for a frame of this peer.
+    std::set<std::uint32_t> undecided;             ///< Streams that get an answer or not when their message comes.
   };
 
-  /// Copies `bytes`, with the result of `before(header)` in front of each frame.
+  /// Copies `bytes`, with the result of `before(header, rest)` in front of each frame.
   template <class Before>
   std::string copy(Side& side, std::string_view bytes, Before before);
-  void on_request(std::uint32_t stream, std::vector<AnswerPlan>& plans);
+  void on_request(std::uint32_t stream, std::string_view message, std::vector<AnswerPlan>& plans);
 
   std::string preface_;  ///< The client's first bytes.
   Side client_;
