@@ -223,8 +223,8 @@ enum class WarningKind : std::uint8_t {
   /// A node that is not down has had no topology stream for about 5 s, because the stream is refused or there is no
   /// token. Members and health are not being updated from that node. Reported once per node, until it sends a view.
   no_topology_stream,
-  /// The client can't check `ClientOptions::total_shards`, because topology streams or reads are refused. Reported
-  /// once.
+  /// The client can't check `ClientOptions::total_shards`, because topology streams are refused or silent, or reads
+  /// are refused. Reported once.
   shard_count_unchecked,
 };
 

@@ -55,7 +55,10 @@ void Session::after_view(TimePoint now) {
 
 void Session::on_stream_timer(std::size_t node, TimePoint now) {
   // A stream that stays silent is replaced without an end, as after a power failure of the node.
-  if (streams_.is(node, ConnectionState::silent)) topology_.on_possible_restart(node, now);
+  if (streams_.is(node, ConnectionState::silent)) {
+    topology_.on_silent_stream(node);
+    topology_.on_possible_restart(node, now);
+  }
   if (const auto report = streams_.on_timer(node, topology_.cluster().health(node), now))
     topology_.on_silence(node, report->health, report->cause, now);
   if (!streams_.is(node, ConnectionState::silent)) return;

@@ -52,11 +52,20 @@ void Topology::on_no_stream(std::size_t node, TimePoint now) {
   cluster_.on_no_stream(node, now);
   cluster_.publish({});
   publish_members();
-  if (shard_knowledge().on_stream_refused(node)) warn_of_unchecked_hint(node, "its topology stream");
+  if (shard_knowledge().on_stream_refused(node))
+    warn_of_unchecked_hint(node, "refuses its topology stream: a wrong number can lose data");
+}
+
+/// A node that is still replaying its shards can be silent too, so the client does not rely on the hint.
+void Topology::on_silent_stream(std::size_t node) {
+  if (shard_knowledge().lacks_views_for_hint(node))
+    warn_of_unchecked_hint(node, "sends no topology views: new keys are slower unless the number is pinned");
 }
 
 void Topology::on_search_refused(std::size_t node) {
-  if (shard_knowledge().on_search_refused()) warn_of_unchecked_hint(node, "its reads");
+  if (shard_knowledge().on_search_refused())
+    warn_of_unchecked_hint(
+        node, "refuses its reads: until its writes show the number, new keys are slower unless it is pinned");
 }
 
 void Topology::publish_members() {
@@ -102,12 +111,11 @@ void Topology::report_shard_count(std::size_t node, TimePoint now) {
                           std::string{has_more ? has_more_shards : has_fewer_shards});
 }
 
-void Topology::warn_of_unchecked_hint(std::size_t node, std::string_view refused) {
+void Topology::warn_of_unchecked_hint(std::size_t node, std::string_view why) {
   if (std::exchange(has_warned_of_unchecked_hint_, true)) return;
   const std::string& address = cluster_.address(node);
   const std::string text = "the client can't check that the server has " + std::to_string(shard_knowledge().total()) +
-                           " shards, because " + address + " refuses " + std::string{refused} +
-                           ": a wrong number can lose data";
+                           " shards, because " + address + " " + std::string{why};
   env_.out.deliveries.emplace_back(warning(WarningKind::shard_count_unchecked, 0, address, text));
 }
 

@@ -55,6 +55,8 @@ class Topology {
   }
   void on_stream_end(std::size_t node) { cluster_.on_stream_end(node); }
   void on_no_stream(std::size_t node, TimePoint now);
+  /// The node's topology stream has stayed silent, and is about to be replaced.
+  void on_silent_stream(std::size_t node);
 
   // Connections.
   void on_outage(std::size_t node, std::string cause, TimePoint now) {
@@ -90,7 +92,7 @@ class Topology {
   void publish_members();
   void warn_of_rival(std::size_t node, const ClusterState::Rival& rival);
   void report_shard_count(std::size_t node, TimePoint now);
-  void warn_of_unchecked_hint(std::size_t node, std::string_view refused);
+  void warn_of_unchecked_hint(std::size_t node, std::string_view why);
   void warn_of_shard_count(std::size_t node, std::uint32_t shard, std::string message);
 
   Environment& env_;

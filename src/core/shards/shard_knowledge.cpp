@@ -105,9 +105,13 @@ void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& req
   if (likely_most_ != before) ++revision_;
 }
 
+/// A proxy may refuse everything for a moment, and the server behind it may then be a new one. So the node must answer.
+bool ShardKnowledge::lacks_views_for_hint(std::size_t node) const {
+  return is_unchecked_hint() && !has_views() && node_at(node).evidence.has_shown_anything();
+}
+
 bool ShardKnowledge::on_stream_refused(std::size_t node) {
-  // A proxy may refuse everything for a moment, and the server behind it may then be a new one.
-  if (!is_unchecked_hint() || has_views() || !node_at(node).evidence.has_shown_anything()) return false;
+  if (!lacks_views_for_hint(node)) return false;
   is_stream_refused_ = true;
   ++revision_;
   return true;

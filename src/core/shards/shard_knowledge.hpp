@@ -83,7 +83,9 @@ class ShardKnowledge {
   [[nodiscard]] bool is_guess() const { return is_count_unknown_ && !given_.number; }
   /// Whether `total` is a hint that the evidence has neither proven nor ruled out, and that can be checked.
   [[nodiscard]] bool is_unchecked_hint() const { return !is_count_unknown_ && !is_proven_ && !relies_on_total(); }
-  /// The same, and no answer has made the hint likely yet.
+  /// The same, and the node has answered a request although no view has come.
+  [[nodiscard]] bool lacks_views_for_hint(std::size_t node) const;
+  /// Whether the hint is unchecked, and no answer has made it likely yet.
   [[nodiscard]] bool is_doubtful_hint() const { return is_unchecked_hint() && has_uncertain_openings(); }
   [[nodiscard]] bool rules_out(std::uint32_t shards) const { return !proven_.contains(shards); }
   /// Whether the evidence rules `total` out. That can last, if the number may not change.

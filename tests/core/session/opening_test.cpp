@@ -70,6 +70,20 @@ TEST_CASE("Openings are not limited at a node that answers, if its topology stre
   CHECK(script.unanswered().size() == 29);
 }
 
+TEST_CASE("A client warns once that it can't check its hint, if a node answers while its streams stay silent") {
+  ClientOptions options = watched_nodes(1);
+  options.pin_shards = false;
+  Script script{options};
+  const bool answers = GENERATE(true, false);
+  if (answers) {
+    script.get(3);
+    script.answer(script.expect(a_get), missing());
+  }
+  script.wait(4 * options.connection.silence);
+  CHECK(std::ranges::count(script.warnings, WarningKind::shard_count_unchecked, &WarningEvent::kind) ==
+        (answers ? 1 : 0));
+}
+
 TEST_CASE("A reset stream does not show that the shard is open") {
   Led script;
   for (int i = 0; i < 3; ++i) script.get(5);
