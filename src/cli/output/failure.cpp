@@ -156,7 +156,10 @@ std::string message_of(const Error& error, const Target& target) {
     case ErrorCause::shard_opening:
       return opening_message(error, target);
     case ErrorCause::shard_count_unknown:
-      return target.shards ? error.message : error.message + " with --shards";
+      if (target.shards) return error.message;
+      return fmt::format(
+          "the operation did not end within {}, because the number of shards was not found yet: pass it with --shards",
+          to_text(target.timeout));
     case ErrorCause::wrong_shard_count:
       if (!target.shards) return error.message;
       return fmt::format("the server's number of shards is not {}: {}", *target.shards, shards_advice(target));

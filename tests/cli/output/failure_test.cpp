@@ -159,7 +159,8 @@ TEST_CASE("advice about a named leader or an unknown number of shards is passed 
   CHECK(client_failure(error, target).message == error.message);
   error.cause = ErrorCause::shard_count_unknown;
   CHECK(client_failure(error, target).message == error.message);
-  CHECK(client_failure(error, {}).message == error.message + " with --shards");
+  CHECK(client_failure(error, {}).message ==
+        "the operation did not end within 5s, because the number of shards was not found yet: pass it with --shards");
 }
 
 TEST_CASE("a write that may have been applied says so") {
