@@ -179,7 +179,7 @@ BENCHMARK(session_get);
 /// The state that a leader search needs to choose the next node.
 struct Choice {
   explicit Choice(std::size_t nodes)
-      : cluster(bench::addresses(nodes), 1024),
+      : cluster(bench::addresses(nodes), {.number = 1024, .is_pinned = true}),
         breakers(nodes, core::Breaker{BreakerOptions{}}),
         rounds(cluster, breakers) {}
   core::ClusterState cluster;

@@ -181,9 +181,10 @@ TEST_CASE("With one write in flight, a shard's writes keep their order from the 
   for (std::size_t i = 0; i < writes.size(); ++i) CHECK(writes[i].result().value().version.index == i + 1);
 }
 
-TEST_CASE("With default options, a burst of puts is stored, and is read back unless the cluster keeps its writes") {
+TEST_CASE("By default a burst of puts is pipelined, and is read back unless the cluster keeps its writes") {
   const Profile profile = GENERATE(Profile::norikv, Profile::replicated);
   const Cluster cluster = start({.profile = profile, .commit_delay = true, .election = 5ms});
+  // The timeout and the repetitions only keep a busy machine from failing the test.
   Guest guest{{.nodes = cluster.addresses(), .timeout = 60s, .writes = {.repeatable = true}}};
   REQUIRE(guest.put("first", "value"));
   const std::uint64_t confirmations = guest->stats().confirmations;

@@ -58,7 +58,7 @@ void check_accepted(const url::Settings& settings, const std::string& text) {
   require(std::set(options.nodes.begin(), options.nodes.end()).size() == options.nodes.size());
   for (const std::string& node : options.nodes) require(util::parse_address(node).has_value());
   require(options.timeout > Duration{0} && options.timeout <= max_duration);
-  require(options.total_shards >= 1 && options.total_shards <= 1U << 20);
+  require(!options.total_shards || (*options.total_shards >= 1 && *options.total_shards <= 1U << 20));
   require(options.key_prefix.size() <= std::min(text.size(), max_key_size));
   require(settings.token_file.find('\0') == std::string::npos);
   require(settings.token_file.empty() || options.tls || options.tokens.allow_plaintext);
