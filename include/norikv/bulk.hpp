@@ -83,12 +83,16 @@ struct BulkOptions {
   /// keeps losing gets up to three more. Overrides ClientOptions::timeout.
   std::optional<Duration> timeout{};
   std::optional<Duration> ttl{};  ///< As `PutOptions::ttl`, for all entries; `remove_many` ignores it.
-  bool repeatable = true;         ///< As `WriteOptions::repeatable`, which explains the risk.
+  /// As `WriteOptions::repeatable`, which explains the risk. If neither is set, an entry is still repeated after an
+  /// unknown outcome, but not if a late read-back finds another client's value.
+  std::optional<bool> repeatable{};
   /// The call stops when so many entries have failed or were skipped, which bounds its result. At least 1.
   std::size_t max_failures = 10'000;
   /// Called on the loop's thread when the numbers have changed, and with the final ones before the callback.
   std::function<void(const BulkProgress&)> progress{};
   ScopeRef scope{};  ///< Ending this scope cancels the call; source and `progress` are not called again.
+  /// Must be true with a `ttl`: see `PutOptions::unenforced`.
+  bool unenforced = false;
 };
 
 /// Each entry has succeeded, has failed, or was not tried. An index is a position in the source, from 0; both lists are

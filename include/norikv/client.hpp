@@ -130,10 +130,10 @@ class Client {
   /// the version once the value has been read back (see `WriteOptions::confirm`). Errors: see ErrorCode;
   /// `Error::maybe_applied` says whether the write may have taken effect.
   /// A put or remove that another client's write has replaced within its commit is sent again, up to 8 times, because
-  /// that write may be an update of the older value. It gives up and succeeds (`Stats::replaced_writes_given_up`) if it
-  /// or the writes behind it lack the time, if it was read back late, or if it has an idempotency key of your own.
-  /// With such a key and several nodes it ends with `aborted` and `Error::maybe_applied` instead. A repeatable remove
-  /// is sent again after a late read-back too.
+  /// that write may be an update of the older value. It is not sent again if it or the writes behind it lack the time,
+  /// if it has an idempotency key of your own, or if it was read back late and is not repeatable. It then fails with
+  /// `aborted`, `Error::maybe_applied` and the cause `concurrent_write`.
+  /// If the client may not read the key, the write fails with `permission_denied`, unless it is set not to confirm.
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutOptions options, PutCallback callback);
   NORIKV_EXPORT Operation put(std::string_view key, std::string_view value, PutCallback callback);
 
@@ -183,15 +183,15 @@ class Client {
   /// One timeout covers all rounds. This client's writes to one key are serialised. After an attempt with an unknown
   /// outcome the update fails with `maybe_applied`, to avoid applying `function` to its own result.
   /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
-  /// - Two updates of one version can both succeed, and one is lost. That is rare unless they store identical bytes, as
-  ///   plain counters do. A new client can't tell its own bytes from another program's, so short programs that run at
-  ///   the same time lose up to two thirds of a plain counter's increments. Let each value name its writer.
+  /// - If a commit falls between the comparison and the write, the update overwrites an entry that `function` has not
+  ///   seen. It then fails with `precondition_failed`, `maybe_applied` and the cause `concurrent_write`.
+  /// - Two updates that store identical bytes, as plain counters do, can both succeed, and one is lost. A new client
+  ///   can't tell its own bytes from another program's, so short programs that run at the same time lose up to two
+  ///   thirds of a plain counter's increments. Let each value name its writer.
   /// - After a pause of the server an update can be applied twice: the client takes a stored write for lost, and calls
   ///   `function` again. Where that matters, record an id of the change in the value, and keep a value that has it.
-  /// - Two updates of a missing key can both succeed, because the server has no such condition: create the key first.
-  /// - An update can undo a put or remove of the same commit that has given up (see `put`).
   /// Errors: as `put`; `precondition_failed` if no round succeeded; `invalid_argument` if `function` returns an invalid
-  /// value or TTL.
+  /// value or TTL; `not_supported` if it returns a TTL without `UpdateOptions::unenforced`.
   NORIKV_EXPORT Operation update(std::string_view key, UpdateOptions options, UpdateFunction function,
                                  UpdateCallback callback);
   NORIKV_EXPORT Operation update(std::string_view key, UpdateFunction function, UpdateCallback callback);

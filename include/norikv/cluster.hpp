@@ -214,7 +214,6 @@ enum class WarningKind : std::uint8_t {
   write_collision,
   /// The server does not have the number of shards that the client assumed. One warning if the client corrects it.
   shard_count_mismatch,
-  writes_unconfirmed,  ///< The client lacks read permission, so it can't confirm writes. Reported once.
   /// A shard keeps acknowledging a write without storing it. Reported once, until the shard stores a write again.
   writes_dropped,
   /// Two nodes have both claimed to lead a shard for 3 s: they are probably separate stores, and a read can miss a

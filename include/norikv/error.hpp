@@ -91,6 +91,7 @@ enum class ErrorCause : std::uint8_t {
   loop_blocked,         ///< The application blocked the event loop beyond the deadline.
   shard_count_unknown,  ///< Requests for new keys wait while the client finds or checks the number of shards.
   slow_loop,            ///< Long iterations of the event loop limit the writes to the shard.
+  concurrent_write,     ///< Another client wrote the key at the same moment, and one write has replaced the other.
 };
 
 /// The enumerator's name, such as "no_leader". [any thread]
@@ -125,7 +126,7 @@ struct Error {
   std::uint32_t attempts_made = 0;          ///< Total number of failed or abandoned attempts.
   bool permanent = false;                   ///< This call would fail again, although others with `code` may not.
   ErrorCause cause = ErrorCause::none;      ///< The likely cause. Branch on this, not on the text of `message`.
-  /// The option that is invalid, as C++ spells it, such as "TlsOptions::ca". Empty for other errors.
+  /// The option that is refused, as C++ spells it, such as "TlsOptions::ca". Empty for other errors.
   std::string option;
   /// What is wrong with `option`, such as "holds no certificate". It can follow your own name for that setting.
   std::string problem;

@@ -36,7 +36,7 @@ enum class OperationKind : std::uint8_t {
   vector_get,
   transfer_shard,
   snapshot_shard,
-  probe,  ///< The client's own search for a shard's leader; no callback waits for it.
+  probe,  ///< A read of the client's own, such as its search for a shard's leader; no callback waits for it.
 };
 
 /// The enumerator's name. [any thread]

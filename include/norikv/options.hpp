@@ -45,8 +45,8 @@ struct WriteOptions {
   Confirm confirm = Confirm::always;
   /// Repeats a put or remove after an unknown outcome, until its deadline. It may then be applied twice, and overwrite
   /// what another program has written in between. Never applies to conditional writes, updates, or writes with an
-  /// idempotency key of your own. A single remove is also repeated if its read-back is late and finds a new value, so
-  /// it can remove a key that another program has just created again.
+  /// idempotency key of your own. The write is also repeated if its read-back is late and finds another program's
+  /// value, which it then overwrites.
   bool repeatable = false;
   /// Sends writes that wait for the same key as one. Of consecutive puts and removes the last is sent; consecutive
   /// updates run in order on each other's results, and become one conditional write. Writes with a precondition or an
@@ -250,8 +250,8 @@ struct ClientOptions {
 struct PutOptions {
   std::optional<Duration> timeout{};    ///< Overrides ClientOptions::timeout. Must be positive.
   std::optional<TimePoint> deadline{};  ///< Absolute deadline; the earlier of deadline and timeout applies.
-  /// The key expires this long after the server applied the write. Positive; under 1 ms rounds up. NoriKV 0.1.0 forgets
-  /// it at a restart and at every flush, about every 30 s on an active shard, and expiry can uncover an older value.
+  /// The key expires this long after the server applied the write. Positive; under 1 ms rounds up. It needs
+  /// `unenforced`, or the put fails with `not_supported`.
   std::optional<Duration> ttl{};
   std::optional<Precondition> precondition{};  ///< `at(version)` or `absent`.
   IdempotencyKey idempotency_key{};            ///< Text or `automatic`.
@@ -261,6 +261,10 @@ struct PutOptions {
   std::optional<bool> repeatable{};
   /// Waits only for earlier writes of its key, even if the client has one write in flight per shard.
   bool ordered_by_key = false;
+  /// Accepts that the server does not enforce `ttl`. NoriKV 0.1.0 forgets it at a restart and at every flush, about
+  /// every 30 s on an active shard. The key then stays forever, even if it had expired. Expiry can also uncover an
+  /// older value. To rely on an expiry, store it in the value.
+  bool unenforced = false;
 };
 
 /// Options of one `get`.
@@ -297,6 +301,7 @@ struct UpdateOptions {
   std::uint32_t max_rounds = 8;
   IdempotencyKey idempotency_key{};  ///< `automatic` or unset, because each round stores a different value.
   ScopeRef scope{};                  ///< Ending this scope cancels the operation.
+  bool unenforced = false;           ///< Must be true if the function returns a TTL: see `PutOptions::unenforced`.
 };
 
 /// How many nodes `wait_ready` waits for.

@@ -77,7 +77,7 @@ struct Stats {
   std::uint64_t attempts = 0;                ///< Requests handed to the transport, probes included.
   std::uint64_t retries = 0;                 ///< Part of `attempts`: after a failed attempt, or beside a slow one.
   std::uint64_t not_leader = 0;              ///< NOT_LEADER answers.
-  std::uint64_t probes = 0;                  ///< Searches made only to find a leader; one may take several requests.
+  std::uint64_t probes = 0;                  ///< The client's own searches for a leader or for the number of shards.
   std::uint64_t leader_changes = 0;          ///< Changes of a shard's known leader.
   std::uint64_t views = 0;                   ///< Topology views received.
   std::uint64_t stream_reconnects = 0;       ///< Topology streams that were opened again.
@@ -99,7 +99,7 @@ struct Stats {
   std::uint64_t lost_writes_repeated = 0;    ///< Times a lost write, or an unconfirmed repeatable one, was sent again.
   /// Times a put or remove was sent again because another write had replaced it within its commit.
   std::uint64_t replaced_writes_repeated = 0;
-  /// Puts and removes that succeeded although they were still found replaced: another client's update may undo them.
+  /// Puts and removes that were found replaced, were not sent again, and have failed with `Error::maybe_applied`.
   std::uint64_t replaced_writes_given_up = 0;
 };
 

@@ -43,7 +43,7 @@ struct Entry {
 
 /// A put that took effect.
 struct Written {
-  Version version;  ///< As `get` reports it; {0, 0} (never a real version) if the value was overwritten at once.
+  Version version;  ///< As `get` reports it; {0, 0} (never a real version) if it was combined with a later write.
 };
 
 /// A remove that took effect. The server does not report whether the key existed.

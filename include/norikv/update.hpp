@@ -16,8 +16,7 @@ class Change {
  public:
   /// The entry stays as it is: nothing is written.
   [[nodiscard]] static Change keep() { return {}; }
-  /// Stores `value`, with an optional TTL (positive; under 1 ms rounds up). NoriKV 0.1.0 forgets it at every flush,
-  /// about every 30 s on an active shard, and expiry can uncover an older value.
+  /// Stores `value`, with an optional TTL (positive; under 1 ms rounds up). A TTL needs `UpdateOptions::unenforced`.
   [[nodiscard]] static Change store(std::string value, std::optional<Duration> ttl = {}) {
     Change change;
     change.value_ = std::move(value);

@@ -153,7 +153,10 @@ using VectorGetCallback = UniqueFunction<void(Result<std::optional<std::vector<f
 /// independently of key-value writes. With more than one write in flight per shard, only writes to the same vector are
 /// ordered. Searches and gets do not wait for writes.
 ///
-/// Acknowledgements are trusted: unlike keys (`WriteOptions::confirm`), vectors are not read back.
+/// The client can't confirm a vector write: the service in NoriKV's source acknowledges writes that it discards, and
+/// can't read vectors. So an acknowledged write fails with `aborted` and `Error::maybe_applied`, unless the client does
+/// not confirm writes to that server (`WriteOptions::confirm`). A test cluster that stores vectors says so, and needs
+/// no option.
 class Vectors {
  public:
   /// Creates the index of a namespace. Result: the server's flag.

@@ -40,7 +40,7 @@ Source<T> bulk_source(napi_env env, napi_value function) {
 BulkOptions bulk_options(napi_env env, napi_value given) {
   BulkOptions options{.timeout = milliseconds(env, property(env, given, "timeout")),
                       .ttl = milliseconds(env, property(env, given, "ttl"))};
-  options.repeatable = flag(env, property(env, given, "repeatable")).value_or(options.repeatable);
+  options.repeatable = flag(env, property(env, given, "repeatable"));
   if (const napi_value most = property(env, given, "maxFailures"); is(env, most, napi_number))
     options.max_failures = static_cast<std::size_t>(number(env, most));
   if (const napi_value progress = property(env, given, "progress"); is(env, progress, napi_function)) {

@@ -97,6 +97,7 @@ flow::BulkOrder ClientCore::order_of(Options each, std::uint64_t ids) {
     client::Draft draft = draft_of(untimed, entry, each);
     draft.request.id = core::OpId{reads ? first + index : next_operation_.fetch_add(1, std::memory_order_relaxed)};
     draft.request.trace = trace;
+    if constexpr (!reads) draft.request.may_apply_twice = each.repeatable.value_or(true);
     draft.request.payload = std::make_shared<const std::string>(draft.encode());
     return std::move(draft.request);
   };
@@ -104,11 +105,13 @@ flow::BulkOrder ClientCore::order_of(Options each, std::uint64_t ids) {
 }
 
 std::uint64_t ClientCore::put_many(EntrySource source, BulkOptions options, BulkCallback callback) {
-  flow::BulkOrder order = order_of(
-      PutOptions{
-          .timeout = options.timeout, .ttl = options.ttl, .repeatable = options.repeatable, .ordered_by_key = true},
-      1);
-  refuse_with(order, client::check_ttl("BulkOptions::ttl", options.ttl));
+  flow::BulkOrder order = order_of(PutOptions{.timeout = options.timeout,
+                                              .ttl = options.ttl,
+                                              .repeatable = options.repeatable,
+                                              .ordered_by_key = true,
+                                              .unenforced = options.unenforced},
+                                   1);
+  refuse_with(order, client::check_ttl("BulkOptions::ttl", options.ttl, options.unenforced));
   return write_many(std::move(order), std::move(source), std::move(options), std::move(callback));
 }
 
@@ -140,7 +143,7 @@ std::uint64_t ClientCore::write_many(flow::BulkOrder order, EntrySource source, 
     refuse_with(order, deadline.error());
   if (options.max_failures == 0)
     refuse_with(order, util::invalid_option("BulkOptions::max_failures", "must be at least 1"));
-  order.repeatable = options.repeatable;
+  order.repeatable = options.repeatable.value_or(true);
   order.max_failures = options.max_failures;
   order.entries = std::move(source.entries_);
   order.next = std::move(source.next_);

@@ -32,6 +32,7 @@ norikv_core_sources = files(
     'session_ending.cpp',
     'session_invariants.cpp',
     'session_outages.cpp',
+    'session_rechecks.cpp',
     'session_replies.cpp',
     'session_requests.cpp',
     'session_search.cpp',

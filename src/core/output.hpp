@@ -70,6 +70,7 @@ struct Decide {
   UpdateFunction update;
   bool wants_idempotency_key = false;  ///< The driver must generate a new one for this round's put.
   std::size_t key_size = 0;
+  bool allows_ttl = false;
 };
 /// An event for the observer. It precedes the callback of its operation.
 using Observation = std::variant<OperationStart, AttemptStart, AttemptEnd, RetryPlan, OperationEnd>;

@@ -52,6 +52,11 @@ inline constexpr std::uint32_t max_repetitions = 8;
 /// none.
 inline constexpr Duration read_stays_fresh = std::chrono::milliseconds{10};
 
+/// How long after a conditional write its key is read once more. If a commit has come between the check of the
+/// condition and the write, the write's own commit is an interval later, and until then the key shows what the write
+/// will overwrite. Half of the interval allows for a slow server as much as for a late timer.
+inline constexpr Duration recheck_delay = commit_interval / 2;
+
 // --- lost writes ---
 
 /// Whether an acknowledgement is from NoriKV 0.1.0, which loses writes and commits at intervals. Observed: it always

@@ -121,7 +121,10 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));
   launch(op, node, op.take_reason(), now);
   // Not for a write, which may go to a former leader on purpose: that node may know the idempotency key.
-  if (op.stage_effect() == Effect::read) schedule_second(op, now);
+  if (op.stage_effect() == Effect::read)
+    schedule_second(op, now);
+  else
+    schedule_rechecks(op, now);
 }
 
 void Session::launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now) {
@@ -240,8 +243,7 @@ void Session::apply_decision(Operation& op, const CallRecord& call, const Decisi
     case Decision::Kind::finish:
       if (try_await_late_read(op)) return;
       drop_late_read(op, now);  // a write can go on to its next stage
-      if (op.writes())
-        return execute(op, op.write.on_no_retry(write_context(now), op.retries.last_verdict(), call.node), now);
+      if (op.writes()) return execute(op, op.write.on_no_retry(write_context(now), op.retries.last_verdict()), now);
       return fail(op, Ending::attempt_failed, op.retries.last_verdict(), now);
   }
 }
@@ -270,6 +272,8 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
     leave_place(op.request().place(), op.write.may_still_apply(now), now);
   else if (op.writes() && !op.has_place())
     writes_.abandon(op.request().place(), id, now);
+  if (op.writes()) end_rechecks(op, now);
+  if (op.request().is_recheck()) on_recheck_end(op, outcome);
   if (op.is_probe()) return;
 
   const Request& request = op.request();

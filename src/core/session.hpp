@@ -283,6 +283,12 @@ class Session {
     return {env_, topology_.cluster(), writes_, confirmer_, now, closing_.grace_ends};
   }
 
+  // session_rechecks.cpp: the reads beside a conditional write
+  void schedule_rechecks(Operation& write, TimePoint now);
+  void start_recheck(Operation& write, TimePoint now);
+  void on_recheck_end(const Operation& read, const Outcome& outcome);
+  void end_rechecks(Operation& write, TimePoint now);
+
   // session_cluster.cpp: topology streams and changes of the cluster
   void add_stream(std::size_t node, TimePoint now);
   void open_stream(const Streams::Due& due, TimePoint now);
@@ -343,6 +349,7 @@ class Session {
   Readiness readiness_;
   RetryBudget budget_;
   Closing closing_;
+  std::uint64_t own_reads_ = 0;                             // so far
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = shard_knowledge().total();  // under which the operations have their shards
   std::uint64_t shard_revision_ = 0;                        // of the `ShardKnowledge`, when it was last followed

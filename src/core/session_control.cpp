@@ -73,6 +73,8 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
     case TimerKind::operation_second:
       if (Operation* op = operations_.find(OpId{token.subject})) send_second(*op, now);
       return;
+    case TimerKind::recheck:
+      return start_recheck(operations_.at(OpId{token.subject}), now);
     case TimerKind::slow_read:
       return on_slow_read(CallId{token.subject}, now);
     case TimerKind::cancel_call:

@@ -138,8 +138,6 @@ void Session::fail(const Operation& op, Ending ending, const Verdict& verdict, T
 
 /// Ends an operation for a reason other than a reply, wherever it waits.
 void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, TimePoint now) {
-  if (std::optional<Success> result = op.write.try_give_up(write_context(now)))
-    return finish(op.id(), std::move(*result), now);
   const Verdict no_answer = verdict_of(verdict.code, "no answer yet");
   if (op.in_flight.has_late()) record_attempt(op, calls_.at(op.in_flight.late()), no_answer, now);
   std::vector<CallRecord> unanswered;

@@ -82,7 +82,9 @@ void Session::resume_connection_waiters() {
 
 void Session::fail_unsent_operations(TimePoint now) {
   if (!fail_fast_cutoff(now)) return;
-  for (const OpId id : operations_.ids()) try_fail_fast(operations_.at(id), now);
+  for (const OpId id : operations_.ids()) {
+    if (Operation* const op = operations_.find(id)) try_fail_fast(*op, now);  // a write ends its rechecks with it
+  }
 }
 
 }  // namespace norikv::core

@@ -74,8 +74,7 @@ void Session::handle_reply(Operation& op, const CallRecord& call, Reply& reply, 
     return on_failure(op, call, verdict, now);
   }
   if (!reply.body) return on_failure(op, call, malformed("the reply has no message", effect), now);
-  if (effect == Effect::write && (is_of_key(call.method) || call.method == wire::Method::vector_insert))
-    confirmer_.set_says_it_keeps_writes(call.node, wire::says_it_keeps_writes(*reply.body));
+  if (effect == Effect::write) confirmer_.set_says_it_keeps_writes(call, wire::says_it_keeps_writes(*reply.body));
   wire::Decoded<Success> success = decode_success(call.method, call.shard, std::move(*reply.body));
   if (!success) return on_failure(op, call, malformed(success.error(), effect), now);
   on_success(op, call, std::move(*success), now);
@@ -111,6 +110,7 @@ void Session::on_failure(Operation& op, const CallRecord& call, const Verdict& v
   const std::optional<std::size_t> hint = router_.usable_hint(op, call, verdict);
   Decision decision = decide_retry(op, call, verdict, hint, now);
   if (op.writes()) decision = op.write.on_failure(write_context(now), verdict, op.failures.count(), decision);
+  if (op.request().is_recheck()) decision = {Kind::finish};  // a retry would come after its write's commit
   // While another request is in flight, `apply_decision` normally waits for its reply, so the observer would be told of
   // a retry that is never sent. A leader search does not wait, so its retries are reported.
   if (decision.kind != Kind::finish && (op.route.searching() || !op.in_flight.any())) {

@@ -68,10 +68,10 @@ Operation& Session::add_probe(const LeaderSearch::Search& search, std::uint32_t 
 }
 
 Operation& Session::add_own_read(Request&& request, TimePoint now) {
-  request.id = OpId{probe_id_bit | env_.counters.requests.probes.value()};
+  request.id = OpId{probe_id_bit | own_reads_++};
   request.method = wire::Method::get;
   request.submitted = now;
-  env_.counters.requests.probes.add();
+  if (!request.is_recheck()) env_.counters.requests.probes.add();
   Operation& op = operations_.add(std::move(request), Callback{});
   observer_.on_start(op, now);
   return op;

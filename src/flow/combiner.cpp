@@ -32,6 +32,7 @@ Request request_for(const Request& last) {
   request.has_idempotency_key = last.has_idempotency_key;
   request.user_idempotency_key = last.user_idempotency_key;
   request.may_apply_twice = last.may_apply_twice;
+  request.may_overwrite = last.may_overwrite;
   request.trace = last.trace;
   request.is_group = true;
   if (last.conditional) request.conditional = core::Conditional{last.conditional->kind, last.conditional->key, {}};
@@ -68,7 +69,6 @@ void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint no
 void Combiner::start_group(Key& key, TimePoint now) {
   const Request& first = key.members.front().request;
   const Request* last = &first;
-  TimePoint first_deadline = TimePoint::max();
   TimePoint deadline = first.deadline;
   std::optional<Duration> clock_stopped;
   Request::Origin origin = Request::Origin::user;
@@ -84,7 +84,6 @@ void Combiner::start_group(Key& key, TimePoint now) {
     if (member.request.is_bulk_write()) origin = Request::Origin::bulk;
     if (member.request.can_restart) can_restart = true;
     last = &member.request;
-    first_deadline = std::min(first_deadline, last->deadline);
     deadline = std::max(deadline, last->deadline);
     rounds = std::max(rounds, rounds_left(*last));
   }
@@ -97,7 +96,7 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.clock_stopped = clock_stopped;
   request.origin = origin;
   request.can_restart = can_restart;
-  request.group = {first_deadline, repeats_until(key), &key.group.obstacle};
+  request.group = {repeats_until(key), &key.group.obstacle};
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
@@ -151,7 +150,7 @@ std::optional<core::Decide> Combiner::next_update(const core::Decide& of_group, 
     core::Conditional& conditional = *member->request.conditional;
     ++conditional.rounds;
     return core::Decide{member->request.id, key.group.round->entry, std::move(conditional.update), false,
-                        of_group.key_size};
+                        of_group.key_size,  conditional.allows_ttl};
   }
   return std::nullopt;
 }

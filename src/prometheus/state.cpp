@@ -45,7 +45,7 @@ constexpr std::array<StatsCounter, Clients::counter_count> counters{{
       "Times a put or remove was sent again because another write had replaced it within its commit."}},
     {&Stats::replaced_writes_given_up,
      {"norikv_client_replaced_writes_given_up_total", MetricType::Counter,
-      "Puts and removes that succeeded although they were still found replaced."}},
+      "Puts and removes that failed because they were found replaced and were not sent again."}},
     {&Stats::lanes_settling,
      {"norikv_client_settling_lanes_total", MetricType::Counter,
       "Times a shard's next write was delayed after an unknown outcome."}},

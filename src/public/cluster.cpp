@@ -84,8 +84,6 @@ std::string_view to_string(WarningKind kind) noexcept {
       return "write_collision";
     case WarningKind::shard_count_mismatch:
       return "shard_count_mismatch";
-    case WarningKind::writes_unconfirmed:
-      return "writes_unconfirmed";
     case WarningKind::writes_dropped:
       return "writes_dropped";
     case WarningKind::shard_count_unchecked:

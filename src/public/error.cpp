@@ -210,6 +210,8 @@ std::string_view to_string(ErrorCause cause) noexcept {
       return "shard_count_unknown";
     case ErrorCause::slow_loop:
       return "slow_loop";
+    case ErrorCause::concurrent_write:
+      return "concurrent_write";
   }
   return "unknown";
 }

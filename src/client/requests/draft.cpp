@@ -91,10 +91,12 @@ void Drafts::set_idempotency(Draft& draft, std::string_view field, const Idempot
 }
 
 void Drafts::set_repeatable(Draft& draft, std::string_view field, std::optional<bool> repeatable) const {
-  if (draft.request.is_plain_write())
-    draft.request.may_apply_twice = repeatable.value_or(client_.writes.repeatable);
-  else if (repeatable.value_or(false))
+  if (draft.request.is_plain_write()) {
+    draft.request.may_overwrite = repeatable.value_or(client_.writes.repeatable);
+    draft.request.may_apply_twice = draft.request.may_overwrite;
+  } else if (repeatable.value_or(false)) {
     draft.check(invalid_option(field, "can't be combined with a precondition or your own idempotency key"));
+  }
 }
 
 // --- keys ---
@@ -127,7 +129,7 @@ Draft Drafts::put(std::string_view key, std::string_view value, const PutOptions
   draft.request.expected = precondition.version;
   draft.check(check_value(value));
   draft.check(check_entry(draft.key.size(), value.size(), client_.limits.entry_bytes));
-  draft.check(check_ttl("PutOptions::ttl", options.ttl));
+  draft.check(check_ttl("PutOptions::ttl", options.ttl, options.unenforced));
   if (options.precondition) draft.check(check_precondition("PutOptions::precondition", precondition));
   set_idempotency(draft, "PutOptions::idempotency_key", options.idempotency_key);
   finish(draft, options);
@@ -161,6 +163,7 @@ Draft Drafts::update(std::string_view key, const UpdateOptions& options, const U
   set_idempotency(draft, "UpdateOptions::idempotency_key", options.idempotency_key);
   draft.request.conditional = read_first(core::Conditional::Kind::update, draft.key);
   draft.request.conditional->max_rounds = options.max_rounds;
+  draft.request.conditional->allows_ttl = options.unenforced;
   finish(draft, options);
   return draft;
 }

@@ -195,10 +195,17 @@ std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, s
   return error;
 }
 
-std::optional<Error> check_ttl(std::string_view field, const std::optional<Duration>& ttl) {
+std::optional<Error> check_ttl(std::string_view field, const std::optional<Duration>& ttl, bool unenforced) {
+  if (!ttl || *ttl == Duration::max()) return std::nullopt;
   Checker checker;
-  if (ttl && *ttl != Duration::max()) checker.positive(field, *ttl);
-  return checker.take();
+  checker.positive(field, *ttl);
+  if (std::optional<Error> wrong = checker.take(); wrong || unenforced) return wrong;
+  Error error = invalid_option(field,
+                               "is not enforced: the server forgets it about every 30 s, and the key then stays "
+                               "forever, even if it had expired; store the expiry in the value instead, or accept "
+                               "that with the option unenforced");
+  error.code = ErrorCode::not_supported;
+  return error;
 }
 
 std::optional<Error> check_precondition(std::string_view field, const Precondition& precondition) {
@@ -226,9 +233,9 @@ std::optional<Error> check_update(const UpdateOptions& options, bool has_functio
   return checker.take();
 }
 
-std::optional<Error> check_change(const Change& change) {
+std::optional<Error> check_change(const Change& change, bool unenforced) {
   std::optional<Error> wrong = change.value() ? check_value(*change.value()) : std::nullopt;
-  return wrong ? wrong : check_ttl("Change::ttl", change.ttl());
+  return wrong ? wrong : check_ttl("Change::ttl", change.ttl(), unenforced);
 }
 
 std::optional<Error> check_text(std::string_view what, std::string_view text) {

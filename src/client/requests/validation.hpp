@@ -33,7 +33,9 @@ void trim(std::vector<std::string>& nodes);
 [[nodiscard]] std::optional<Error> check_value(std::string_view value);
 /// Key and value of one write together, against `LimitOptions::entry_bytes`.
 [[nodiscard]] std::optional<Error> check_entry(std::size_t key_size, std::size_t value_size, std::size_t limit);
-[[nodiscard]] std::optional<Error> check_ttl(std::string_view field, const std::optional<Duration>& ttl);
+/// `not_supported` unless the caller knows that the server does not enforce it.
+[[nodiscard]] std::optional<Error> check_ttl(std::string_view field, const std::optional<Duration>& ttl,
+                                             bool unenforced);
 
 /// A condition of a put: a version, or `absent`.
 [[nodiscard]] std::optional<Error> check_precondition(std::string_view field, const Precondition& precondition);
@@ -41,7 +43,7 @@ void trim(std::vector<std::string>& nodes);
 [[nodiscard]] std::optional<Error> check_remove_precondition(const Precondition& precondition, bool unenforced);
 [[nodiscard]] std::optional<Error> check_update(const UpdateOptions& options, bool has_function);
 /// Checks the value and TTL returned by an update function.
-[[nodiscard]] std::optional<Error> check_change(const Change& change);
+[[nodiscard]] std::optional<Error> check_change(const Change& change, bool unenforced);
 
 /// Checks that `text` is UTF-8, as a protobuf `string` requires. `what` names it in the error.
 [[nodiscard]] std::optional<Error> check_text(std::string_view what, std::string_view text);

@@ -35,32 +35,31 @@ bool Confirmation::misses_first_read(const WriteContext& context) {
   return !history_.offset;
 }
 
+void Confirmation::on_first_read(const std::optional<Entry>& found) {
+  history_.before = before_of(found);
+  has_seen_other_write_ = false;
+}
+
 void Confirmation::on_sent(const WriteContext& context) {
   history_.sent = context.now;
-  awaits_answer_ = true;
-  if (replaced_) context.env.counters.writes.replaced_writes_repeated.add();
   if (is_needed(context)) context.confirmer.on_sent(context.now);
 }
 
-void Confirmation::on_write_failed(bool may_be_applied) {
-  awaits_answer_ = false;
-  if (!may_be_applied) return;
-  history_.has_unknown_outcome = true;
-  replaced_.reset();
+void Confirmation::on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found) {
+  if (confirmer.shows_other_write(request_, found)) has_seen_other_write_ = true;
 }
 
 bool Confirmation::on_acknowledged(const WriteContext& context, const CallRecord& call, Version version,
                                    std::optional<WatchId> stream) {
   Confirmer& confirmer = context.confirmer;
-  awaits_answer_ = false;
   confirmer.on_acknowledged(call, version, context.now);
-  if (is_forbidden_ || !confirmer.confirms(call.node)) {
+  if (!confirmer.confirms(call.node)) {
     confirmer.detect_collision(request_, call, context.cluster.address(call.node), version,
                                context.pipeline.taken(request_.place().lane), context.now);
   }
   // After a collision the node is no longer trusted to keep concurrent writes, so they must be spaced out again.
   context.pipeline.set_paced(!confirmer.trusts(call.node));
-  if (is_forbidden_ || !confirmer.confirms(call.node)) return false;
+  if (!confirmer.confirms(call.node)) return false;
   history_.answered = true;
   history_.version = version;
   history_.node = call.node;
@@ -78,15 +77,6 @@ bool Confirmation::on_leader_change(const WriteContext& context) {
   return false;
 }
 
-/// A write-only token is denied every read, so its writes go unconfirmed. A token that has just read a key is not
-/// write-only: a denial can then be a proxy's error page, and must not turn confirmation off.
-bool Confirmation::try_do_without(const WriteContext& context, std::size_t node, bool is_read_back) {
-  if (is_read_back && (history_.before || history_.offset)) return false;
-  is_forbidden_ = true;
-  context.confirmer.warn_unconfirmed(request_.shard, context.cluster.address(node));
-  return true;
-}
-
 // --- the read-back ---
 
 Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRecord& read,
@@ -97,17 +87,12 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
   switch (finding.fate) {
     case Fate::kept:
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(read, context.now), cost_of_loss());
-      return {Kind::success, finding.version};
+      return has_seen_other_write_ ? Conclusion{Kind::overwrote} : Conclusion{Kind::success, finding.version};
     case Fate::replaced:
       // The first read of a new leader can be stale, so an entry from before this write need not be a concurrent one.
-      // Under the user's idempotency key the acknowledged version may be that of an earlier write, and shows nothing.
-      if (context.cluster.node_count() > 1 && (request_.user_idempotency_key || found_->index < history_.version.index))
-        break;
+      if (context.cluster.node_count() > 1 && found_->index < history_.version.index) break;
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(read, context.now), cost_of_loss());
-      replaced_ = finding.version;
-      if (!may_repeat_replaced(finding)) return {Kind::success, give_up(context)};
-      discard_acknowledgement(context);
-      return repeat_replaced(context, found);
+      return on_replaced(context, found, finding.was_never_visible);
     case Fate::lost:
       return history_.answered ? on_lost(context, found) : Conclusion{Kind::unapplied};
     case Fate::conflict:
@@ -137,8 +122,6 @@ Conclusion Confirmation::on_lost(const WriteContext& context, const std::optiona
   count_loss(context);
   discard_acknowledgement(context);
   context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
-  if (lost_by_) replaced_.reset();  // another node may still apply this repetition
-  if (replaced_) return repeat_replaced(context, found);
   // With a wrong offset the write's own entry looks older than the write, so an error must not say "not applied".
   const bool puts = request_.method == wire::Method::put;
   if (history_.offset && puts && found && found->value == wire::stored_by(*request_.payload).value)
@@ -158,12 +141,9 @@ bool Confirmation::try_repeat_lost(const WriteContext& context, TimePoint starts
 
 /// The acknowledged write is not visible, but may have taken effect.
 Conclusion Confirmation::on_unconfirmed(const WriteContext& context) {
-  // Another node may still apply a repetition. A client with one node meets another when `set_nodes` replaces it.
-  if (context.cluster.node_count() > 1 || history_.leader_changed) replaced_.reset();
   if (history_.leader_changed) return {Kind::new_leader};
   // Either the write is lost or the server is overloaded: both call for a lower rate.
   context.pipeline.on_lost(request_.place(), context.now, cost_of_loss());
-  if (replaced_) return {Kind::success, give_up(context)};
   // A shard that drops writes answers too slowly to prove the loss of a new key, so a missing key counts towards its
   // losses without a proof. After `slowest_prompt_answer` it does not, because another client may have removed it.
   const bool is_recent = context.now - history_.at <= server::slowest_prompt_answer;
@@ -193,41 +173,32 @@ Conclusion Confirmation::look_for_proof(const WriteContext& context) {
 
 // --- replaced writes ---
 
-/// A late read-back can't tell a concurrent update that has undone the write from a later write, which a repetition
-/// would destroy. A user who sets `repeatable` on a single remove has accepted that risk. A user of a bulk call may not
-/// have, because there the option is on by default.
-bool Confirmation::may_repeat_replaced(const Confirmer::Finding& finding) const {
-  if (request_.user_idempotency_key) return false;  // the server would skip the repetition
-  if (finding.was_never_visible) return true;
-  return request_.method == wire::Method::remove && request_.may_apply_twice && !request_.is_bulk_write();
-}
-
 /// NoriKV 0.1.0 compares a condition with the applied state, so the write that has replaced this put or remove may be
-/// an update of the older value, which would undo it. Only this writer can notice that, so it sends its write again.
-/// `found` serves as the first read of the repetition.
-Conclusion Confirmation::repeat_replaced(const WriteContext& context, const std::optional<Entry>& found) {
+/// an update of the older value, which would undo it. Only this writer can notice that, so it sends its write again,
+/// with `found` as its first read. After a late read-back the other write may also be a later one, which a repetition
+/// would destroy. And the server would skip a repetition under the user's idempotency key.
+Conclusion Confirmation::on_replaced(const WriteContext& context, const std::optional<Entry>& found,
+                                     bool was_never_visible) {
+  const bool may_repeat = (was_never_visible || request_.may_overwrite) && !request_.user_idempotency_key;
   const TimePoint sends =
       context.now + server::shortest_repetition_pause +
       context.env.random.jitter(server::longest_repetition_pause - server::shortest_repetition_pause);
-  if (repetitions_ == server::max_repetitions || !has_time_to_repeat(context, sends))
-    return {Kind::success, give_up(context)};
+  if (!may_repeat || repetitions_ == server::max_repetitions || !has_time_to_repeat(context, sends)) {
+    context.env.counters.writes.replaced_writes_given_up.add();
+    return {Kind::given_up};
+  }
+  context.env.counters.writes.replaced_writes_repeated.add();
   ++repetitions_;
+  discard_acknowledgement(context);
   forget_attempts();
   on_first_read(found);
   return {.kind = Kind::replaced, .at = sends};
 }
 
-/// The write could succeed at once instead, so it is repeated only in the first half of its timeout, and only
-/// while the writes that wait for it have time to spare.
+/// A contended key must not use up the time of the writes that wait for it, which may be those of other keys.
 bool Confirmation::has_time_to_repeat(const WriteContext& context, TimePoint sends) const {
   if (sends > std::min(request_.group.repeats_until, context.pipeline.repeats_until(request_.place()))) return false;
-  const Duration left = std::min({request_.deadline, request_.group.first_deadline, context.closes}) - sends;
-  return left >= std::max(sends - request_.submitted, server::time_for_a_write);
-}
-
-Version Confirmation::give_up(const WriteContext& context) const {
-  context.env.counters.writes.replaced_writes_given_up.add();
-  return *replaced_;
+  return std::min(request_.deadline, context.closes) - sends >= server::time_for_a_write;
 }
 
 }  // namespace norikv::core

@@ -28,6 +28,8 @@ struct Conclusion {
     unapplied,   ///< The attempt without an answer has had no effect, and may be retried.
     lost,        ///< The acknowledged attempt has had no effect.
     replaced,    ///< Another write of its commit has overwritten it, and it is to be sent again `at` that time.
+    given_up,    ///< Another write has overwritten it, perhaps an update of the older value. It is not sent again.
+    overwrote,   ///< It is stored, but over another client's write, which came after its condition was checked.
     conflict,    ///< Another write was stored instead, so the condition no longer holds.
     unknown,     ///< The key does not show the write, which may have taken effect all the same.
     new_leader,  ///< As `unknown`, because the leader has changed since the acknowledgement.
@@ -45,7 +47,7 @@ class Confirmation {
 
   /// Whether the write will be read back if it goes to the present leader.
   [[nodiscard]] bool is_needed(const WriteContext& context) const {
-    return !is_forbidden_ && context.confirmer.confirms(context.cluster.known_leader(request_.shard));
+    return context.confirmer.confirms(context.cluster.known_leader(request_.shard));
   }
 
   // Events, in the order of a write's life.
@@ -53,17 +55,16 @@ class Confirmation {
   [[nodiscard]] bool start(const WriteContext& context, bool starts_over);
   /// Whether a write that has skipped its first read needs it after all, because the offset has become uncertain.
   [[nodiscard]] bool misses_first_read(const WriteContext& context);
-  void on_first_read(const std::optional<Entry>& found) { history_.before = before_of(found); }
+  void on_first_read(const std::optional<Entry>& found);
   void on_sent(const WriteContext& context);
-  void on_write_failed(bool may_be_applied);
+  void on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found);
+  void on_unknown_outcome() { history_.has_unknown_outcome = true; }
   /// Returns whether the write has to be read back. `stream`: the topology stream to the node.
   [[nodiscard]] bool on_acknowledged(const WriteContext& context, const CallRecord& call, Version version,
                                      std::optional<WatchId> stream);
   /// Returns whether the write must end, because the new leader may have an attempt that the former one has lost.
   [[nodiscard]] bool on_leader_change(const WriteContext& context);
   void on_read_back_failed() { history_.interrupted = true; }
-  /// The node refuses to read the key. Returns whether the write goes on without confirmation.
-  [[nodiscard]] bool try_do_without(const WriteContext& context, std::size_t node, bool is_read_back);
   [[nodiscard]] Conclusion on_read_back(const WriteContext& context, const CallRecord& read,
                                         const std::optional<Entry>& found, std::optional<WatchId> stream);
   [[nodiscard]] Conclusion look_for_proof(const WriteContext& context);
@@ -71,12 +72,6 @@ class Confirmation {
   [[nodiscard]] bool try_repeat_lost(const WriteContext& context, TimePoint starts);
   /// The write starts over as if it were new.
   void forget_attempts() { history_ = {}; }
-
-  // A replaced write gives up and succeeds whenever it cannot be repeated.
-  /// Whether it was replaced, and no repetition of it can still be applied.
-  [[nodiscard]] bool can_give_up() const { return replaced_ && !awaits_answer_ && !history_.answered; }
-  [[nodiscard]] bool has_time_to_repeat(const WriteContext& context, TimePoint sends) const;
-  [[nodiscard]] Version give_up(const WriteContext& context) const;
 
   [[nodiscard]] bool awaits_proof() const { return awaits_proof_; }
   [[nodiscard]] bool has_first_read() const { return history_.before.has_value(); }
@@ -99,8 +94,9 @@ class Confirmation {
   void count_loss(const WriteContext& context);
   [[nodiscard]] Conclusion on_lost(const WriteContext& context, const std::optional<Entry>& found);
   [[nodiscard]] Conclusion on_unconfirmed(const WriteContext& context);
-  [[nodiscard]] bool may_repeat_replaced(const Confirmer::Finding& finding) const;
-  [[nodiscard]] Conclusion repeat_replaced(const WriteContext& context, const std::optional<Entry>& found);
+  [[nodiscard]] Conclusion on_replaced(const WriteContext& context, const std::optional<Entry>& found,
+                                       bool was_never_visible);
+  [[nodiscard]] bool has_time_to_repeat(const WriteContext& context, TimePoint sends) const;
   [[nodiscard]] WritePace::Loss cost_of_loss() const {
     return request_.may_apply_twice ? WritePace::Loss::cheap : WritePace::Loss::costly;
   }
@@ -108,14 +104,12 @@ class Confirmation {
   const Request& request_;
   WriteHistory history_;
   std::optional<Version> found_;
-  std::optional<Version> replaced_;     // its result as a replaced write; none once a repetition has an unknown outcome
   std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
   std::uint32_t losses_ = 0;
   std::uint32_t repetitions_ = 0;  // since it was first found replaced
-  bool awaits_answer_ = false;     // a write request is in flight
   bool awaits_proof_ = false;
-  bool is_forbidden_ = false;         // the node does not let this client read
-  bool has_found_own_bytes_ = false;  // in an entry that only the offset of the shard has made look older
+  bool has_seen_other_write_ = false;  // in a recheck
+  bool has_found_own_bytes_ = false;   // in an entry that only the offset of the shard has made look older
 };
 
 }  // namespace norikv::core

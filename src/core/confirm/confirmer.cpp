@@ -91,6 +91,11 @@ void Confirmer::check_loop(TimePoint now) {
   loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
 }
 
+void Confirmer::set_says_it_keeps_writes(const CallRecord& write, bool says_so) {
+  if (is_of_key(write.method)) nodes_[write.node].says_it_keeps_writes = says_so;
+  if (wire::is_vector(write.method)) nodes_[write.node].says_it_keeps_vectors = says_so;
+}
+
 void Confirmer::on_acknowledged(const CallRecord& call, Version version, TimePoint now) {
   judge_suspects();
   Node& node = nodes_[call.node];
@@ -125,6 +130,16 @@ void Confirmer::on_read(const CallRecord& call, TimePoint now) {
   reads_are_forbidden_ = false;
 }
 
+/// The checked entry may have expired instead. The key is then missing or shows an older entry, and a key with one
+/// writer must not get an error for that.
+bool Confirmer::shows_other_write(const Request& request, const std::optional<Entry>& found) const {
+  const bool removes = request.method == wire::Method::remove;
+  const wire::Stored stored = stored_by(request);
+  if (!found) return request.expected && !removes && !has_written_ttl_ && stored.ttl_ms == 0;
+  const bool own = !removes && found->value == stored.value;
+  return !own && found->version.index > request.expected.value_or(Version{}).index;
+}
+
 // --- what the read-back shows ---
 
 bool Confirmer::detect_stall(const CallRecord& read, TimePoint now) {
@@ -144,6 +159,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   write.has_user_key = request.user_idempotency_key;
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
+  if (write.ttl) has_written_ttl_ = true;
   write.typical_latency = typical_latency_.value_or(server::commit_interval);
   // A prompt read-back proves a loss only because nobody can overwrite the value before the next commit. On a server
   // without a commit interval, others may have read and replaced it at any time.
@@ -171,7 +187,6 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : write.version};
-  if (finding.fate == Fate::replaced && !write.removes) finding.version = {};
   finding.was_never_visible = finding.fate == Fate::replaced && was_never_visible(write, found, now);
   // Any change of the key shows that the shard stores writes. That ends a series of losses, and neither this write nor
   // one that overlaps it begins the next series. Without a first read, only the write's own bytes show a change.
@@ -225,15 +240,6 @@ void Confirmer::warn_dropped(std::uint32_t shard, const std::string& node) {
 }
 
 // --- writes that are not read back ---
-
-void Confirmer::warn_unconfirmed(std::uint32_t shard, const std::string& node) {
-  reads_are_forbidden_ = true;
-  if (std::exchange(has_warned_unconfirmed_, true)) return;
-  const std::string text = node +
-                           " does not let this client read what it writes: writes that the server acknowledges and "
-                           "loses are not noticed";
-  env_.out.deliveries.emplace_back(warning(WarningKind::writes_unconfirmed, shard, node, text));
-}
 
 void Confirmer::detect_collision(const Request& request, const CallRecord& call, const std::string& node,
                                  Version version, std::size_t writes_in_lane, TimePoint now) {

@@ -51,6 +51,10 @@ class Confirmer {
   [[nodiscard]] bool confirms(std::optional<std::size_t> leader) const {
     return env_.options.writes.confirm != Confirm::never && !trusts(leader);
   }
+  /// Whether this node's acknowledgement of a vector write counts as a success, since no read can confirm it.
+  [[nodiscard]] bool accepts_vector_write(std::size_t node) const {
+    return nodes_[node].says_it_keeps_vectors || !confirms(node);
+  }
   /// Whether the user and the token let a write read its key.
   [[nodiscard]] bool may_read() const { return env_.options.writes.confirm != Confirm::never && !reads_are_forbidden_; }
   /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
@@ -66,17 +70,21 @@ class Confirmer {
   // The requests of a write.
   /// A write was sent that will be read back.
   void on_sent(TimePoint now);
-  void set_says_it_keeps_writes(std::size_t node, bool says_so) { nodes_[node].says_it_keeps_writes = says_so; }
+  void set_says_it_keeps_writes(const CallRecord& write, bool says_so);
   /// Notes the node's term, and whether it has waited for a commit.
   void on_acknowledged(const CallRecord& call, Version version, TimePoint now);
   [[nodiscard]] Duration round_trip(std::size_t node) const { return nodes_[node].round_trip.value_or(Duration{0}); }
   [[nodiscard]] TimePoint earliest_arrival(const CallRecord& call, TimePoint now) const;
   void on_read(const CallRecord& call, TimePoint now);
+  void on_read_denied() { reads_are_forbidden_ = true; }
 
   /// Keeps a short timer running while an acknowledgement is expected. If the loop is blocked, the overdue timer lets
   /// `earliest_arrival` estimate when the reply really arrived.
   void check_loop(TimePoint now);
   void stop_checking_loop() { env_.timers.cancel(loop_check_); }
+
+  /// Whether a recheck of this conditional write has found what another client has stored since the check.
+  [[nodiscard]] bool shows_other_write(const Request& request, const std::optional<Entry>& found) const;
 
   // What the read-back shows.
   /// Whether a read took so long that the server may have been frozen, and may apply an unanswered write after it.
@@ -85,7 +93,7 @@ class Confirmer {
   [[nodiscard]] bool was_slow(const CallRecord& read, TimePoint now) const;
   struct Finding {
     Fate fate{};
-    Version version{};               ///< For the user, if the write has succeeded.
+    Version version{};               ///< For the user, with `Fate::kept`.
     bool was_never_visible = false;  ///< With `Fate::replaced`.
   };
   /// `stream`: the topology stream to the node that has answered the read-back.
@@ -101,8 +109,6 @@ class Confirmer {
   void warn_dropped(std::uint32_t shard, const std::string& node);
 
   // Writes that are not read back.
-  /// Warns once that a node forbids reading.
-  void warn_unconfirmed(std::uint32_t shard, const std::string& node);
   /// Ends the trust and warns if another write of this client got the same version, certainly in the same shard.
   /// `writes_in_lane`: in flight, including this one.
   void detect_collision(const Request& request, const CallRecord& call, const std::string& node, Version version,
@@ -115,6 +121,7 @@ class Confirmer {
   struct Node {
     bool has_real_term = false;         // in its last acknowledgement
     bool says_it_keeps_writes = false;  // likewise
+    bool says_it_keeps_vectors = false;
     // Proofs subtract this from the time that a write took. It never rises, because a write that a frozen server has
     // held could then look prompt, and be sent again although it has taken effect.
     std::optional<Duration> round_trip{};
@@ -159,7 +166,7 @@ class Confirmer {
   TimerId loop_check_;
   std::unordered_map<std::uint32_t, Losses> losses_;  // by shard
   bool reads_are_forbidden_ = false;                  // until a read succeeds
-  bool has_warned_unconfirmed_ = false;
+  bool has_written_ttl_ = false;
 };
 
 }  // namespace norikv::core

@@ -208,6 +208,22 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       return say(facts.write.own_idempotency_key
                      ? "the key does not show this write, and the server skips further writes with its idempotency key"
                      : "the key does not show this write");
+    case Ending::replaced:
+      return add(error, ErrorCause::concurrent_write,
+                 "another client's write has replaced this one, and may be an update of the older value");
+    case Ending::overwrote:
+      return add(error, ErrorCause::concurrent_write,
+                 "this write was stored over another client's, which came after the condition was checked");
+    case Ending::read_denied:
+      add(error, of_reply,
+          "the client may not read the key to confirm the write: permit reads, or set confirm=never to accept that "
+          "writes can be lost");
+      return say(verdict.detail.empty() ? to_string(verdict.code)
+                                        : std::string_view{verdict.detail}.substr(0, max_detail));
+    case Ending::not_readable:
+      return add(error, ErrorCause::write_unconfirmed,
+                 "the write was acknowledged, but the client can't confirm vector writes: set confirm=never to accept "
+                 "that they can be lost");
     case Ending::leader_changed:
       return add(error, ErrorCause::leader_lost, "the leader has changed, and the key does not show this write yet");
     case Ending::lost_by_former_leader:
@@ -217,7 +233,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
 }
 
 void add_outcome_of_write(Error& error, const ErrorFacts& facts) {
-  if (drops_writes(facts)) return;
+  if (drops_writes(facts) || facts.ending == Ending::replaced || facts.ending == Ending::overwrote) return;
   if (facts.write.acknowledged)
     add(error, ErrorCause::write_unconfirmed, "the write was acknowledged, but could not be confirmed");
   if (error.code == ErrorCode::aborted && error.maybe_applied && facts.write.could_be_repeatable)

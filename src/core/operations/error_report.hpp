@@ -35,6 +35,10 @@ enum class Ending : std::uint8_t {
   condition_failed,       ///< `Verdict::mismatch` has the versions.
   not_stored,             ///< The shard loses every repetition of the write.
   not_visible,            ///< The read-back does not show the write, and does not prove its loss.
+  replaced,               ///< The read-back shows another client's write, and this one is not sent again.
+  overwrote,              ///< A recheck has shown another client's write, over which this conditional one is stored.
+  read_denied,            ///< The client may not read the key. `Verdict::detail` has the refusal.
+  not_readable,           ///< A vector write was acknowledged, and no read can confirm it.
   leader_changed,         ///< The read-back does not show the write, and the leader has changed since.
   lost_by_former_leader,  ///< The leader lost the write and was then replaced.
 };

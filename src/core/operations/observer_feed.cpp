@@ -77,7 +77,7 @@ void ObserverFeed::on_start(const Operation& op, TimePoint now) {
 
 void ObserverFeed::on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
   counters_.requests.attempts.add();
-  if (op.write.confirms()) counters_.writes.confirmations.add();
+  if (op.write.confirms() || op.request().is_recheck()) counters_.writes.confirmations.add();
   if (op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
   if (!on_) return;
   auto start = facts_of<AttemptStart>(op);

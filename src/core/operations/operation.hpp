@@ -32,7 +32,7 @@ enum class Waits : std::uint8_t {
   answer,
 };
 
-/// The ids of probes, the session's own reads to find a leader or the number of shards, have this bit set.
+/// The ids of probes, the session's own reads, have this bit set.
 inline constexpr std::uint64_t probe_id_bit = std::uint64_t{1} << 63;
 
 /// One operation from submission to completion: what it sends next, and what it waits for.
@@ -101,7 +101,9 @@ class Operation {
     TimerId deadline;
     TimerId wake;
     TimerId second;  ///< For a second request.
+    TimerId recheck;
   } timers;
+  std::vector<OpId> rechecks;  ///< The reads that were started beside its latest write request.
 
  private:
   Callback callback_;

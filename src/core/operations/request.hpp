@@ -39,6 +39,9 @@ struct Request {
   bool has_idempotency_key = false;
   bool user_idempotency_key = false;  ///< The user chose the key, so it may have been used before.
   bool may_apply_twice = false;       ///< The option `repeatable`. Never with a condition or a user's key.
+  /// The user has set `repeatable`, which a bulk call also has by default. Only then may a repetition overwrite what
+  /// another client is known to have stored, perhaps later.
+  bool may_overwrite = false;
   bool ordered_by_key = false;
   /// The write was submitted to a lane that may hold the keys of many shards. These must not wait for each other, so it
   /// is ordered by key only, and the rate of the lane keeps it apart from other writes.
@@ -53,7 +56,7 @@ struct Request {
   std::shared_ptr<const TraceContext> trace;  ///< Sent along with every attempt; null = none.
   std::optional<Conditional> conditional;     ///< It reads and decides before it writes.
   /// A group of combined writes has the origin `bulk` if any of its members has. Neither `drain` nor the loop waits for
-  /// a `background` read, which polls a watched key or searches for the shard count.
+  /// a `background` read, which polls a watched key, searches for the shard count, or rechecks a condition.
   enum class Origin : std::uint8_t { user, bulk, background };
   Origin origin = Origin::user;
   /// Its timeout is not the user's, so its error then says what `Session::present_failure` would.
@@ -62,10 +65,10 @@ struct Request {
   /// A bulk call starts it again with a new timeout if it ends unsent. That also holds for a group that contains an
   /// entry of such a call, and does not hold for an entry that has reached the deadline of its call.
   bool can_restart = false;
-  /// Only for a group of combined writes. The two times limit how long it repeats itself.
+  OpId rechecks{};  ///< Only for a recheck: the conditional write whose key it reads.
+  /// Only for a group of combined writes.
   struct Group {
-    TimePoint first_deadline = TimePoint::max();  ///< Of its members; `deadline` is the last one.
-    TimePoint repeats_until = TimePoint::max();   ///< For the later writes of the key that wait outside the session.
+    TimePoint repeats_until = TimePoint::max();   ///< Leaves time for the key's writes that wait outside the session.
     std::optional<Obstacle>* obstacle = nullptr;  ///< Receives why the group has failed. The combiner owns it.
   } group;
 
@@ -79,6 +82,7 @@ struct Request {
   [[nodiscard]] bool is_new_work() const { return origin == Origin::user && !is_group; }
   [[nodiscard]] bool is_bulk_write() const { return origin == Origin::bulk && effect() == Effect::write; }
   [[nodiscard]] bool is_background() const { return origin == Origin::background; }
+  [[nodiscard]] bool is_recheck() const { return rechecks != OpId{}; }
   [[nodiscard]] bool is_update() const { return conditional && conditional->kind == Conditional::Kind::update; }
   [[nodiscard]] OperationKind kind() const { return is_update() ? OperationKind::update : kind_of(method); }
   [[nodiscard]] bool has_condition() const { return conditional || expected; }

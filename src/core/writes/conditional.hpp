@@ -21,6 +21,7 @@ struct Conditional {
   std::uint32_t max_rounds = 1;  ///< With `update`.
   std::uint32_t rounds = 0;      ///< Calls of `update` so far.
   bool decided = false;          ///< With `update`: there is a result, valid while the key is unchanged.
+  bool allows_ttl = false;       ///< With `update`: `UpdateOptions::unenforced`.
 };
 
 [[nodiscard]] inline std::optional<Version> version_of(const std::optional<Entry>& entry) {

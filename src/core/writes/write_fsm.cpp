@@ -46,8 +46,12 @@ WriteStep WriteFsm::on_first_read(const WriteContext& context, std::optional<Ent
   if (has_value && version_of(found) == request_.expected) return enter(Stage::request);
   if (!may_decide_again()) return fail_condition(version_of(found));
   ++conditional.rounds;
-  return Decide{request_.id, std::move(found), std::move(conditional.update), request_.has_idempotency_key,
-                conditional.key.size()};
+  return Decide{request_.id,
+                std::move(found),
+                std::move(conditional.update),
+                request_.has_idempotency_key,
+                conditional.key.size(),
+                conditional.allows_ttl};
 }
 
 WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string_view idempotency_key) {
@@ -66,9 +70,8 @@ WriteStep WriteFsm::on_decided(Decide decided, const Change& change, std::string
 // --- 3. the write request ---
 
 std::optional<WriteStep> WriteFsm::on_resumed(const WriteContext& context) {
-  if (confirmation_.awaits_proof()) return follow(context, confirmation_.look_for_proof(context));
-  if (!confirmation_.can_give_up() || confirmation_.has_time_to_repeat(context, context.now)) return std::nullopt;
-  return succeed(confirmation_.give_up(context));
+  if (!confirmation_.awaits_proof()) return std::nullopt;
+  return follow(context, confirmation_.look_for_proof(context));
 }
 
 step::Send WriteFsm::on_ready_to_send(const WriteContext& context, Waited waited) {
@@ -127,7 +130,11 @@ void WriteFsm::on_sent(const WriteContext& context) {
 WriteStep WriteFsm::on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                               std::optional<WatchId> stream) {
   applies_until_ = {};
-  if (!is_of_key(request_.method)) return answer;  // vectors and administration are not confirmed
+  if (wire::is_vector(request_.method) && !context.confirmer.accepts_vector_write(call.node)) {
+    maybe_applied_before_ = true;
+    return abort_with(Ending::not_readable);
+  }
+  if (!is_of_key(request_.method)) return answer;
   const Version version = std::get<Version>(answer);
   context.pipeline.on_acknowledged(request_.place().lane, call.started,
                                    context.confirmer.earliest_arrival(call, context.now) - call.started);
@@ -168,6 +175,10 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
       renew_idempotency_key(context);
       enter(Stage::request);
       return step::Send{conclusion.at};
+    case Kind::given_up:
+      return fail_unconfirmed(Ending::replaced);
+    case Kind::overwrote:
+      return fail_unconfirmed(Ending::overwrote);
     case Kind::conflict:
       context.pipeline.on_conflict(request_.place(), context.now);
       if (!may_decide_again()) return fail_condition(confirmation_.found());
@@ -179,7 +190,8 @@ WriteStep WriteFsm::follow(const WriteContext& context, const Conclusion& conclu
   }
   if (!confirmation_.acknowledged()) return step::Fail{*unknown_outcome_};
   if (request_.may_apply_twice) return repeat(context);
-  return conclusion.kind == Kind::new_leader ? abort_with(Ending::leader_changed) : fail_unconfirmed();
+  return conclusion.kind == Kind::new_leader ? abort_with(Ending::leader_changed)
+                                             : fail_unconfirmed(Ending::not_visible);
 }
 
 /// A repeatable write starts over after an unknown outcome, as if its user had submitted it again.
@@ -212,7 +224,6 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
         return {Decision::Kind::finish};
       break;
     case Stage::request:
-      confirmation_.on_write_failed(verdict.applied_unknown);
       return verdict.applied_unknown ? on_unknown_outcome(context, verdict, retry)
                                      : on_refusal(context, verdict, retry);
     case Stage::read_back:
@@ -228,7 +239,6 @@ Decision WriteFsm::on_failure(const WriteContext& context, const Verdict& verdic
 /// The attempt certainly had no effect, so any retry is safe.
 Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry) {
   applies_until_ = {};
-  if (confirmation_.can_give_up()) return {Decision::Kind::finish};  // `on_no_retry` gives up
   if (request_.only_client_checks()) {
     // The key may change before the retry. After an unknown outcome the change may be this write.
     if (retry.kind != Decision::Kind::finish && !unknown_outcome_) enter(Stage::first_read);
@@ -243,6 +253,7 @@ Decision WriteFsm::on_refusal(const WriteContext& context, const Verdict& verdic
 /// The attempt may have taken effect, or may still do so. Only an idempotency key or `repeatable` permits a retry.
 Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict& verdict, Decision retry) {
   unknown_outcome_ = verdict;
+  confirmation_.on_unknown_outcome();
   applies_until_ = context.now + context.env.options.writes.lane_settle;
   if (!request_.may_be_resent() || retry.kind == Decision::Kind::finish) return {Decision::Kind::finish};
 
@@ -260,13 +271,14 @@ Decision WriteFsm::on_unknown_outcome(const WriteContext& context, const Verdict
 }
 
 /// A write whose node stays down usually does not get here: it waits for a leader until its deadline.
-WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node) {
-  if (std::optional<Success> result = try_give_up(context)) return std::move(*result);
+WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verdict) {
   if (!confirms()) return step::Fail{verdict};
-  const std::optional<Version> acknowledged = confirmation_.acknowledged();
-  if (verdict.code == ErrorCode::permission_denied &&
-      confirmation_.try_do_without(context, node, stage_ == Stage::read_back))
-    return acknowledged ? succeed(*acknowledged) : enter(Stage::request);
+  const bool acknowledged = confirmation_.acknowledged().has_value();
+  if (verdict.code == ErrorCode::permission_denied) {
+    context.confirmer.on_read_denied();
+    if (acknowledged || (stage_ == Stage::first_read && confirmation_.is_needed(context)))
+      return step::Fail{verdict, Ending::read_denied};
+  }
   if (stage_ == Stage::read_back) return step::Fail{acknowledged ? verdict : *unknown_outcome_};
   // If the node itself has failed the first read, the write proceeds without it.
   const bool server_fails = verdict.failure == Failure::permanent || verdict.failure == Failure::ambiguous;
@@ -275,11 +287,6 @@ WriteStep WriteFsm::on_no_retry(const WriteContext& context, const Verdict& verd
 }
 
 // --- 6. the result ---
-
-std::optional<Success> WriteFsm::try_give_up(const WriteContext& context) {
-  if (!confirmation_.can_give_up()) return std::nullopt;
-  return confirmation_.give_up(context);
-}
 
 WriteStep WriteFsm::succeed(Version version) const {
   if (request_.is_update()) return Success{Updated{version, true, request_.conditional->rounds}};
@@ -295,10 +302,9 @@ step::Fail WriteFsm::fail_condition(std::optional<Version> found) const {
   return failure;
 }
 
-step::Fail WriteFsm::fail_unconfirmed() const {
-  step::Fail failure =
-      request_.has_condition() ? fail_condition(confirmation_.found()) : abort_with(Ending::not_visible);
-  failure.ending = Ending::not_visible;
+step::Fail WriteFsm::fail_unconfirmed(Ending ending) const {
+  step::Fail failure = request_.has_condition() ? fail_condition(confirmation_.found()) : abort_with(ending);
+  failure.ending = ending;
   // The server skips further writes with this idempotency key.
   if (request_.user_idempotency_key) failure.why.do_not_retry = true;
   return failure;

@@ -57,8 +57,7 @@ class WriteFsm {
   [[nodiscard]] WriteStep start(const WriteContext& context);
   [[nodiscard]] WriteStep on_first_read(const WriteContext& context, std::optional<Entry> found);
   [[nodiscard]] WriteStep on_decided(Decide decided, const Change& change, std::string_view idempotency_key);
-  /// What the write does instead of its next request, if it waits for the proof of a loss, or if it was replaced and
-  /// may no longer be repeated.
+  /// What the write does instead of its next request, if it waits for the proof of a loss.
   [[nodiscard]] std::optional<WriteStep> on_resumed(const WriteContext& context);
   /// Whether the deadline would leave the outcome of the write request unknown. Ask before `on_ready_to_send`.
   [[nodiscard]] bool is_too_late(const WriteContext& context) const;
@@ -69,6 +68,13 @@ class WriteFsm {
   /// No node can take the current request now.
   void on_no_node() { own_interval_ends_.reset(); }
   void on_sent(const WriteContext& context);
+  /// Whether the key is to be read while the write request is in flight, to see whether its condition still holds.
+  [[nodiscard]] bool needs_recheck(const WriteContext& context) const {
+    return request_.has_condition() && confirmation_.is_needed(context);
+  }
+  void on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found) {
+    confirmation_.on_recheck(confirmer, found);
+  }
   /// `stream`: the topology stream to the node.
   [[nodiscard]] WriteStep on_answer(const WriteContext& context, const CallRecord& call, Success answer,
                                     std::optional<WatchId> stream);
@@ -81,10 +87,8 @@ class WriteFsm {
   /// A request of any stage has failed, the operation's `failures`-th. Amends what `RetryPolicy` has decided.
   [[nodiscard]] Decision on_failure(const WriteContext& context, const Verdict& verdict, std::uint32_t failures,
                                     Decision retry);
-  /// The failed request, which went to `node`, is not retried.
-  [[nodiscard]] WriteStep on_no_retry(const WriteContext& context, const Verdict& verdict, std::size_t node);
-  /// The write has to end now. Returns its result if it was replaced and no repetition of it can still be applied.
-  [[nodiscard]] std::optional<Success> try_give_up(const WriteContext& context);
+  /// The failed request is not retried.
+  [[nodiscard]] WriteStep on_no_retry(const WriteContext& context, const Verdict& verdict);
 
   [[nodiscard]] bool has_place() const { return has_place_; }
   [[nodiscard]] Stage stage() const { return stage_; }
@@ -102,7 +106,7 @@ class WriteFsm {
 
  private:
   [[nodiscard]] WriteStep follow(const WriteContext& context, const Conclusion& conclusion);
-  [[nodiscard]] step::Fail fail_unconfirmed() const;
+  [[nodiscard]] step::Fail fail_unconfirmed(Ending ending) const;
   step::Send repeat(const WriteContext& context);
   void renew_idempotency_key(const WriteContext& context);
   [[nodiscard]] Decision on_refusal(const WriteContext& context, const Verdict& verdict, Decision retry);
@@ -120,7 +124,7 @@ class WriteFsm {
   Confirmation confirmation_;
   Stage stage_ = Stage::request;
   bool has_place_ = false;
-  bool maybe_applied_before_ = false;       // it has started over, although an attempt may have taken effect
+  bool maybe_applied_before_ = false;       // an earlier attempt may have taken effect, and no read will tell
   std::optional<Verdict> unknown_outcome_;  // the last failure of an attempt that may have been applied
   wire::Payload get_;                       // of the key
   std::string idempotency_key_;

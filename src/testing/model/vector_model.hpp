@@ -51,6 +51,7 @@ class VectorModel {
 
   /// The highest number of concurrently pending writes.
   [[nodiscard]] std::uint32_t max_overlapping_writes() const noexcept { return max_overlapping_; }
+  [[nodiscard]] bool stores() const noexcept { return config_.vectors == VectorService::working; }
 
  private:
   /// The state of one server. In profile replicated all nodes share one.
@@ -70,7 +71,6 @@ class VectorModel {
   [[nodiscard]] Answer<void> admit_read(const Arrival& arrival, const std::string& consistency) const;
   [[nodiscard]] std::string hint(const Arrival& arrival) const;
   [[nodiscard]] Server& server(NodeIndex node);
-  [[nodiscard]] bool stores() const noexcept { return config_.vectors == VectorService::working; }
 
   ClusterConfig config_;
   TimePoint heartbeats_;

@@ -54,6 +54,7 @@ class Engine {
   template <class Message>
   RequestId vectors(NodeIndex node, TimePoint deadline, Message request, Done<VectorReply<Message>> done);
   [[nodiscard]] bool has_vectors() const noexcept { return vectors_.has_value(); }
+  [[nodiscard]] bool keeps_vectors() const noexcept { return vectors_ && vectors_->stores(); }
   /// Calls `done` as soon as the node is not frozen. For answers that do not involve the model.
   RequestId when_thawed(NodeIndex node, Done<void> done);
   /// A topology stream. After each view it waits for a call of `sent`.

@@ -87,8 +87,8 @@ RpcReply Services::to_reply(const Refusal& refusal) const {
 
 /// A client confirms its writes unless the server says that it keeps them. Confirming would make a test slower, and
 /// fail some writes that meet another client's.
-void Services::acknowledge(Exchange& call, RpcReply reply) {
-  if (reply.body && engine_.keeps_writes()) reply.body->append(wire::keeps_writes_field);
+void Services::acknowledge(Exchange& call, RpcReply reply, bool is_kept) {
+  if (reply.body && is_kept) reply.body->append(wire::keeps_writes_field);
   call.answer(std::move(reply));
 }
 
@@ -123,7 +123,7 @@ void Services::put(const std::shared_ptr<Exchange>& call) {
     if (!written) return call->answer(to_reply(written.error()));
     v1::PutResponse response;
     to_proto(*written, *response.mutable_version());
-    acknowledge(*call, ok(response));
+    acknowledge(*call, ok(response), engine_.keeps_writes());
   }));
 }
 
@@ -157,7 +157,7 @@ void Services::remove(const std::shared_ptr<Exchange>& call) {
     v1::DeleteResponse response;
     response.set_tombstoned(true);  // Whether or not the key was there.
     to_proto(*removed, *response.mutable_version());
-    acknowledge(*call, ok(response));
+    acknowledge(*call, ok(response), engine_.keeps_writes());
   }));
 }
 
@@ -189,8 +189,9 @@ void Services::vectors_of(const std::shared_ptr<Exchange>& call) {
   auto request = parse_request<Message>(call);
   if (!request) return;
   auto done = [this, call](Answer<VectorReply<Message>> answer) {
-    if (answer && std::is_same_v<Message, v1::VectorInsertRequest>) return acknowledge(*call, ok(*answer));
-    call->answer(answer ? ok(*answer) : to_reply(answer.error()));
+    if (!answer) return call->answer(to_reply(answer.error()));
+    constexpr bool writes = requires(Message message) { message.idempotency_key(); };
+    acknowledge(*call, ok(*answer), writes && engine_.keeps_vectors());
   };
   forget_on_end(*call, engine_.vectors<Message>(node_, call->deadline(), std::move(*request), std::move(done)));
 }

@@ -38,7 +38,7 @@ class Services {
   void vectors(const std::shared_ptr<Exchange>& call);
   template <class Message>
   void vectors_of(const std::shared_ptr<Exchange>& call);
-  void acknowledge(Exchange& call, RpcReply reply);
+  static void acknowledge(Exchange& call, RpcReply reply, bool is_kept);
   void refuse(const std::shared_ptr<Exchange>& call, const Refusal& refusal);
   [[nodiscard]] RpcReply to_reply(const Refusal& refusal) const;
   /// Removes the request from the engine when the call ends.
