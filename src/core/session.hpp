@@ -135,8 +135,6 @@ class Session {
   [[nodiscard]] std::pmr::deque<Delivery>& deliveries() { return env_.out.deliveries; }
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return env_.timers.next_deadline(); }
 
-  /// The `RepetitionLimit` of the writes that wait outside the session. Does nothing if the operation has ended.
-  void limit_repetitions(OpId id, TimePoint until);
   /// The ticket of an operation that waits for its update function; null if the operation has ended.
   [[nodiscard]] Ticket* undecided(OpId id);
   /// The error that the operation would have if it ended now; none if it has ended.

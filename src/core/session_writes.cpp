@@ -53,10 +53,6 @@ void Session::start_writes(std::uint32_t lane, TimePoint now) {
   }
 }
 
-void Session::limit_repetitions(OpId id, TimePoint until) {
-  if (Operation* const op = operations_.find(id)) op->request().group.repeats_until = until;
-}
-
 void Session::leave_place(const Place& place, bool outcome_unknown, TimePoint now) {
   if (outcome_unknown && !writes_.unlimited()) env_.counters.writes.lanes_settling.add();
   writes_.leave(place, outcome_unknown ? WritePipeline::Leave::settle : WritePipeline::Leave::at_once, now);

@@ -61,7 +61,7 @@ void Combiner::submit(Request&& request, core::Callback&& callback, TimePoint no
   deadlines_.emplace(request.deadline, id);
   key.members.push_back({std::move(request), std::move(callback), session_.hold()});
   members_.emplace(id, Position{&key, std::prev(key.members.end())});
-  if (!is_new) return session_.limit_repetitions(key.group.id, repeats_until(key));
+  if (!is_new) return;
   key.name = found->first;
   start_group(key, now);
 }
@@ -96,18 +96,24 @@ void Combiner::start_group(Key& key, TimePoint now) {
   request.clock_stopped = clock_stopped;
   request.origin = origin;
   request.can_restart = can_restart;
-  request.group = {repeats_until(key), &key.group.obstacle};
+  request.group = {[&key] { return repeats_until(key); }, &key.group.obstacle};
   if (request.is_update()) request.conditional->max_rounds = rounds;
   key.group = {first.id, last->id, deadline};
   groups_.emplace(first.id, &key);
   session_.submit(std::move(request), callback_of(key, first), now);
 }
 
-/// The members that are in no group yet are the last ones.
+/// Members that will be combined need the time of only one write.
 TimePoint Combiner::repeats_until(const Key& key) {
   core::RepetitionLimit limit;
-  for (auto member = key.members.rbegin(); member != key.members.rend() && !member->grouped; ++member) {
-    if (!limit.add(member->request.deadline)) break;
+  const Request* previous = nullptr;
+  for (const Member& member : key.members) {
+    if (member.grouped) continue;
+    if (previous != nullptr && combines(*previous, member.request))
+      limit.add_deadline(member.request.deadline);
+    else if (!limit.add(member.request.deadline))
+      break;
+    previous = &member.request;
   }
   return limit.until();
 }
@@ -378,8 +384,6 @@ Error Combiner::error_alone(Position position, ErrorCode code, std::string_view 
 void Combiner::finish_alone(Position position, Error error, TimePoint now) {
   session_.refuse({}, error, position.member->request.kind(), now);  // counts it
   finish(position, tl::make_unexpected(std::move(error)));
-  const Key& key = *position.key;
-  session_.limit_repetitions(key.group.id, repeats_until(key));
 }
 
 }  // namespace norikv::flow

@@ -28,8 +28,9 @@ struct Contended : World {
   }
   void put(const std::string& text, Duration timeout = 5s) {
     ++pending;
-    submit(core::Effect::write, {"0", text}, timeout, [this](const Error* error) {
-      CHECK(error == nullptr);
+    submit(core::Effect::write, {"0", text}, timeout, [this, text](const Error* error) {
+      CHECK((error == nullptr || error->maybe_applied));
+      if (error != nullptr) failed.push_back(text);
       --pending;
     });
   }
@@ -38,6 +39,7 @@ struct Contended : World {
   }
 
   std::vector<std::string> sent;
+  std::vector<std::string> failed;
   std::string value = "old";
   std::uint64_t index = 1;
   int pending = 0;
@@ -47,11 +49,22 @@ using Values = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE("A replaced group gives way to the combined writes behind it, and the last group is repeated") {
-  Contended world{2};
+TEST_CASE("A replaced group is repeated however many writes wait behind it, if they will be combined") {
+  Contended world{1};
   for (int i = 0; i <= 100; ++i) world.put(std::to_string(i));
   world.run_all();
-  CHECK(world.sent == Values{"0", "100", "100"});
+  CHECK(world.sent == Values{"0", "0", "100"});
+  CHECK(world.failed.empty());
+}
+
+TEST_CASE("A replaced group gives way to a write with little time, wherever that waits") {
+  Contended world{1};
+  world.put("first");
+  world.put("second");
+  world.put("urgent", 600ms);
+  world.run_all();
+  CHECK(world.sent == Values{"first", "urgent"});
+  CHECK(world.failed == Values{"first"});
 }
 
 TEST_CASE("A replaced group does not give way to a write that has stopped waiting") {
@@ -62,20 +75,21 @@ TEST_CASE("A replaced group does not give way to a write that has stopped waitin
   CHECK(world.sent == Values{"first", "first"});
 }
 
-TEST_CASE("A replaced group gives up before its member with the least time times out") {
+TEST_CASE("Combined writes that give up share the error") {
   Contended world{100};
-  world.put("first");
-  world.put("urgent", 600ms);
-  world.put("last");
+  for (const char* const text : {"first", "second", "last"}) world.put(text, 60s);
   world.run_all();
-  CHECK(world.sent == Values{"first", "last"});
+  CHECK(world.sent.size() == 18);
+  CHECK(world.failed == Values{"first", "second", "last"});
 }
 
-TEST_CASE("A replaced entry of a bulk call is repeated, and succeeds also if it gives up") {
+TEST_CASE("A replaced entry of a bulk call is repeated, and is listed as failed if it gives up") {
   const std::size_t replacements = GENERATE(1, 100);
   Contended world{replacements};
-  CHECK(world.run(world.order({{"0", "entry"}})).succeeded == 1);
+  const BulkResult result = world.run(world.order({{"0", "entry"}}));
   CHECK(world.sent.size() == (replacements == 1 ? 2 : 9));
+  REQUIRE(result.failed.size() == (replacements == 1 ? 0 : 1));
+  if (!result) CHECK(result.failed.front().error.maybe_applied);
 }
 
 }  // namespace norikv::flow_combined_repetition_test

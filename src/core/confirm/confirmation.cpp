@@ -197,7 +197,8 @@ Conclusion Confirmation::on_replaced(const WriteContext& context, const std::opt
 
 /// A contended key must not use up the time of the writes that wait for it, which may be those of other keys.
 bool Confirmation::has_time_to_repeat(const WriteContext& context, TimePoint sends) const {
-  if (sends > std::min(request_.group.repeats_until, context.pipeline.repeats_until(request_.place()))) return false;
+  if (request_.is_group && sends > request_.group.repeats_until()) return false;
+  if (sends > context.pipeline.repeats_until(request_.place())) return false;
   return std::min(request_.deadline, context.closes) - sends >= server::time_for_a_write;
 }
 

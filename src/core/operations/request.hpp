@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -68,7 +69,8 @@ struct Request {
   OpId rechecks{};  ///< Only for a recheck: the conditional write whose key it reads.
   /// Only for a group of combined writes.
   struct Group {
-    TimePoint repeats_until = TimePoint::max();   ///< Leaves time for the key's writes that wait outside the session.
+    /// Until when it may be sent again, for the sake of the key's writes that wait outside the session.
+    std::function<TimePoint()> repeats_until;
     std::optional<Obstacle>* obstacle = nullptr;  ///< Receives why the group has failed. The combiner owns it.
   } group;
 

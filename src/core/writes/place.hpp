@@ -38,9 +38,11 @@ class RepetitionLimit {
   /// Counts a waiting write. Returns false once more than `max_waiting` wait. `until` then allows no repetition,
   /// whatever their deadlines are, so the caller need not walk through the rest of a long queue.
   bool add(TimePoint deadline) {
-    first_deadline_ = std::min(first_deadline_, deadline);
+    add_deadline(deadline);
     return ++waiting_ <= max_waiting;
   }
+  /// For a write that will be sent as one with a write that was counted.
+  void add_deadline(TimePoint deadline) { first_deadline_ = std::min(first_deadline_, deadline); }
   [[nodiscard]] TimePoint until() const {
     return waiting_ > max_waiting ? TimePoint::min() : first_deadline_ - (waiting_ + spare) * server::time_for_a_write;
   }
