@@ -45,7 +45,7 @@ TEST_CASE("Every operation can be waited for") {
   const Cluster cluster = start({.election = 5ms, .vectors = testing::VectorService::working});
   blocking::Client client = blocking_client(cluster);
   CHECK(ended(client.wait_ready()) == "ok");
-  CHECK(ended(client.put("one", "1", {.ttl = 1h})) == "ok");
+  CHECK(ended(client.put("one", "1", {.ttl = 1h, .unenforced = true})) == "ok");
   CHECK(value_of(client.get("one")) == "1");
   CHECK(client.get_many({"one", "two"}).size() == 2);
   CHECK(ended(client.update("one", [](const auto&) { return Change::store("2"); })) == "ok");

@@ -25,7 +25,7 @@ TEST_CASE("Every operation has a future") {
   const Cluster cluster = start({.election = 5ms, .vectors = testing::VectorService::working});
   Client client = made(create(cluster.client_options()));
   CHECK(ended(future::wait_ready(client).get()) == "ok");
-  CHECK(ended(future::put(client, "one", "1", {.ttl = 1h}).get()) == "ok");
+  CHECK(ended(future::put(client, "one", "1", {.ttl = 1h, .unenforced = true}).get()) == "ok");
   CHECK(value_of(future::get(client, "one").get()) == "1");
   const auto both = future::get_many(client, {"one", "two"}).get();
   REQUIRE(both.size() == 2);

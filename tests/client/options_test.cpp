@@ -9,8 +9,54 @@ using namespace norikv::test;
 TEST_CASE("A time to live under a millisecond rounds up and still expires") {
   const Cluster cluster = start();
   Guest guest{cluster};
-  REQUIRE(ended(guest.put("key", "value", {.ttl = 1us})) == "ok");
+  REQUIRE(ended(guest.put("key", "value", {.ttl = 1us, .unenforced = true})) == "ok");
   CHECK(guest.loop().run_until([&] { return !cluster.stored("key"); }, 5s));
+}
+
+TEST_CASE("A write with a time to live is refused without unenforced, and says why and what to do") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  const bool unenforced = GENERATE(false, true);
+  PutOutcome put;
+  UpdateOutcome first, combined;
+  std::optional<BulkResult> bulk;
+  guest->put("put", "value", {.ttl = 1h, .unenforced = unenforced}, put.callback());
+  const auto with_ttl = [](const auto&) { return Change::store("value", 1h); };
+  guest->update("update", {.unenforced = unenforced}, with_ttl, first.callback());
+  guest->update("update", {.unenforced = unenforced}, with_ttl, combined.callback());
+  guest->put_many({{"bulk", "value"}}, {.ttl = 1h, .unenforced = unenforced},
+                  [&](BulkResult result) { bulk = std::move(result); });
+  REQUIRE(guest.loop().run_until([&] { return put.came() && combined.came() && bulk; }));
+  for (const char* const key : {"put", "update", "bulk"}) CHECK(cluster.stored(key).has_value() == unenforced);
+  if (unenforced) return;
+  for (const Error& error : {put.result().error(), first.result().error(), combined.result().error(), bulk->error()}) {
+    CHECK(error.code == ErrorCode::not_supported);
+    CHECK_FALSE(error.maybe_applied);
+    CHECK(error.problem.find("unenforced") != std::string::npos);
+    CHECK(error.problem.find("store the expiry in the value") != std::string::npos);
+  }
+}
+
+TEST_CASE("After a late read-back, a bulk entry overwrites another client's value only if repeatable was set") {
+  const Cluster cluster = start();
+  const auto [of_call, of_client, is_repeated] = GENERATE(table<std::optional<bool>, bool, bool>(
+      {{std::nullopt, false, false}, {std::nullopt, true, true}, {true, false, true}, {false, true, false}}));
+  ClientOptions options = cluster.client_options();
+  options.writes.repeatable = of_client;
+  options.timeout = 30s;
+  options.retry.attempt_timeout = 30s;
+  Guest guest{options}, other{cluster};
+  REQUIRE(guest.get("key"));
+  // Holds back the read-back, but not the first read.
+  testing::Fault delay = cluster.delay(1s, {.method = testing::Method::get, .key = "key", .skip = 1, .times = 1});
+  std::optional<BulkResult> bulk;
+  guest->put_many({{"key", "bulk"}}, {.repeatable = of_call}, [&](BulkResult result) { bulk = std::move(result); });
+  REQUIRE(guest.loop().run_until([&] { return delay.hits() == 1; }));
+  REQUIRE(other.put("key", "later"));
+  REQUIRE(guest.loop().run_until([&] { return bulk.has_value(); }, 30s));
+  CHECK(cluster.stored("key") == (is_repeated ? "bulk" : "later"));
+  REQUIRE(bulk->failed.size() == (is_repeated ? 0 : 1));
+  if (!is_repeated) CHECK(bulk->error().cause == ErrorCause::concurrent_write);
 }
 
 TEST_CASE("A conditional put on a missing key fails, and is tried once") {

@@ -223,9 +223,33 @@ TEST_CASE("A server without vectors: not_supported, said clearly and asked once"
   refused(guest.get("ns", "a"));
 }
 
+TEST_CASE("A vector write that the server acknowledges and may discard fails with maybe_applied") {
+  const Cluster cluster = start({.profile = GENERATE(Profile::norikv, Profile::replicated),
+                                 .election = 5ms,
+                                 .vectors = VectorService::not_implemented_yet});
+  VectorGuest guest{cluster};
+  for (const Error& error : {guest.create("ns").error(), guest.insert("ns", "a", origin).error(),
+                             guest.remove("ns", "a").error(), guest.drop("ns").error()}) {
+    CHECK(error.code == ErrorCode::aborted);
+    CHECK(error.maybe_applied);
+    CHECK(error.message.find("confirm=never") != std::string::npos);
+  }
+}
+
+TEST_CASE("A server that says that it keeps vectors is not trusted with keys for that") {
+  const Cluster cluster = start({.election = 5ms, .vectors = VectorService::working});
+  VectorGuest guest{cluster};
+  REQUIRE(guest.Guest::get(key_of(0)));
+  REQUIRE(guest.create("ns"));
+  REQUIRE(guest.put(key_of(0), "value"));
+  CHECK(guest->stats().confirmations == 2);
+}
+
 TEST_CASE("A server that only accepts vector writes: reads are not_supported, asked once") {
   const Cluster cluster = start({.election = 5ms, .vectors = VectorService::not_implemented_yet});
-  VectorGuest guest{cluster};
+  ClientOptions options = cluster.client_options();
+  options.writes.confirm = Confirm::never;
+  VectorGuest guest{options};
   CHECK(ended(guest.create("ns")) == "ok");
   CHECK(ended(guest.insert("ns", "a", origin)) == "ok");
   CHECK(ended(guest.remove("ns", "a")) == "ok");

@@ -73,6 +73,7 @@ Submitted Script::submit(wire::Method method, std::uint32_t shard, const Write& 
       std::make_shared<const std::string>(method == a_put ? wire::encode(wire::PutRequest{key, "value", ttl, token, {}})
                                                           : wire::encode(wire::RemoveRequest{key, token, {}}));
   request.may_apply_twice = write.repeatable;
+  request.may_overwrite = write.repeatable && !write.is_bulk;
   if (write.is_bulk) {
     request.origin = core::Request::Origin::bulk;
     request.can_restart = true;

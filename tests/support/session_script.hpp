@@ -120,7 +120,7 @@ struct Write {
   bool repeatable = false;
   std::string ordered_as{};  ///< Orders a put or remove as a write of this key; empty = of its own.
   Duration ttl{0};
-  bool is_bulk = false;  ///< As an entry of a bulk call.
+  bool is_bulk = false;  ///< As an entry of a bulk call, which is `repeatable` only by default.
 };
 struct Read {
   Duration timeout = std::chrono::seconds{5};

@@ -51,6 +51,7 @@ unit_test_files = files(
   '../core/operations/service_status_test.cpp',
   '../core/session/conditional_test.cpp',
   '../core/session/confirm_test.cpp',
+  '../core/session/recheck_test.cpp',
   '../core/session/replaced_test.cpp',
   '../core/session/shared_index_test.cpp',
   '../core/session/skipped_read_test.cpp',

@@ -242,23 +242,19 @@ TEST_CASE("A write under the user's own idempotency key is never sent under anot
   CHECK(script.quiet());
 }
 
-TEST_CASE("If reading is forbidden an acknowledgement counts, with one warning") {
+TEST_CASE("A write whose key may not be read fails, and its error names the option that would permit it") {
   Confirming script;
   const auto forbidden = status(7, "this token may only write");
-  const auto first = script.put(0);
-  script.before(forbidden);
-  script.acknowledge(4);
-  CHECK(first.succeeded());
-  const auto second = script.put(0);
-  SECTION("before the write") { script.before(forbidden); }
-  SECTION("but not if the write has just read its key") {
-    script.before(missing());
-    script.acknowledge(5);
-    script.read_back(forbidden);
-    CHECK(second.error().maybe_applied);
-  }
-  CHECK(script.warnings.size() == 1);
-  CHECK(script.warnings.front().kind == WarningKind::writes_unconfirmed);
+  const bool is_sent = GENERATE(false, true);
+  // A put with a version is the only one that is sent without a first read.
+  const auto put = script.put(0, {.expected = is_sent ? std::optional{Version{0, 3}} : std::nullopt});
+  if (is_sent) script.answer(script.expect(a_put), written(4));
+  script.answer(script.expect(a_get), forbidden);
+  REQUIRE(put.failed_with(ErrorCode::permission_denied));
+  CHECK(put.error().maybe_applied == is_sent);
+  CHECK(put.error().message.find("confirm=never") != std::string::npos);
+  CHECK(put.error().message.find("this token may only write") != std::string::npos);
+  CHECK(script.quiet());
 }
 
 TEST_CASE("A write that can't be read back in time may have been applied, and frees its place") {

@@ -46,6 +46,11 @@ struct Contended : Led<> {
   std::uint64_t index = 3;
 };
 
+bool has_given_up(const Submitted& write) {
+  return write.failed_with(ErrorCode::aborted) && write.error().maybe_applied &&
+         write.error().cause == ErrorCause::concurrent_write;
+}
+
 Change append(const std::optional<Entry>& entry) { return Change::store((entry ? entry->value : "") + "+"); }
 
 }  // namespace
@@ -86,26 +91,18 @@ TEST_CASE("Each repetition of a replaced write has a new automatic idempotency k
 }
 
 TEST_CASE("A replaced write under the user's idempotency key gives up at once") {
-  Contended script;
+  Contended script{confirming(test::ordered_writes, GENERATE(1U, 3U))};
   const auto put = script.put(0, {.users_idempotency = true});
   script.replace_first();
-  CHECK(put.succeeded());
+  CHECK(has_given_up(put));
+  CHECK(put.error().advice() == Advice::do_not_retry);
   CHECK(script.given_up() == 1);
-}
-
-TEST_CASE("With several nodes, a write under the user's idempotency key that looks replaced is not confirmed") {
-  // The key may be reused, and the version that of an earlier write, so the entry may be a stale one of a new leader.
-  Contended script{confirming(test::ordered_writes, 3)};
-  const auto put = script.put(0, {.users_idempotency = true});
-  script.replace_first();
-  REQUIRE(put.failed_with(ErrorCode::aborted));
-  CHECK(put.error().maybe_applied);
-  CHECK(script.given_up() == 0);
 }
 
 TEST_CASE("A replaced write is not repeated if somebody can have built on its value") {
   Contended script;
-  const auto put = script.put(0, {.repeatable = GENERATE(false, true)});
+  const bool is_bulk = GENERATE(false, true);
+  const auto put = script.put(0, {.repeatable = is_bulk, .is_bulk = is_bulk});
   script.read(found("old", 3));
   const OnWire write = script.expect(a_put);
   SECTION("the read-back was late") {
@@ -119,8 +116,7 @@ TEST_CASE("A replaced write is not repeated if somebody can have built on its va
   }
   SECTION("the server has no commit interval") { script.acknowledge(write, 1ms); }
   script.read(found("value+", script.index + 1));
-  CHECK(put.succeeded());
-  CHECK(put.version() == Version{});
+  CHECK(has_given_up(put));
   CHECK(script.quiet());
   CHECK(script.given_up() == 1);
 }
@@ -133,7 +129,7 @@ TEST_CASE("One slow write to a server without a commit interval is not repeated 
   script.read(found("value", script.index));
   const auto put = script.put(0);
   script.replace_first();
-  CHECK(put.succeeded());
+  CHECK(has_given_up(put));
 }
 
 TEST_CASE("A replaced put with a time to live is repeated only if it can't have expired") {
@@ -141,29 +137,34 @@ TEST_CASE("A replaced put with a time to live is repeated only if it can't have 
   Contended script;
   const auto put = script.put(0, {.ttl = is_short ? 100ms : 1000ms});
   script.replace_first();
-  CHECK(put.succeeded() == is_short);
+  CHECK((is_short ? has_given_up(put) : put.pending()));
 }
 
-TEST_CASE("A write that is always replaced or lost gives up after 8 repetitions, and succeeds") {
-  const bool is_lost = GENERATE(false, true);
+TEST_CASE("A write that is always replaced gives up after 8 repetitions") {
   Contended script;
   const auto put = script.put(0, {.timeout = 60s});
   script.replace_first();
-  for (int i = 0; i < 8; ++i) {
-    if (is_lost) {
-      script.acknowledge(script.repetition());
-      script.read(found("other 5", 6));
-    } else {
-      script.replace(script.repetition());
-    }
-  }
-  CHECK(put.succeeded());
-  CHECK(put.version() == Version{});
+  for (int i = 0; i < 8; ++i) script.replace(script.repetition());
+  CHECK(has_given_up(put));
+  CHECK(put.error().message == "another client's write has replaced this one, and may be an update of the older value");
   CHECK(script.repeated() == 8);
   CHECK(script.given_up() == 1);
 }
 
-TEST_CASE("A replaced write is repeated only in the first half of its timeout, and then succeeds") {
+TEST_CASE("A repetition that is lost is sent again like any lost write") {
+  Contended script;
+  const auto put = script.put(0);
+  script.replace_first();
+  script.acknowledge(script.repetition());
+  script.read(found("other 5", 6));
+  script.wait(500ms);
+  script.read(found("other 5", 6));
+  script.acknowledge(script.expect(a_put));
+  script.read(found("value", script.index));
+  CHECK(put.succeeded());
+}
+
+TEST_CASE("A replaced write is repeated only while it has the time for a write, so it does not time out") {
   for (Duration timeout = 200ms; timeout < 2s; timeout += 70ms) {
     Contended script;
     const TimePoint deadline = script.now() + timeout;
@@ -171,11 +172,11 @@ TEST_CASE("A replaced write is repeated only in the first half of its timeout, a
     script.replace_first();
     while (put.pending()) {
       const OnWire again = script.repetition();
-      CHECK(script.now() <= deadline - timeout / 2);
+      CHECK(script.now() <= deadline - 399ms);
       script.replace(again);
     }
-    CHECK(put.succeeded());
-    CHECK(script.now() < deadline);
+    CHECK(has_given_up(put));
+    CHECK((script.repeated() == 8 || deadline - script.now() < 520ms));
   }
 }
 
@@ -204,17 +205,9 @@ TEST_CASE("A replaced write gives way to a write with little time that waits for
   const bool by_key = GENERATE(false, true);
   Contended script{confirming(by_key ? test::pipelined_writes : test::ordered_writes)};
   const auto put = script.put(0, {.ordered_as = "key"});
-  const auto submit = [&] { return script.update(0, append, {.timeout = 600ms}, by_key ? "key" : "another"); };
-  SECTION("which waits already") {
-    submit();
-    script.replace_first();
-  }
-  SECTION("which arrives during the pause") {
-    script.replace_first();
-    submit();
-    script.wait(120ms);
-  }
-  CHECK(put.succeeded());
+  script.update(0, append, {.timeout = 600ms}, by_key ? "key" : "another");
+  script.replace_first();
+  CHECK(has_given_up(put));
   CHECK_FALSE(script.expect(a_get).is_about(put));
   CHECK(script.repeated() == 0);
   CHECK(script.given_up() == 1);
@@ -231,7 +224,7 @@ TEST_CASE("A repetition leaves one waiting write 1.6 s, which is its own time an
     script.acknowledge(script.repetition());
     script.read(found("value", script.index));
   }
-  CHECK(put.succeeded());
+  CHECK((has_time ? put.succeeded() : has_given_up(put)));
   CHECK(script.given_up() == (has_time ? 0 : 1));
   script.read(found("old", script.index));
   script.acknowledge(script.expect(a_put));
@@ -251,7 +244,7 @@ TEST_CASE("A replaced write is repeated although writes of other keys wait for r
   CHECK(script.repetition().is_about(put));
 }
 
-TEST_CASE("Puts that are always replaced and arrive three times a second all succeed, with time to spare") {
+TEST_CASE("Puts that are always replaced and arrive three times a second all give up, with time to spare") {
   Contended script{confirming(GENERATE(values({test::ordered_writes, test::pipelined_writes})))};
   for (int time = 0; time < 20'000 || script.pending() > 0; time += 5) {
     if (time < 20'000 && time % 335 == 0) {
@@ -267,25 +260,37 @@ TEST_CASE("Puts that are always replaced and arrive three times a second all suc
     }
     script.wait(5ms);
   }
-  CHECK(script.counters().operations.failed.value() == 0);
+  CHECK(std::ranges::all_of(script.submitted(), has_given_up));
   CHECK(script.given_up() == 60);
   CHECK(script.repeated() > 10);
 }
 
-TEST_CASE("A replaced write that has to end before its repetition is sent succeeds") {
+TEST_CASE("A replaced write that has to end before its repetition is sent is maybe_applied") {
   Contended script;
   const auto put = script.put(0);
   script.replace_first();
-  SECTION("cancelled") { script.cancel(put); }
-  SECTION("closed") { script.close(); }
-  SECTION("closing, with too little time") {
-    script.close(300ms);
-    script.wait(120ms);
+  SECTION("cancelled") {
+    script.cancel(put);
+    CHECK(put.failed_with(ErrorCode::cancelled));
   }
-  SECTION("the loop was blocked past its deadline") { script.oversleep(6s); }
-  CHECK(put.succeeded());
+  SECTION("closed") {
+    script.close();
+    CHECK(put.failed_with(ErrorCode::closed));
+  }
+  SECTION("the loop was blocked past its deadline") {
+    script.oversleep(6s);
+    CHECK(put.failed_with(ErrorCode::deadline_exceeded));
+  }
+  CHECK(put.error().maybe_applied);
   CHECK(script.quiet());
-  CHECK(script.given_up() == 1);
+}
+
+TEST_CASE("A replaced write gives up during a close that leaves too little time") {
+  Contended script;
+  const auto put = script.put(0);
+  script.close(500ms);
+  script.replace_first();
+  CHECK(has_given_up(put));
 }
 
 TEST_CASE("A replaced write is repeated during a close that leaves enough time") {
@@ -296,20 +301,18 @@ TEST_CASE("A replaced write is repeated during a close that leaves enough time")
   CHECK(script.repetition().is_about(put));
 }
 
-TEST_CASE("A replaced write succeeds if its repetition is refused, or can't be applied any more") {
+TEST_CASE("A replaced write is maybe_applied if its repetition is refused, or is not confirmed") {
   Contended script;
   const auto put = script.put(0);
   script.replace_first();
   const OnWire again = script.repetition();
-  SECTION("not sent") { script.answer(again, not_sent()); }
   SECTION("refused") { script.answer(again, status(7, "denied")); }
   SECTION("a late read-back finds nothing") {
     script.acknowledge(again);
     script.wait(76ms);
     script.read(missing());
   }
-  CHECK(put.succeeded());
-  CHECK(script.given_up() == 1);
+  CHECK(put.error().maybe_applied);
 }
 
 TEST_CASE("A replaced write that ends while its repetition can still be applied is maybe_applied") {
@@ -340,11 +343,11 @@ TEST_CASE("A replaced write is not repeated at a new leader, which may have it")
   if (was_sent) script.repetition();
   script.claims(0, {}, {0});
   script.claims(1, {0});
-  CHECK((was_sent ? put.error().maybe_applied : put.succeeded()));
+  CHECK(put.error().maybe_applied);
   CHECK(script.quiet());
 }
 
-TEST_CASE("After a late read-back only a single repeatable remove is sent again") {
+TEST_CASE("After a late read-back a write is sent again only if its user has made it repeatable") {
   const wire::Method method = GENERATE(a_put, a_remove);
   const bool repeatable = GENERATE(false, true);
   const bool is_bulk = GENERATE(false, true);
@@ -355,11 +358,12 @@ TEST_CASE("After a late read-back only a single repeatable remove is sent again"
   script.acknowledge(script.expect(method));
   script.wait(90ms);
   script.read(found("old+", script.index + 1));
-  if (method == a_remove && repeatable && !is_bulk) {
-    script.acknowledge(script.repetition(a_remove));
-    script.read(missing());
+  const bool repeats = repeatable && !is_bulk;
+  if (repeats) {
+    script.acknowledge(script.repetition(method));
+    script.read(method == a_put ? found("value", script.index) : missing());
   }
-  CHECK(operation.succeeded());
+  CHECK((repeats ? operation.succeeded() : has_given_up(operation)));
 }
 
 }  // namespace norikv::core_session_replaced_test

@@ -1,0 +1,159 @@
+#include "support/session_script.hpp"
+#include "support/write_modes.hpp"
+
+// The reads beside a conditional write, which show an entry that was committed after its condition was checked.
+namespace norikv::core_session_recheck_test {
+
+using namespace norikv::test;
+using namespace std::chrono_literals;
+using Kind = core::Conditional::Kind;
+
+namespace {
+
+ClientOptions confirming(Confirm confirm) {
+  ClientOptions options = watched_nodes(1);
+  options.writes = test::ordered_writes;
+  options.writes.confirm = confirm;
+  return options;
+}
+
+struct Checked : Led<> {
+  explicit Checked(Confirm confirm = Confirm::always) : Led(confirming(confirm)) {}
+
+  void read(Answer found) { answer(expect(a_get), std::move(found)); }
+  /// Answers the recheck that follows a write request after 75 ms, and then acknowledges the write.
+  void commit(const OnWire& write, Answer rechecked) {
+    wait(74ms);
+    REQUIRE(quiet());
+    wait(1ms);
+    read(std::move(rechecked));
+    wait(75ms);
+    answer(write, write.method == a_put ? written(5) : removed(5));
+  }
+};
+
+bool has_overwritten(const Submitted& write) {
+  return write.failed_with(ErrorCode::precondition_failed) && write.error().maybe_applied &&
+         write.error().cause == ErrorCause::concurrent_write;
+}
+
+Change store(const std::optional<Entry>&) { return Change::store("value"); }
+
+}  // namespace
+
+TEST_CASE("A put with absent fails with maybe_applied if either recheck finds another client's entry") {
+  const int sees_other = GENERATE(0, 1, 2);
+  Checked script;
+  const auto put = script.put(0, {.look_first = Kind::absent});
+  script.read(missing());
+  const OnWire write = script.expect(a_put);
+  script.read(sees_other == 1 ? found("other", 4) : missing());
+  script.commit(write, sees_other == 2 ? found("other", 4) : found("value", 5));
+  script.read(found("value", 5));
+  CHECK((sees_other == 0 ? put.succeeded() : has_overwritten(put)));
+  CHECK(script.counters().requests.probes.value() == 0);
+}
+
+TEST_CASE("A conditional remove that has removed another client's entry fails with maybe_applied") {
+  const bool sees_other = GENERATE(false, true);
+  Checked script;
+  const auto remove = script.remove(0, {.look_first = Kind::unchanged, .expected = Version{0, 3}});
+  script.read(found("old", 3));
+  const OnWire write = script.expect(a_remove);
+  script.read(sees_other ? found("other", 4) : found("old", 3));
+  script.commit(write, missing());
+  script.read(missing());
+  CHECK((sees_other ? has_overwritten(remove) : remove.succeeded()));
+}
+
+TEST_CASE("An update that has overwritten an unseen write fails with maybe_applied, and does not run again") {
+  Checked script;
+  const auto update = script.update(0, store);
+  script.read(found("old", 3));
+  script.commit(script.expect(a_put), GENERATE(found("other", 4), found("old", 4), missing()));
+  script.read(found("value", 5));
+  CHECK(has_overwritten(update));
+  CHECK(script.quiet());
+}
+
+TEST_CASE("A recheck does not fail the write of a key's only writer") {
+  Checked script;
+  const auto update = script.update(0, store);
+  script.read(found("old", 3));
+  const Answer uncovered_by_expiry = found("older", 2);
+  script.commit(script.expect(a_put),
+                GENERATE_COPY(found("old", 3), found("value", 5), uncovered_by_expiry, lost(), status(13), status(7)));
+  script.read(found("value", 5));
+  CHECK(update.succeeded());
+  script.wait(1s);
+  CHECK(script.quiet());
+}
+
+TEST_CASE("A client that writes with a time to live does not take a missing key for another client's remove") {
+  Checked script;
+  script.put(0, {.ttl = 1s});
+  script.read(missing());
+  script.answer(script.expect(a_put), written(3));
+  script.read(found("value", 3));
+  const auto update = script.update(0, store);
+  script.read(found("old", 3));
+  script.commit(script.expect(a_put), missing());
+  script.read(found("value", 5));
+  CHECK(update.succeeded());
+}
+
+TEST_CASE("What a recheck has found does not count against the next round of an update") {
+  Checked script;
+  const auto update = script.update(0, store);
+  script.read(found("old", 3));
+  script.commit(script.expect(a_put), found("other", 6));
+  script.read(found("other", 6));
+  while (script.quiet()) script.wait(1ms);
+  script.read(found("other", 6));
+  script.answer(script.expect(a_put), written(7));
+  script.read(found("value", 7));
+  CHECK(update.succeeded());
+}
+
+TEST_CASE("A write does not wait for its recheck, and cancels it when it ends") {
+  Checked script;
+  const auto put = script.put(0, {.look_first = Kind::absent});
+  script.read(missing());
+  const OnWire write = script.expect(a_put);
+  const OnWire recheck = script.expect(a_get);
+  SECTION("confirmed") {
+    script.answer(write, written(5));
+    script.read(found("value", 5));
+    CHECK(put.succeeded());
+  }
+  SECTION("cancelled") { script.cancel(put); }
+  SECTION("closed") { script.close(); }
+  CHECK(script.cancelled(recheck));
+  CHECK(script.session().held().operations == 0);
+}
+
+TEST_CASE("Only a conditional write that is read back and still in flight is rechecked") {
+  Checked script;
+  SECTION("no condition") {
+    script.put(0);
+    script.read(missing());
+    script.expect(a_put);
+  }
+  SECTION("answered") {
+    script.update(0, store);
+    script.read(found("old", 3));
+    script.answer(script.expect(a_put), written(4));
+    script.expect(a_get);
+  }
+  script.wait(100ms);
+  CHECK(script.quiet());
+
+  Checked unconfirmed{Confirm::never};
+  unconfirmed.put(0, {.look_first = Kind::absent});
+  unconfirmed.read(missing());
+  unconfirmed.expect(a_put);
+  unconfirmed.wait(100ms);
+  CHECK(unconfirmed.quiet());
+}
+
+}  // namespace norikv::core_session_recheck_test
