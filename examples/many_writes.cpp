@@ -40,7 +40,7 @@ int main() {
     std::cout << "entry " << failed.index << ": " << failed.error.describe() << '\n';
   if (result.stopped) return report(*result.stopped);
 
-  // Create a counter before programs share it: two updates of a missing key can both succeed.
+  // Create a counter before programs share it: the server can't check that a key is missing.
   if (const auto created = client->put("visits", "0"); !created) return report(created.error());
 
   // The client combines these updates, so they need a few commits instead of a thousand.

@@ -50,8 +50,7 @@ class Operation {
  public:
   Operation() noexcept = default;
   /// Fails the operation with `cancelled` unless it has already completed. [any thread] The callback runs later, on the
-  /// loop's thread. A write that was already sent may still be applied: its error has `maybe_applied` set. A put or
-  /// remove that is known to have been applied and then replaced (see `Client::put`) can succeed instead.
+  /// loop's thread. A write that was already sent may still be applied: its error has `maybe_applied` set.
   NORIKV_EXPORT void cancel() const noexcept;
   /// An id that is unique within the client; 0 if the operation was rejected on submission. For `get_many`, the id of
   /// the first key; the other keys have consecutive ids.

@@ -53,7 +53,7 @@ struct WriteOptions {
   /// idempotency key of your own are sent alone. It has no effect if `in_flight_per_shard` is 1.
   /// - Each keeps its own timeout, cancellation and result. An unknown outcome is reported to all in that write.
   /// - A value that was not sent itself has the version {0, 0}, in results and for the next update function.
-  /// - If the server loses an update (docs/write-safety.md, "Exceptions"), all that were in that write are lost.
+  /// - If an update is lost unnoticed (docs/write-safety.md, "Exceptions"), so are all that were in that write.
   /// - `stats` and observers see one operation, with the id of the first write. If that write has to start over, they
   ///   see its id again.
   bool combine = true;

@@ -81,14 +81,14 @@ struct Precondition {
 };
 
 /// The write takes effect only if the key exists with this version. NoriKV 0.1.0 does not compare and write atomically:
-/// rarely, two writes on one version both succeed, or this write undoes a put or remove of the same commit that has
-/// given up (`Client::put`; docs/write-safety.md, "Exceptions").
+/// rarely, this write overwrites another that came after the comparison. It then fails with `Error::maybe_applied`
+/// (docs/write-safety.md).
 [[nodiscard]] constexpr Precondition at(Version version) noexcept { return Precondition{version, false}; }
 
 /// The write takes effect only if the key is missing. The server has no such condition: the client reads the key,
-/// writes, and reads it again to see whose value is stored. So two clients that create a key at the same moment can
-/// both succeed, and this write can undo a put that has given up (`Client::put`). If acknowledgements are trusted
-/// (see `Confirm`) it does not read again, and overwrites what another client has written in between.
+/// writes, and reads it again to see whose value is stored. If another client creates the key in between, this write
+/// can overwrite that value, and then fails with `Error::maybe_applied`. If acknowledgements are trusted (see
+/// `Confirm`) it does not read again, and succeeds.
 inline constexpr Precondition absent{std::nullopt, true};
 
 /// Whether writes are confirmed: the client reads the key before the write and again after the acknowledgement, to
