@@ -12,6 +12,9 @@
 // Node-API wrappers for calls between JavaScript and C++.
 namespace norikv::node {
 
+/// The value of `unenforced` in every write: `checkTtl` in checks.ts has already refused a TTL without that option.
+inline constexpr bool ttl_is_checked = true;
+
 /// The arguments of a call; those that were not given are undefined.
 class Arguments {
  public:

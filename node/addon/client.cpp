@@ -172,7 +172,8 @@ napi_value NativeClient::put(const Arguments& arguments) {
                          .ttl = milliseconds(env_, arguments[4]),
                          .precondition = precondition(env_, arguments[5]),
                          .idempotency_key = idempotency_key(env_, arguments[6]),
-                         .repeatable = flag(env_, arguments[7])},
+                         .repeatable = flag(env_, arguments[7]),
+                         .unenforced = ttl_is_checked},
                         done);
   });
 }
@@ -201,10 +202,11 @@ napi_value NativeClient::update(const Arguments& arguments) {
     return updated.version ? to_js(env, version_text(*updated.version)) : null(env);
   };
   return start<Updated>(arguments[3], convert, [&](auto done) {
-    return client_->update(
-        key.view(),
-        {.timeout = milliseconds(env_, arguments[2]), .idempotency_key = idempotency_key(env_, arguments[5])},
-        std::move(change), done);
+    return client_->update(key.view(),
+                           {.timeout = milliseconds(env_, arguments[2]),
+                            .idempotency_key = idempotency_key(env_, arguments[5]),
+                            .unenforced = ttl_is_checked},
+                           std::move(change), done);
   });
 }
 

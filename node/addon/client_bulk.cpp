@@ -39,8 +39,9 @@ Source<T> bulk_source(napi_env env, napi_value function) {
 
 BulkOptions bulk_options(napi_env env, napi_value given) {
   BulkOptions options{.timeout = milliseconds(env, property(env, given, "timeout")),
-                      .ttl = milliseconds(env, property(env, given, "ttl"))};
-  options.repeatable = flag(env, property(env, given, "repeatable"));
+                      .ttl = milliseconds(env, property(env, given, "ttl")),
+                      .repeatable = flag(env, property(env, given, "repeatable")),
+                      .unenforced = ttl_is_checked};
   if (const napi_value most = property(env, given, "maxFailures"); is(env, most, napi_number))
     options.max_failures = static_cast<std::size_t>(number(env, most));
   if (const napi_value progress = property(env, given, "progress"); is(env, progress, napi_function)) {

@@ -2,10 +2,10 @@ import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
 import { warnIfDetached } from './buffers';
-import { invalid, type NorikvError } from './errors';
+import { invalid, NorikvError, unsent } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
-  RemoveOptions, RetryOptions, SearchOptions, TlsOptions, UpdateOptions, WatchKeyOptions, WriteOptions,
+  RemoveOptions, RetryOptions, SearchOptions, TlsOptions, TtlOptions, UpdateOptions, WatchKeyOptions, WriteOptions,
 } from './options';
 import type { ServeOptions, ServerOptions } from './testing_options';
 
@@ -58,6 +58,7 @@ const backoff = group('a back-off', { base: time, cap: time } satisfies Rules<Ba
 const read: Rules<ReadOptions> = { timeout: time, signal, consistency };
 const get: Rules<GetOptions> = { ...read, encoding };
 const write: Rules<WriteOptions> = { timeout: time, signal, idempotencyKey };
+const ttl: Rules<TtlOptions> = { ttl: time, unenforced: flag };
 const remove: Rules<RemoveOptions> = { ...write, repeatable: flag };
 const removeMany: Rules<RemoveManyOptions> = { timeout: time, signal, repeatable: flag, maxFailures: count, progress };
 
@@ -100,11 +101,11 @@ const rulesOf = {
   get,
   getEntry: get,
   getMany: get,
-  put: { ...remove, ttl: time, ifAbsent: flag, ifVersion, encoding } satisfies Rules<PutOptions>,
-  putMany: { ...removeMany, ttl: time, encoding } satisfies Rules<PutManyOptions>,
+  put: { ...remove, ...ttl, ifAbsent: flag, ifVersion, encoding } satisfies Rules<PutOptions>,
+  putMany: { ...removeMany, ...ttl, encoding } satisfies Rules<PutManyOptions>,
   remove,
   removeMany,
-  update: { timeout: time, signal, ttl: time, encoding, idempotencyKey: flag } satisfies Rules<UpdateOptions>,
+  update: { timeout: time, signal, ...ttl, encoding, idempotencyKey: flag } satisfies Rules<UpdateOptions>,
   ready: { timeout: time, allNodes: flag },
   watch: { signal },
   watchKey: { signal, interval: time, encoding } satisfies Rules<WatchKeyOptions>,
@@ -148,6 +149,17 @@ export function checkOptions(call: CallName, options: object): void {
   if (typeof options === 'function') throw invalid(`${call} takes an object of options, and no callback`);
   if (typeof options !== 'object' || options === null || Symbol.iterator in options) throw mustBe('the options', 'an object', options);
   check(call, rulesOf[call], options);
+}
+
+/**
+ * Throws for a TTL without `unenforced`. The library would refuse it too, but only after `update` has called its
+ * function, or `putMany` has begun to read its source. `Infinity` is no TTL.
+ */
+export function checkTtl({ ttl, unenforced }: TtlOptions): void {
+  if (ttl === undefined || ttl === Infinity || unenforced) return;
+  throw new NorikvError(unsent('NOT_SUPPORTED',
+    'ttl is not enforced: NoriKV 0.1.0 forgets it about every 30 s, and the key then stays forever, or exists again ' +
+    'after it has expired; store the expiry in the value instead, or accept that with unenforced: true'));
 }
 
 function check(call: string, rules: Record<string, Rule>, options: object): void {

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import { checkLength, copy } from './buffers';
 import { Bulk } from './bulk';
 import { Calls } from './calls';
-import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, isBytes } from './checks';
+import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, checkTtl, isBytes } from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, parse, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
@@ -125,6 +125,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async put(key: Bytes, value: unknown, options: WithEncoding<PutOptions> = {}): Promise<Version> {
     checkSingleKey(key, 'putMany');
     checkOptions('put', options);
+    checkTtl(options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
     const keyLength = key.length;
@@ -161,6 +162,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   putMany(entries: Source<readonly [Bytes, Bytes]>, options?: PutManyOptions): Promise<BulkResult>;
   async putMany(entries: Source<unknown>, options: WithEncoding<PutManyOptions> = {}): Promise<BulkResult> {
     checkOptions('putMany', options);
+    checkTtl(options);
     const bulk = new Bulk('putMany', entries, this.#codec.forCall(options), { ...options });
     return await traced(this, 'putMany', undefined, () => bulk.run(this.#calls));
   }
@@ -195,6 +197,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async update(key: Bytes, change: (value: never) => unknown,
                options: WithEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
+    checkTtl(options);
     const keyLength = checkKey(key).length;
     return await traced(this, 'update', key, () => update(this.#calls, this.#codec.forCall(options), key, keyLength, change, options));
   }

@@ -61,8 +61,8 @@ export interface ConnectionEvent {
 
 /** A problem that no single call can report. */
 export interface WarningEvent {
-  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders'
-    | 'no_topology_stream' | 'shard_count_unchecked';
+  kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream'
+    | 'shard_count_unchecked';
   message: string;
   node: string | null;
   shard: number;
@@ -96,7 +96,7 @@ export interface Stats {
   retries: number;
   /** Repetitions of puts and removes that another program's write had replaced within the same commit. */
   replacedWritesRepeated: number;
-  /** Such writes that succeeded without a further repetition; the other write may have undone them. */
+  /** Puts and removes that were found replaced, were not sent again, and have failed with `maybeApplied`. */
   replacedWritesGivenUp: number;
   /** Calls that have not ended. */
   pending: number;

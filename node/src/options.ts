@@ -179,17 +179,24 @@ export interface WriteOptions extends CallOptions {
 export interface RemoveOptions extends WriteOptions {
   /**
    * Repeats the write after an unknown outcome, until its timeout. It may then be applied twice, and overwrite what
-   * another program has written in between. Not with a condition or an idempotency key of your own.
+   * another program has written in between. The write is also repeated if its read-back is late and finds another
+   * program's value. Not with a condition or an idempotency key of your own.
    */
   repeatable?: boolean | undefined;
 }
 
-export interface PutOptions extends RemoveOptions {
-  /**
-   * Time to live in milliseconds. NoriKV 0.1.0 forgets it at a restart and at every flush, about every 30 s on an
-   * active shard, and expiry can uncover an older value.
-   */
+export interface TtlOptions {
+  /** Time to live in milliseconds. It needs `unenforced`, or the call fails with `NOT_SUPPORTED`. */
   ttl?: number | undefined;
+  /**
+   * Accepts that the server does not enforce `ttl`. NoriKV 0.1.0 forgets it at a restart and at every flush, about
+   * every 30 s on an active shard. The key then stays forever, even if it had expired. Expiry can also uncover an older
+   * value. To rely on an expiry, store it in the value.
+   */
+  unenforced?: boolean | undefined;
+}
+
+export interface PutOptions extends RemoveOptions, TtlOptions {
   /** Writes only if the key is missing. */
   ifAbsent?: boolean | undefined;
   /** Writes only if the key has this version. */
@@ -197,12 +204,7 @@ export interface PutOptions extends RemoveOptions {
   encoding?: Encoding | undefined;
 }
 
-export interface UpdateOptions extends CallOptions {
-  /**
-   * Time to live in milliseconds. NoriKV 0.1.0 forgets it at a restart and at every flush, about every 30 s on an
-   * active shard, and expiry can uncover an older value.
-   */
-  ttl?: number | undefined;
+export interface UpdateOptions extends CallOptions, TtlOptions {
   /** Lets the client retry a write after a lost connection. */
   idempotencyKey?: boolean | undefined;
   /** Uses strings instead of Buffers. For `json`, see `JsonOptions`. */
@@ -226,7 +228,10 @@ export interface RemoveManyOptions {
   timeout?: number | undefined;
   /** Stops the call with a BulkError that has the code `CANCELLED`. */
   signal?: AbortSignal | undefined;
-  /** As for a single write, but true by default. */
+  /**
+   * As for a single write. If neither this nor the client's option is set, an entry is still repeated after an unknown
+   * outcome, but not if a late read-back finds another program's value.
+   */
   repeatable?: boolean | undefined;
   /** The call stops when so many entries have failed or were skipped; default 10,000. */
   maxFailures?: number | undefined;
@@ -234,7 +239,7 @@ export interface RemoveManyOptions {
   progress?: ((progress: BulkProgress) => void) | undefined;
 }
 
-export interface PutManyOptions extends RemoveManyOptions, Pick<PutOptions, 'ttl' | 'encoding'> {}
+export interface PutManyOptions extends RemoveManyOptions, TtlOptions, Pick<PutOptions, 'encoding'> {}
 
 export interface IndexOptions extends WriteOptions {
   /** Of each vector, 1 to 4096. */

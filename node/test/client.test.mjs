@@ -45,8 +45,30 @@ test('a condition that does not hold is a PreconditionError', async (t) => {
 
 test('a key with a time to live disappears', async (t) => {
   const client = support.client(t, options);
-  await client.put('short', 'life', { ttl: 20 });
-  while ((await client.get('short')) !== null);
+  await client.put('short', 'life', { ttl: 20, unenforced: true });
+  await client.putMany([['short of many', 'life']], { ttl: 20, unenforced: true });
+  await client.update('short update', () => 'life', { ttl: 20, unenforced: true });
+  for (const key of ['short', 'short of many', 'short update']) while ((await client.get(key)) !== null);
+});
+
+test('a time to live without unenforced is refused before anything is read or sent', async (t) => {
+  const client = support.client(t, options);
+  const refusal = {
+    name: 'NorikvError',
+    code: 'NOT_SUPPORTED',
+    maybeApplied: false,
+    advice: 'do_not_retry',
+    message: /^ttl is not enforced: .* every 30 s.*; store the expiry in the value instead, .* unenforced: true$/,
+  };
+  const unused = () => assert.fail('the call was not refused at once');
+  for (const given of [{ ttl: 60_000 }, { ttl: 60_000, unenforced: false }]) {
+    await assert.rejects(client.put('unenforced', '', given), refusal);
+    await assert.rejects(client.putMany({ [Symbol.asyncIterator]: unused }, given), refusal);
+    await assert.rejects(client.update('unenforced', unused, given), refusal);
+  }
+  await assert.rejects(client.put('unenforced', '', { ttl: 60_000, unenforced: 'false' }), { code: 'INVALID_ARGUMENT' });
+  assert.equal(await client.get('unenforced'), null);
+  await client.put('unenforced', '', { ttl: Infinity });
 });
 
 test('updates of one key do not lose each other', async (t) => {

@@ -39,7 +39,7 @@ is<Entry<string> | null>()(await text.update('a', (value) => value?.trim()));
 is<Entry | null>()(await json.update('a', (value) => value?.subarray(1), { encoding: 'buffer' }));
 for await (const event of json.watchKey<User>('a')) is<KeyEvent<User>>()(event);
 for await (const event of text.watchKey('a', { interval: 5 })) is<KeyEvent<string>>()(event);
-await json.put('a', { name: 'b' }, { ttl: 5 });
+await json.put('a', { name: 'b' }, { ttl: 5, unenforced: true });
 await json.put('a', Buffer.alloc(1), { encoding: 'buffer' });
 await json.putMany(new Map([['a', { name: 'b' }]]));
 await using loop = json.watchKey('a');

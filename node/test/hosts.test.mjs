@@ -119,7 +119,7 @@ test('a helper on Object.prototype is no option, but an unknown name in the defa
     import { Client } from 'norikv';
     Object.prototype.describe = () => 'a helper';
     const client = new Client({ ...options, retry: { budget: {} } });
-    await client.put('extended', 'value', { ttl: 60_000 });
+    await client.put('extended', 'value', { ttl: 60_000, unenforced: true });
     for (const wrong of [{ describe: 1 }, Object.create({ describe: 1 }), Object.create({ TTL: 5 })])
       await client.put('extended', 'value', wrong).catch((error) => console.log(error.message.split(';')[0]));
     await client.close();`), 'put has no option describe\nput has no option describe\nput has no option TTL\n');

@@ -6,7 +6,7 @@ await using cluster = await serve({ nodes: 2 });
 await using client = new Client({ ...cluster.options, token: async (reason) => ({ token: reason, expiresIn: 5 }) });
 const text: string | null = await client.get('a', { encoding: 'utf8' });
 const bytes: Buffer | null = await client.get('a', { signal: AbortSignal.timeout(5) });
-const version: Version = await client.put('a', new Uint8Array(2), { ttl: 5, ifAbsent: true });
+const version: Version = await client.put('a', new Uint8Array(2), { ttl: 5, unenforced: true, ifAbsent: true });
 client.on('topology', ({ leadersChanged }) => leadersChanged[0]?.after).once('close', () => {});
 for await (const event of client.watch()) event.cause;
 // @ts-expect-error: no key

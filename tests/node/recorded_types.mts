@@ -155,7 +155,7 @@ type ErrorCode = norikv.ErrorCode;
 (value: 'INVALID_ARGUMENT' | 'CLOSED' | 'CANCELLED' | 'DEADLINE_EXCEEDED' | 'OVERLOADED' | 'UNAVAILABLE' | 'NOT_LEADER' | 'PRECONDITION_FAILED' | 'PROTOCOL' | 'NOT_SUPPORTED' | 'SERVER_ERROR' | 'THROTTLED' | 'PERMISSION_DENIED' | 'UNAUTHENTICATED' | 'NOT_FOUND' | 'ALREADY_EXISTS' | 'OUT_OF_RANGE' | 'ABORTED' | 'DATA_LOSS' | 'UNKNOWN'): norikv.ErrorCode => value;
 
 type ErrorReason = norikv.ErrorReason;
-(value: 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening' | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked' | 'shard_count_unknown' | 'slow_loop'): norikv.ErrorReason => value;
+(value: 'connection_refused' | 'no_connection' | 'proxy_answer' | 'no_leader' | 'leader_lost' | 'shard_opening' | 'wrong_shard_count' | 'writes_dropped' | 'write_unconfirmed' | 'busy_key' | 'busy_shard' | 'loop_blocked' | 'shard_count_unknown' | 'slow_loop' | 'concurrent_write'): norikv.ErrorReason => value;
 
 type KeyEvent<Value = Buffer> = { key: Bytes; } & ({ change: 'current'; before: Entry<Value> | null; after: Entry<Value> | null; error?: undefined; } | { change: 'created'; before: null; after: Entry<Value>; error?: undefined; } | { change: 'updated'; before: Entry<Value>; after: Entry<Value>; error?: undefined; } | { change: 'removed'; before: Entry<Value>; after: null; error?: undefined; } | ({ change: 'invalid'; error: SyntaxError & { key: Bytes; }; } & LastState<Value>) | ({ change: 'interrupted'; error: NorikvError; } & LastState<Value>) | ({ change: 'resumed'; error?: undefined; } & LastState<Value>));
 <Value,>(value: KeyEvent<Value>): norikv.KeyEvent<Value> => value;
@@ -279,11 +279,15 @@ interface RemoveOptions extends WriteOptions { repeatable?: boolean | undefined;
 (value: RemoveOptions): norikv.RemoveOptions => value;
 (key: keyof RemoveOptions): keyof norikv.RemoveOptions => key;
 
-interface PutOptions extends RemoveOptions { ttl?: number | undefined; ifAbsent?: boolean | undefined; ifVersion?: Version | undefined; encoding?: Encoding | undefined; }
+interface TtlOptions { ttl?: number | undefined; unenforced?: boolean | undefined; }
+(value: TtlOptions): norikv.TtlOptions => value;
+(key: keyof TtlOptions): keyof norikv.TtlOptions => key;
+
+interface PutOptions extends RemoveOptions, TtlOptions { ifAbsent?: boolean | undefined; ifVersion?: Version | undefined; encoding?: Encoding | undefined; }
 (value: PutOptions): norikv.PutOptions => value;
 (key: keyof PutOptions): keyof norikv.PutOptions => key;
 
-interface UpdateOptions extends CallOptions { ttl?: number | undefined; idempotencyKey?: boolean | undefined; encoding?: 'utf8' | undefined; }
+interface UpdateOptions extends CallOptions, TtlOptions { idempotencyKey?: boolean | undefined; encoding?: 'utf8' | undefined; }
 (value: UpdateOptions): norikv.UpdateOptions => value;
 (key: keyof UpdateOptions): keyof norikv.UpdateOptions => key;
 
@@ -301,7 +305,7 @@ interface RemoveManyOptions { timeout?: number | undefined; signal?: AbortSignal
 (value: RemoveManyOptions): norikv.RemoveManyOptions => value;
 (key: keyof RemoveManyOptions): keyof norikv.RemoveManyOptions => key;
 
-interface PutManyOptions extends RemoveManyOptions, Pick<PutOptions, 'ttl' | 'encoding'> { }
+interface PutManyOptions extends RemoveManyOptions, TtlOptions, Pick<PutOptions, 'encoding'> { }
 (value: PutManyOptions): norikv.PutManyOptions => value;
 (key: keyof PutManyOptions): keyof norikv.PutManyOptions => key;
 
@@ -340,7 +344,7 @@ interface ConnectionEvent { node: string; state: 'connecting' | 'connected' | 'l
 (value: ConnectionEvent): norikv.ConnectionEvent => value;
 (key: keyof ConnectionEvent): keyof norikv.ConnectionEvent => key;
 
-interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'writes_unconfirmed' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream' | 'shard_count_unchecked' | norikv.WarningEvent['kind']; message: string; node: string | null; shard: number; }
+interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream' | 'shard_count_unchecked' | norikv.WarningEvent['kind']; message: string; node: string | null; shard: number; }
 (value: WarningEvent): norikv.WarningEvent => value;
 (key: keyof WarningEvent): keyof norikv.WarningEvent => key;
 
