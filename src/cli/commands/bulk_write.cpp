@@ -1,5 +1,6 @@
 #include "cli/commands/bulk_write.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <mutex>
@@ -7,6 +8,8 @@
 #include <vector>
 
 #include <fmt/format.h>
+
+#include "cli/arguments/parse.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -97,6 +100,17 @@ Failure bulk_failure(Error error, const Target& target) {
   return failure;
 }
 
+/// The error is that of one entry, so it does not tell whether others have failed without effect.
+void report_unknown_outcomes(const BulkResult& result, Failure& failure) {
+  const auto is_unknown = [](const BulkResult::Failed& entry) { return entry.error.maybe_applied; };
+  const auto first = std::ranges::find_if(result.failed, is_unknown);
+  if (first == result.failed.end()) return;
+  const auto count = static_cast<std::uint64_t>(std::ranges::count_if(result.failed, is_unknown));
+  failure.message +=
+      fmt::format("; {} may have been applied (first key: {})", counted(count, "failed write"), printable(first->key));
+  if (failure.error) failure.error->maybe_applied = true;
+}
+
 /// The client reports a collision only for writes that it has not confirmed, and can't tell which of them is lost.
 void report_collisions(Write write, Outcome<void>& outcome) {
   const std::string message =
@@ -138,6 +152,7 @@ WriteReport write_all(Client& client, const Target& target, Write write, BulkOpt
   const BulkResult& result = feed->result;
   if (outcome && !result)
     outcome = tl::unexpected(work.stop().requested() ? interruption() : bulk_failure(result.error(), target));
+  if (!outcome && !result.stopped) report_unknown_outcomes(result, outcome.error());
   // The exit code for wrong input promises that nothing was sent.
   if (!outcome && outcome.error().exit_code == ExitCode::usage && result.taken > 0)
     outcome.error().exit_code = ExitCode::other;
