@@ -421,9 +421,9 @@ class Data(Case):
 
     def test_ttl(self):
         """--ttl ends the key; real time, because the server's clock counts"""
-        self.put("long ttl", "v", "--ttl", "1h")
+        self.put("long ttl", "v", "--ttl", "1h", "--unenforced")
         start = time.monotonic()
-        self.put("ttl", "v", "--ttl", "700ms")
+        self.put("ttl", "v", "--ttl", "700ms", "--unenforced")
         # On a slow machine the key may have expired before the first get.
         while (result := run(*self.norikv("get", "ttl"))) == (0, b"v", ""):
             self.assertLess(time.monotonic() - start, LIMIT)

@@ -79,6 +79,17 @@ class Import(WithServer):
         self.assert_run(b"Checked 2 entries; nothing was sent.\n", *self.url, "import", "--dry-run", self.file(table(2)))
         self.assertEqual(run(*self.url, "get", "k0")[0], 1)
 
+    def test_ttl(self) -> None:
+        """--ttl without --unenforced is refused before stdin is read; with it, the entries expire"""
+        for command in (["put", "k0", "-"], ["import", "-"]):
+            with self.subTest(command=command):
+                process = self.start(*command, "--ttl", "1h")
+                self.assertEqual(process.wait(timeout=LIMIT), 2)
+                self.assertRegex(process.communicate()[1], rb"\Anorikv: --ttl is not enforced: .* every 30 s.*"
+                                                           rb"store the expiry in the value.* --unenforced\n\Z")
+        self.assertEqual(run(*self.url, "import", self.file(table(2)), "--ttl", "100ms", "--unenforced")[0], 0)
+        self.wait_until(lambda: run(*self.url, "get", "k0", "k1")[:2] == (1, b""))
+
     def test_wrong_line_in_pipe(self) -> None:
         """a pipe is stored up to a wrong line, and the exit code does not claim that nothing was sent"""
         code, stdout, stderr = run(*self.url, "import", "-", "--json", stdin=table(2) + b"oops\nz,1\n")

@@ -102,6 +102,29 @@ struct FileOptions {
   }
 };
 
+/// --ttl, and the flag that it needs.
+struct TtlOptions {
+  const CLI::Option* ttl = nullptr;
+  const CLI::Option* unenforced = nullptr;
+
+  static TtlOptions add(CLI::App& app, const char* help) {
+    return {add_text(app, "--ttl", "TIME", help),
+            add_flag(app, "--unenforced", "Accept that NoriKV 0.1.0 forgets the time of --ttl")};
+  }
+
+  /// The library would refuse the time to live too, but only after the command has read its input.
+  [[nodiscard]] std::optional<Duration> take() const {
+    const auto text = given(ttl);
+    if (!text) return std::nullopt;
+    const Duration time = checked("--ttl", parse_duration(*text));
+    if (is_given(unenforced)) return time;
+    throw UsageError{
+        "--ttl is not enforced: NoriKV 0.1.0 forgets times to live about every 30 s, and the key then stays forever, "
+        "or exists again after it has expired; store the expiry in the value instead, or accept that with "
+        "--unenforced"};
+  }
+};
+
 }  // namespace
 
 Subcommand put_entry(CLI::App& program) {
@@ -110,7 +133,7 @@ Subcommand put_entry(CLI::App& program) {
   const CLI::Option* value = add_text(app, "VALUE", "", "Up to 1 MiB; - reads stdin, even after --")->required();
   const CLI::Option* literal = add_flag(app, "--literal", "Store VALUE as it is, even if it is -");
   const CLI::Option* large = add_allow_large(app);
-  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live; NoriKV 0.1.0 does not keep it, see below");
+  const TtlOptions ttl = TtlOptions::add(app, "Time to live; needs --unenforced, see below");
   const CLI::Option* condition = add_text(app, "--if-version", "T:I", "Write only if the key has this version");
   const CLI::Option* if_absent = add_flag(app, "--if-absent", "Write only if the key does not exist");
   const CLI::Option* token =
@@ -120,7 +143,7 @@ Subcommand put_entry(CLI::App& program) {
   return {&app, own, [=](const Settings& settings) -> Command {
             Put put{settings.target(own), *given(key), given(value), {}, {}, given(token), is_given(large)};
             if (put.value == "-" && !is_given(literal)) put.value.reset();
-            if (const auto text = given(ttl)) put.ttl = checked("--ttl", parse_duration(*text));
+            put.ttl = ttl.take();
             if (const auto text = given(condition)) put.if_version = checked("--if-version", parse_version(*text));
             if (put.idempotency_key == "") throw UsageError{"--idempotency-key: must not be empty"};
             put.repeatable = is_given(repeatable);
@@ -178,14 +201,14 @@ Subcommand import_entry(CLI::App& program) {
   CLI::App& app = add_command(program, "import", "Store the entries of a file", help::import_more);
   const CLI::Option* dry_run = add_flag(app, "--dry-run", "Only check the file; contacts no server");
   const CLI::Option* failed = add_text(app, "--failed", "FILE", "Write the entries that are left, for another import");
-  const CLI::Option* ttl = add_text(app, "--ttl", "TIME", "Time to live of each entry, as for put");
+  const TtlOptions ttl = TtlOptions::add(app, "Time to live of each entry; needs --unenforced, as for put");
   const FileOptions file = FileOptions::for_entries(app);
   const SharedOptions own = SharedOptions::all(app);
   return {&app, own, [=](const Settings& settings) -> Command {
             const Target target = settings.target(own);
             Import import{target, file.take(target), is_given(dry_run), given(failed), {}, is_given(file.large)};
             if (import.failed == "-") throw UsageError{"--failed needs the name of a file: stdout has the summary"};
-            if (const auto text = given(ttl)) import.ttl = checked("--ttl", parse_duration(*text));
+            import.ttl = ttl.take();
             return import;
           }};
 }

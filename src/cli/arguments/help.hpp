@@ -47,10 +47,13 @@ A script that passes values which it does not know needs --literal, or a value -
   norikv put --literal -- "$key" "$value"
 
 --if-version takes the version from `get --json`. NoriKV 0.1.0 compares and writes in two steps:
-two such writes at the same time can both succeed, and so can two with --if-absent.
+such a write, or one with --if-absent, can overwrite what another program stores at the same moment.
+It then fails, and says that it may have been applied.
 
---ttl: NoriKV 0.1.0 forgets times to live at every flush, about every 30 s on an active shard; the
-value then stays. A value that does expire can uncover an older value of its key.
+--ttl is refused without --unenforced. NoriKV 0.1.0 forgets times to live at every flush, about
+every 30 s on an active shard. The key then stays forever, or exists again after it has expired. A
+value that does expire can uncover an older value of its key. To rely on an expiry, store it in the
+value.
 
 Examples:
   norikv put user:alice hello
@@ -99,6 +102,7 @@ Formats:
 
 A regular file is checked whole before anything is sent; a pipe is stored as it arrives. A row or
 object may have 8 MiB, 16384 fields and 256 levels. A write with an unknown outcome is repeated.
+An entry can fail if another program writes its key at the same time.
 The file of --failed completes the load only if the error ends with "left to import".
 Otherwise it lacks the rest of the input, or is still that of an earlier run: repeat the import.
 --failed replaces only an empty file or one that it has written, which is as private as the input.
@@ -214,7 +218,8 @@ Examples:
 inline constexpr const char* bench_more =
     R"(Stores its keys, with a TTL of --time plus one hour, then repeats one operation and prints the
 throughput, latency quantiles and a histogram. SIGINT ends it early. NoriKV 0.1.0 forgets the TTL
-at its next flush, so the keys stay.
+at its next flush, so the keys stay. Give each of several runs at the same time its own --prefix:
+a put can fail if another program writes its key.
 
 Each open shard reserves 256 MiB of the server's disk. Without --allow-many the keys are chosen so
 that at most 64 shards are open, or only those that were and the few that counting the shards opens.

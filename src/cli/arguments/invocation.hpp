@@ -42,7 +42,7 @@ struct Put {
   Target target;
   std::string key;
   std::optional<std::string> value;  ///< nullopt = read it from stdin.
-  std::optional<Duration> ttl;
+  std::optional<Duration> ttl;       ///< Set only if --unenforced was given too.
   std::optional<Version> if_version;
   std::optional<std::string> idempotency_key;
   bool allow_large = false;  ///< Permits entries above the default of LimitOptions::entry_bytes.
@@ -92,8 +92,8 @@ struct Import {
   InputOptions input;
   bool dry_run = false;
   std::optional<std::string> failed;
-  std::optional<Duration> ttl;
-  bool allow_large = false;  ///< As in `Put`.
+  std::optional<Duration> ttl;  ///< Set only if --unenforced was given too.
+  bool allow_large = false;     ///< As in `Put`.
 };
 
 struct Verify {

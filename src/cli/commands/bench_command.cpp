@@ -74,7 +74,7 @@ Outcome<void> fill(Client& client, const Bench& bench, const std::vector<std::st
   std::promise<BulkResult> promise;
   std::future<BulkResult> ended = promise.get_future();
   const Operation call = client.put_many(
-      next, {.ttl = bench_ttl(bench), .max_failures = 1, .progress = count},
+      next, {.ttl = bench_ttl(bench), .max_failures = 1, .progress = count, .unenforced = true},
       [promise = std::move(promise)](BulkResult result) mutable { promise.set_value(std::move(result)); });
   do {
     show_progress(fmt::format("storing keys: {} of {} (--keys)", grouped(stored), grouped(bench.keys)));

@@ -25,6 +25,7 @@ PutOptions options_of(const Put& put, TimePoint deadline) {
   PutOptions options;
   options.deadline = deadline;
   options.ttl = put.ttl;
+  options.unenforced = put.ttl.has_value();
   if (put.repeatable) options.repeatable = true;  // otherwise the URL decides, for a put without a condition
   if (put.if_version) options.precondition = at(*put.if_version);
   if (put.if_absent) options.precondition = absent;

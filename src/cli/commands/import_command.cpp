@@ -40,7 +40,8 @@ void load_file(const Import& import, Client& client, EntryFile& input, Work& wor
     if (source.on_idle) source.on_idle();
   };
 
-  WriteReport report = write_all(client, import.target, Write::put, {.ttl = import.ttl}, source, work);
+  WriteReport report = write_all(client, import.target, Write::put,
+                                 {.ttl = import.ttl, .unenforced = import.ttl.has_value()}, source, work);
   const Duration passed = work.passed();
   if (report.outcome) disk_warning.finish();
   const std::uint64_t stored = report.result.succeeded;

@@ -32,6 +32,7 @@ Duration bench_ttl(const Bench& bench) { return std::min<Duration>(bench.time + 
 Load::Load(Client& client, const Bench& bench, std::vector<std::string> keys, const Stop& stop)
     : client_(client), bench_(bench), stop_(stop), value_(bench.value_bytes, 'v'), keys_(std::move(keys)) {
   put_options_.ttl = bench_ttl(bench);
+  put_options_.unenforced = true;
 }
 
 void Load::tick() {

@@ -13,7 +13,7 @@
 
 namespace norikv::cli {
 
-/// How long the keys of a run live.
+/// How long the keys of a run live. The TTL only tidies up, so the server need not enforce it.
 [[nodiscard]] Duration bench_ttl(const Bench& bench);
 
 /// Keeps operations in flight. The main thread owns it and calls the public methods; everything else runs on the

@@ -214,12 +214,20 @@ TEST_CASE("a bad variable does not matter where an option overrules it") {
 }
 
 TEST_CASE("put takes its conditions from options") {
-  const auto put = parsed<Put>({"put", "k", "v", "--ttl", "30s", "--if-version", "0:7", "--idempotency-key", "once"});
+  const auto put = parsed<Put>(
+      {"put", "k", "v", "--ttl", "30s", "--unenforced", "--if-version", "0:7", "--idempotency-key", "once"});
   CHECK(put.key == "k");
   CHECK(put.value == "v");
   CHECK(put.ttl == Duration{30s});
   CHECK(put.if_version == Version{0, 7});
   CHECK(put.idempotency_key == "once");
+}
+
+TEST_CASE("--ttl needs --unenforced") {
+  CHECK(contains(complaint({"put", "k", "v", "--ttl", "30s"}), "accept that with --unenforced"));
+  CHECK(contains(complaint({"import", "-", "--ttl", "30s"}), "accept that with --unenforced"));
+  CHECK(parsed<Import>({"import", "-", "--ttl", "30s", "--unenforced"}).ttl == Duration{30s});
+  CHECK_FALSE(parsed<Put>({"put", "k", "v", "--unenforced"}).ttl);
 }
 
 TEST_CASE("put without options has no conditions") {
@@ -268,7 +276,7 @@ TEST_CASE("a key and a value may be any text") {
 TEST_CASE("after -- a key and a value may begin with a dash") {
   const std::string text = GENERATE("-x", "--json", "--", "--nodes=a:1", "---", "-5");
   CAPTURE(text);
-  const auto put = parsed<Put>({"put", "--ttl", "1s", "--", text, text});
+  const auto put = parsed<Put>({"put", "--ttl", "1s", "--unenforced", "--", text, text});
   CHECK(put.key == text);
   CHECK(put.value == text);
   const auto shard = parsed<Shard>({"shard", "--shards=4", "a", "--", text, text});
@@ -471,6 +479,9 @@ TEST_CASE("repeatable and fail_fast of a URL apply, but warm still waits") {
 
 TEST_CASE("--repeatable is off unless given, and excludes conditions") {
   CHECK_FALSE(parsed<Put>({"put", "k", "v"}).repeatable);
+  CHECK_FALSE(parsed<Del>({"del", "k"}).repeatable);
+  CHECK_FALSE(parsed<DelMany>({"del", "k", "l"}).repeatable);
+  CHECK_FALSE(parsed<Bench>({"bench"}).repeatable);
   CHECK(parsed<Put>({"put", "k", "v", "--repeatable"}).repeatable);
   CHECK(parsed<Del>({"del", "k", "--repeatable"}).repeatable);
   CHECK(parsed<Bench>({"bench", "--repeatable"}).repeatable);
