@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import http2 from 'node:http2';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -58,6 +59,32 @@ export function cutOnce(t, node, marker) {
       socket.destroy();
     });
   });
+}
+
+/**
+ * The address of a proxy to `node` that awaits `permits(method)` before each request, with a method such as `Get`. If
+ * that gives false, it denies the request.
+ */
+export function proxy(t, node, permits) {
+  const upstream = http2.connect(`http://${node}`).on('error', () => {});
+  t.after(() => upstream.destroy());
+  const server = http2.createServer().on('stream', async (stream, headers) => {
+    stream.on('error', () => {});
+    const permitted = await permits(headers[':path'].split('/').at(-1));
+    if (stream.destroyed || upstream.destroyed) return;
+    if (!permitted)
+      return stream.respond({ 'content-type': 'application/grpc', 'grpc-status': 7, 'grpc-message': 'denied' }, { endStream: true });
+    const request = upstream.request(headers).on('error', () => stream.close());
+    let trailers = {};
+    request.on('trailers', (received) => { trailers = received; }).on('response', (response) => {
+      if (stream.destroyed) return;
+      if ('grpc-status' in response) return stream.respond(response, { endStream: true });
+      stream.respond(response, { waitForTrailers: true });
+      request.pipe(stream.on('wantTrailers', () => stream.sendTrailers(trailers)));
+    });
+    stream.pipe(request);
+  });
+  return listen(t, (socket) => server.emit('connection', socket.setNoDelay()));
 }
 
 async function listen(t, accept) {
