@@ -92,6 +92,7 @@ enum class ErrorCause : std::uint8_t {
   shard_count_unknown,  ///< Requests for new keys wait while the client finds or checks the number of shards.
   slow_loop,            ///< Long iterations of the event loop limit the writes to the shard.
   concurrent_write,     ///< Another client wrote the key at the same moment, and one write has replaced the other.
+  read_denied,  ///< The client may not read the key, so it can't confirm the write. See `WriteOptions::confirm`.
 };
 
 /// The enumerator's name, such as "no_leader". [any thread]

@@ -212,6 +212,8 @@ std::string_view to_string(ErrorCause cause) noexcept {
       return "slow_loop";
     case ErrorCause::concurrent_write:
       return "concurrent_write";
+    case ErrorCause::read_denied:
+      return "read_denied";
   }
   return "unknown";
 }

@@ -120,6 +120,7 @@ std::string token_message(const Error& error, const Target& target) {
 }
 
 std::string mismatch_message(const Error& error) {
+  if (error.maybe_applied) return error.message;  // the texts below say that nothing was stored
   if (error.mismatch && !error.mismatch->expected) return "the key exists, so --if-absent has stored nothing";
   if (!error.mismatch)
     return fmt::format("--if-version did not match: {}; read the key again before you retry", error.message);
@@ -163,6 +164,9 @@ std::string message_of(const Error& error, const Target& target) {
     case ErrorCause::wrong_shard_count:
       if (!target.shards) return error.message;
       return fmt::format("the server's number of shards is not {}: {}", *target.shards, shards_advice(target));
+    case ErrorCause::read_denied:
+      return error.message + "; confirm=never is a parameter of --url";
+    case ErrorCause::concurrent_write:
     case ErrorCause::leader_lost:
     case ErrorCause::writes_dropped:
       return error.message;

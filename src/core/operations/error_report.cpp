@@ -215,7 +215,7 @@ void add_ending(Error& error, const ErrorFacts& facts) {
       return add(error, ErrorCause::concurrent_write,
                  "this write was stored over another client's, which came after the condition was checked");
     case Ending::read_denied:
-      add(error, of_reply,
+      add(error, ErrorCause::read_denied,
           "the client may not read the key to confirm the write: permit reads, or set confirm=never to accept that "
           "writes can be lost");
       return say(verdict.detail.empty() ? to_string(verdict.code)

@@ -163,6 +163,20 @@ TEST_CASE("advice about a named leader or an unknown number of shards is passed 
         "the operation did not end within 5s, because the number of shards was not found yet: pass it with --shards");
 }
 
+TEST_CASE("a conditional write that may have been applied is not said to have stored nothing") {
+  Error error = error_of(ErrorCode::precondition_failed);
+  error.mismatch = VersionMismatch{std::nullopt, Version{0, 4}};
+  CHECK(contains(client_failure(error, target).message, "has stored nothing"));
+  error.maybe_applied = true;
+  CHECK_FALSE(contains(client_failure(error, target).message, "has stored nothing"));
+}
+
+TEST_CASE("a write whose key may not be read says where to turn confirmation off") {
+  Error error = error_of(ErrorCode::permission_denied);
+  error.cause = ErrorCause::read_denied;
+  CHECK(contains(client_failure(error, target).message, "confirm=never is a parameter of --url"));
+}
+
 TEST_CASE("a write that may have been applied says so") {
   Error error = error_of(ErrorCode::deadline_exceeded);
   error.maybe_applied = true;

@@ -252,6 +252,7 @@ TEST_CASE("A write whose key may not be read fails, and its error names the opti
   script.answer(script.expect(a_get), forbidden);
   REQUIRE(put.failed_with(ErrorCode::permission_denied));
   CHECK(put.error().maybe_applied == is_sent);
+  CHECK(put.error().cause == ErrorCause::read_denied);
   CHECK(put.error().message.find("confirm=never") != std::string::npos);
   CHECK(put.error().message.find("this token may only write") != std::string::npos);
   CHECK(script.quiet());
