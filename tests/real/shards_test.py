@@ -4,7 +4,7 @@ import subprocess
 import sys
 import time
 
-from programs import NORIKV, Case, Server, client, environment, main, real_server, wait_until
+from programs import NORIKV, PATIENCE, Caller, Case, Server, client, environment, main, real_server, wait_until
 
 
 class Shards(Case):
@@ -28,13 +28,16 @@ class Shards(Case):
                 self.assertEqual(self.check(server, "restarted"), created)
 
     def store(self, server: Server, prefix: str, options: dict[str, object], warnings: str) -> None:
-        began = time.monotonic()
         with client(server, **options) as writer:
-            self.expect(writer.call("put_many", prefix, 1000), "ok", "^1000$")
-            print(f"{server.shards} shards, {prefix} {time.monotonic() - began:.1f} s", file=sys.stderr)
-            self.expect(writer.call("count_stored", prefix, 1000), "ok", "^1000$")
-            wait_until(lambda: writer.call("shards").text == str(server.shards), "the client has found the number")
-            self.assertEqual(writer.call("warnings").text.strip(), warnings)
+            self.store_with(writer, server, prefix, warnings)
+
+    def store_with(self, writer: Caller, server: Server, prefix: str, warnings: str) -> None:
+        began = time.monotonic()
+        self.expect(writer.call("put_many", prefix, 1000), "ok", "^1000$")
+        print(f"{server.shards} shards, {prefix} {time.monotonic() - began:.1f} s", file=sys.stderr)
+        self.expect(writer.call("count_stored", prefix, 1000), "ok", "^1000$")
+        wait_until(lambda: writer.call("shards").text == str(server.shards), "the client has found the number")
+        self.assertEqual(writer.call("warnings").text.strip(), warnings)
         self.assertEqual(server.openings(), dict.fromkeys(range(1, server.shards), 1))
 
     def test_wrong_number(self) -> None:
@@ -47,6 +50,29 @@ class Shards(Case):
                 self.store(server, f"{kind}/warm/", options, warnings)
                 server.do("restart")
                 self.store(server, f"{kind}/restarted/", options, warnings)
+
+    def test_hint_across_restart(self) -> None:
+        """one client with a wrong hint stores every entry and opens each shard once, before and after a restart"""
+        for shards, hint in (4, 1), (4, 2), (4, 16), (7, 4):
+            with self.subTest(shards=shards, hint=hint), real_server(shards) as server:
+                with client(server, url=f"norikv://{server.address}?shards={hint}") as writer:
+                    self.store_with(writer, server, "new/", "shard_count_mismatch")
+                    server.do("restart")
+                    self.store_with(writer, server, "restarted/", "shard_count_mismatch")
+
+    def test_hint_at_restart(self) -> None:
+        """so does one whose first writes wait for the restart, and so have had no chance to correct the hint"""
+        for shards, hint in (4, 2), (4, 16):
+            with self.subTest(shards=shards, hint=hint), real_server(shards) as server:
+                self.store(server, "new/", {}, "")
+                server.do("kill")
+                with client(server, url=f"norikv://{server.address}?shards={hint}", seconds=30) as writer:
+                    waiting = writer.start("put_many", "waiting/", 1000)
+                    self.expect(writer.call("get_within", "key", 200), "failed")
+                    server.do("restart")
+                    self.expect(waiting.result(PATIENCE), "ok", "^1000$")
+                    self.expect(writer.call("count_stored", "waiting/", 1000), "ok", "^1000$")
+                self.assertEqual(server.openings(), dict.fromkeys(range(1, shards), 1))
 
 
 if __name__ == "__main__":
