@@ -1,6 +1,6 @@
 """Three programs read and write six keys of the real server, and Porcupine checks their history (checker/).
 
-NORIKV_TEST_HISTORIES repeats each case. A history that fails is kept in the build folder.
+NORIKV_TEST_HISTORIES repeats each case. A history with an anomaly is kept in the build folder.
 """
 
 import functools
@@ -23,7 +23,7 @@ FOLDER = BUILD / "tests" / "real"
 HISTORIES = int(os.environ.get("NORIKV_TEST_HISTORIES", "1"))
 SECONDS, KEYS = 12, 6
 MIXED = ("put", "put", "remove", "update", "update", "conditional")
-ANOMALIES = ("unexplained", "undecided", "gave_up", "one_version", "later_commit")
+ANOMALIES = ("unexplained", "undecided", "one_version", "later_commit")
 
 
 @functools.cache
@@ -78,7 +78,7 @@ class Recording:
             finally:
                 self.process.kill()
             assert self.process.returncode == 0, errors
-            counts.update(dict(zip(("repeated", "given up"), map(int, errors.split()[-2:]))))
+            counts["repeated"] += int(errors.split()[-1])
             self.output.seek(0)
             return self.output.read()
 
@@ -91,74 +91,95 @@ class Histories(Case):
             for key in range(32):
                 self.expect(first.call("get", key), "ok")
 
-    def record(self, style: str, kinds: tuple[str, ...], writers: int, confirm: str = "confirm",
-               pauses: bool = False) -> tuple[str, Counter[str]]:
+    def record(self, styles: list[str], writers: int, pauses: bool = False) -> tuple[str, Counter[str]]:
+        """Each program has one of the styles, which recorder.cpp lists."""
         url = f"norikv://{self.server.address}?transport={TRANSPORT}&key_prefix={os.urandom(4).hex()}"
-        if style == "ordered":
+        if "ordered" in styles:
             url += f"&shards={self.server.shards}"
         counts: Counter[str] = Counter()
-        history = Recording("first", url, style, "confirm", 0, KEYS, 0, "put").finish(counts)
-        programs = [Recording(name, url, style, confirm, SECONDS, KEYS, writers, *kinds) for name in "abc"]
+        history = Recording("first", url, "default", 0, KEYS, 0, "put").finish(counts)
+        programs = [Recording(name, url, style, SECONDS, KEYS, writers, *MIXED) for name, style in zip("abc", styles)]
         if pauses:
             pause_at_random([self.server.pid, *(program.process.pid for program in programs)], SECONDS - 2)
         history += "".join([program.finish(counts) for program in programs])
-        history += Recording("last", url, style, "confirm", 0, KEYS, 0, "get").finish(counts)
+        history += Recording("last", url, "default", 0, KEYS, 0, "get").finish(counts)
         counts.update(check(history))
         print(f"\n{dict(sorted(counts.items()))}", file=sys.stderr)
         return history, counts
 
-    def expect_linearizable(self, style: str, kinds: tuple[str, ...], writers: int, pauses: bool = False) -> None:
+    def expect_linearizable(self, styles: list[str], writers: int, pauses: bool = False) -> Counter[str]:
         total: Counter[str] = Counter()
-        for _ in range(HISTORIES):
-            history, counts = self.record(style, kinds, writers, pauses=pauses)
-            if counts["unexplained"] or counts["undecided"]:
-                kept = FOLDER / f"history-{TRANSPORT}-{self._testMethodName}.jsonl"
+        for number in range(HISTORIES):
+            history, counts = self.record(styles, writers, pauses)
+            if anomalies(counts):
+                kept = FOLDER / f"history-{TRANSPORT}-{self._testMethodName}-{number}.jsonl"
                 kept.write_text(history)
-                self.fail(f"{anomalies(counts)}: see {kept}")
+                print(f"{anomalies(counts)}: see {kept}", file=sys.stderr)
             total += counts
         if HISTORIES > 1:
             print(f"all {HISTORIES}: {dict(sorted(total.items()))}", file=sys.stderr)
+        self.assertEqual(total["unexplained"] + total["undecided"], 0)
         self.assertGreater(total["get ok"], 200)
         self.assertGreater(total["put ok"] + total["remove ok"], 10)
-        self.assertEqual(total["swap ok"] > 5, "update" in kinds)
-        if not pauses:  # a paused write gives up, because its read-back is late
-            self.assertGreater(total["repeated"], 0)
-            self.assertLessEqual(total["given up"], 3 + (total["put ok"] + total["remove ok"]) // 100)
-        # Measured: 1 in 200 conditional writes on an overloaded machine, and at most 3 in one history.
-        self.assertLessEqual(total["one_version"] + total["later_commit"], 5 + total["swap ok"] // 100)
+        self.assertGreater(total["swap ok"], 5)
+        # Only a program that stalls meets the known limits. Measured with slow loops: 1 in 1,500 conditional writes.
+        stalls = pauses or "slow" in styles
+        self.assertLessEqual(total["one_version"] + total["later_commit"], 2 + total["swap ok"] // 100 if stalls else 0)
+        return total
+
+    def expect_repetitions(self, total: Counter[str]) -> None:
+        """Nearby, a replaced write is sent again, and so hardly ever fails."""
+        self.assertGreater(total["repeated"], 0)
+        self.assertLessEqual(total["put unknown"] + total["remove unknown"], 3 + (total["put ok"] + total["remove ok"]) // 100)
+
+    def expect_late_read_backs(self, total: Counter[str]) -> None:
+        """Without such failures, the history would lack the races that it is meant to check."""
+        self.assertGreater(total["put unknown"] + total["remove unknown"], 0)
 
     def test_ordered(self) -> None:
-        """puts, removes, updates and conditional puts with ordered writes are linearizable within the known limits"""
-        self.expect_linearizable("ordered", MIXED, writers=2)
+        """puts, removes, updates and conditional puts with ordered writes are linearizable"""
+        self.expect_repetitions(self.expect_linearizable(["ordered"] * 3, writers=2))
 
-    def test_url(self) -> None:
+    def test_default(self) -> None:
         """so are those of clients with default options, which pipeline and combine them"""
-        self.expect_linearizable("url", MIXED, writers=4)
+        self.expect_repetitions(self.expect_linearizable(["default"] * 3, writers=4))
 
     def test_ordered_with_pauses(self) -> None:
         """with ordered writes, also while the server and the programs are paused at random"""
-        self.expect_linearizable("ordered", MIXED, writers=2, pauses=True)
+        self.expect_linearizable(["ordered"] * 3, writers=2, pauses=True)
 
-    def test_url_with_pauses(self) -> None:
-        """from a URL, also while the server and the programs are paused at random"""
-        self.expect_linearizable("url", MIXED, writers=4, pauses=True)
+    def test_default_with_pauses(self) -> None:
+        """with default options, also while the server and the programs are paused at random"""
+        self.expect_linearizable(["default"] * 3, writers=4, pauses=True)
+
+    def test_distant(self) -> None:
+        """also at a round trip of 100 ms, where every read-back is late"""
+        self.expect_late_read_backs(self.expect_linearizable(["distant"] * 3, writers=4))
+
+    def test_slow_loop(self) -> None:
+        """also on loops that are busy for up to 250 ms at a time"""
+        self.expect_late_read_backs(self.expect_linearizable(["slow"] * 3, writers=4))
+
+    def test_unequal_programs(self) -> None:
+        """also if a nearby program competes with a distant and a slow one"""
+        self.expect_late_read_backs(self.expect_linearizable(["default", "distant", "slow"], writers=4))
 
     def test_control(self) -> None:
         """without confirmation there are anomalies that no known limit explains"""
-        _, counts = self.record("url", MIXED, writers=4, confirm="never")
+        _, counts = self.record(["unconfirmed"] * 3, writers=4)
         self.assertGreater(counts["unexplained"], 0)
 
 
 class Checker(unittest.TestCase):
     def anomalies_of(self, *operations: str) -> dict[str, int]:
-        """An operation is `PROGRAM KIND SEEN>VALUE CALL RETURN [VERDICT | gave_up]`, in milliseconds. The key begins as 0."""
+        """An operation is `PROGRAM KIND SEEN>VALUE CALL RETURN [VERDICT]`, in milliseconds. The key begins as 0."""
         lines = []
         for operation in ("first put >0 -2 -1", *operations):
             program, kind, values, call, end, *more = operation.split()
             seen, value = values.split(">")
             lines.append(json.dumps({"program": program, "kind": kind, "key": "key", "seen": seen, "value": value,
                                      "call": int(call) * 10**6, "decided": int(call) * 10**6, "return": int(end) * 10**6,
-                                     "gave_up": more == ["gave_up"], "verdict": "ok" if more in ([], ["gave_up"]) else more[0]}))
+                                     "verdict": more[0] if more else "ok"}))
         return anomalies(check("\n".join(lines)))
 
     def test_verdicts(self) -> None:
@@ -168,11 +189,17 @@ class Checker(unittest.TestCase):
         self.assertEqual(self.anomalies_of("a put >1 0 150 failed", "b get 1> 200 201"), {"unexplained": 1})
 
     def test_undone(self) -> None:
-        """a put or remove that an update of its commit undoes is a known limit only if it has given up"""
+        """a put or remove that an update of its commit undoes must not have succeeded"""
         for write in ("a put >1 0 150", "a remove > 0 150"):
             rest = ("b swap 0>2 20 170", "c get 2> 400 401")
             self.assertEqual(self.anomalies_of(write, *rest), {"unexplained": 1})
-            self.assertEqual(self.anomalies_of(write + " gave_up", *rest), {"gave_up": 1})
+            self.assertEqual(self.anomalies_of(write + " unknown", *rest), {})
+
+    def test_overwrite(self) -> None:
+        """a conditional write may overwrite a value that it has not seen only if it does not succeed"""
+        rest = ("a put >1 0 150", "c get 1> 160 161", "c get 2> 400 401")
+        self.assertEqual(self.anomalies_of("b swap 0>2 100 300 unknown", *rest), {})
+        self.assertEqual(self.anomalies_of("b swap 0>2 100 300", *rest), {"later_commit": 1})
 
     def test_comparison(self) -> None:
         """an outdated comparison is a known limit only beside a write of another program"""

@@ -6,7 +6,7 @@ real_caller = executable('caller', 'caller.cpp', build_by_default: false, overri
 real_delayed_caller = executable('delayed_caller', 'caller.cpp', 'slow_cancel.cpp', build_by_default: false,
   export_dynamic: true, override_options: test_options, dependencies: [norikv_dep, threads_dep, dependency('dl')])
 real_recorder = executable('recorder', 'recorder.cpp', build_by_default: false, override_options: test_options,
-  dependencies: [norikv_dep, threads_dep])
+  dependencies: [norikv_testing_package_dep, threads_dep])
 real_env = {'NORIKV_TEST_BUILD': meson.project_build_root()}
 real_programs = [real_host, real_caller, norikv_command]
 
@@ -25,7 +25,7 @@ foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
   test('real resets over ' + transport, python, args: files('resets_test.py'), env: over, is_parallel: false,
     depends: real_programs, suite: ['real', 'long'], timeout: 300)
   test('real histories over ' + transport, python, args: files('histories_test.py'), env: over,
-    depends: real_programs + real_recorder, suite: ['real', 'long'], timeout: 300)
+    depends: real_programs + real_recorder, suite: ['real', 'long'], timeout: 400)
 endforeach
 test('real command and Node', python, args: files('programs_test.py'),
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},

@@ -1,10 +1,11 @@
 // Reads and writes a few keys from several threads, and prints each operation with its times as a line of JSON, for
 // checker/. Every value is written by one operation only, so a read shows which write it has seen.
 //
-//   recorder NAME URL ordered|url confirm|never SECONDS KEYS WRITERS KIND...
+//   recorder NAME URL STYLE SECONDS KEYS WRITERS KIND...
 //
-// `ordered` has one write in flight per shard. A writer chooses among the KINDs: put,
-// remove, update and conditional. Without writers, each KIND (get too) is done once for each key.
+// The STYLE is `default`, `ordered` (one write in flight per shard), `unconfirmed`, `distant` (a round trip takes
+// 100 ms) or `slow` (the loop is often busy). A writer chooses among the KINDs: put, remove, update and conditional.
+// Without writers, each KIND (get too) is done once for each key.
 #include <atomic>
 #include <chrono>
 #include <iostream>
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include <norikv/blocking.hpp>
+#include <norikv/testing/proxy.hpp>
 #include <norikv/url.hpp>
 
 namespace {
@@ -32,7 +34,6 @@ struct Record {
   std::string seen{}, value{};
   Clock::time_point call = Clock::now();
   Clock::time_point decided = call;  ///< When a swap had read `seen`.
-  bool gave_up = false;              ///< Some write of this client gave up its repetitions during the call.
 };
 
 class Recorder {
@@ -46,10 +47,17 @@ class Recorder {
     if (kind == "conditional") put_conditionally(key);
   }
 
-  void print_counts() const {
-    const norikv::Stats stats = client_.client().stats();
-    std::cerr << stats.replaced_writes_repeated << ' ' << stats.replaced_writes_given_up << '\n';
+  /// The loop is busy for half of the time, for a part of a commit interval or for more than one.
+  void keep_loop_busy(Clock::time_point end) {
+    std::mt19937 random{std::random_device{}()};
+    while (Clock::now() < end) {
+      const std::chrono::milliseconds busy{random() % 250}, idle{random() % 250};
+      client_.client().post([busy] { std::this_thread::sleep_for(busy); });
+      std::this_thread::sleep_for(busy + idle);
+    }
   }
+
+  void print_repetitions() const { std::cerr << client_.client().stats().replaced_writes_repeated << '\n'; }
 
  private:
   Found get(const std::string& key) {
@@ -62,14 +70,9 @@ class Recorder {
 
   void write(const std::string& kind, const std::string& key) {
     Record record{kind, key};
-    const std::uint64_t before = given_up();
-    const auto finish = [&](const auto& result) {
-      record.gave_up = given_up() > before;
-      print(record, result);
-    };
-    if (kind == "remove") return finish(client_.remove(key));
+    if (kind == "remove") return print(record, client_.remove(key));
     record.value = new_value();
-    finish(client_.put(key, record.value));
+    print(record, client_.put(key, record.value));
   }
 
   /// A missing key is left alone, because the protocol has no condition for it.
@@ -91,7 +94,6 @@ class Recorder {
   }
 
   std::string new_value() { return name_ + std::to_string(++values_); }
-  [[nodiscard]] std::uint64_t given_up() const { return client_.client().stats().replaced_writes_given_up; }
 
   template <class Result>
   void print(const Record& record, const Result& result) {
@@ -102,7 +104,7 @@ class Recorder {
     std::cout << R"({"program":")" << name_ << R"(","kind":")" << record.kind << R"(","key":")" << record.key
               << R"(","seen":")" << record.seen << R"(","value":")" << record.value << R"(","verdict":")" << verdict
               << R"(","call":)" << number(record.call) << R"(,"decided":)" << number(record.decided) << R"(,"return":)"
-              << number(end) << R"(,"gave_up":)" << std::boolalpha << record.gave_up << "}\n";
+              << number(end) << R"(,"cause":")" << (result ? "" : to_string(result.error().cause)) << "\"}\n";
   }
 
   std::string name_;
@@ -127,14 +129,18 @@ void work(Recorder& recorder, const std::vector<std::string>& kinds, std::size_t
 
 int main(int count, char** arguments) {
   const std::vector<std::string> words(arguments + 1, arguments + count);
-  if (words.size() < 8) return 2;
+  if (words.size() < 7) return 2;
   norikv::Result<norikv::ClientOptions> options = norikv::options_from_url(words[1]);
   if (!options) {
     std::cerr << options.error().describe() << '\n';
     return 2;
   }
-  if (words[2] == "ordered") options->writes.in_flight_per_shard = 1;
-  if (words[3] == "never") options->writes.confirm = norikv::Confirm::never;
+  const std::string& style = words[2];
+  if (style == "ordered") options->writes.in_flight_per_shard = 1;
+  if (style == "unconfirmed") options->writes.confirm = norikv::Confirm::never;
+  auto proxy = norikv::testing::Proxy::start(options->nodes.at(0)).value();
+  const norikv::testing::Fault distance = proxy.delay(50ms);
+  if (style == "distant") options->nodes = {proxy.address()};
   auto client = norikv::blocking::Client::create(*options);
   if (!client) {
     std::cerr << client.error().describe() << '\n';
@@ -142,15 +148,16 @@ int main(int count, char** arguments) {
   }
 
   Recorder recorder{words[0], std::move(*client)};
-  const Clock::time_point end = Clock::now() + std::chrono::seconds{std::stoi(words[4])};
-  const std::size_t keys = std::stoul(words[5]), writers = std::stoul(words[6]);
-  const std::vector<std::string> kinds(words.begin() + 7, words.end());
+  const Clock::time_point end = Clock::now() + std::chrono::seconds{std::stoi(words[3])};
+  const std::size_t keys = std::stoul(words[4]), writers = std::stoul(words[5]);
+  const std::vector<std::string> kinds(words.begin() + 6, words.end());
   for (std::size_t key = 0; key < keys && writers == 0; ++key) {
     for (const std::string& kind : kinds) recorder.run(kind, key_of(key));
   }
   std::vector<std::thread> threads(writers);
   for (std::thread& thread : threads) thread = std::thread([&] { work(recorder, kinds, keys, end, 100ms); });
+  if (style == "slow") threads.emplace_back([&] { recorder.keep_loop_busy(end); });
   work(recorder, {"get"}, keys, end, 20ms);
   for (std::thread& thread : threads) thread.join();
-  recorder.print_counts();
+  recorder.print_repetitions();
 }

@@ -6,14 +6,13 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// The known limits (docs/server.md, "Limits of confirmation").
+// The known limits (docs/write-safety.md, "Exceptions"). In both, the server has compared a condition before a commit,
+// and has stored the conditional write in a later one. The client sees that only if it reads the key between the two
+// commits, which it can't while its loop is busy or its process is paused.
 const (
-	// A put or remove was replaced within its commit, and its client has counted that it gave up repeating it.
-	gaveUp = "gave_up"
 	// Conditional writes of two programs have succeeded on one version.
 	oneVersion = "one_version"
-	// The same fault of the server with a put or remove as the first write: a condition was compared before that
-	// write's commit, and the conditional write came into a later one. No read-back can show this.
+	// A conditional write has succeeded, and has overwritten another program's put or remove.
 	laterCommit = "later_commit"
 )
 
@@ -23,9 +22,6 @@ const betweenCommits = int64(75 * time.Millisecond)
 // possibleLimit names the limit whose preconditions an operation meets.
 func possibleLimit(op *record, history []*record) string {
 	if op.Kind != "swap" {
-		if op.GaveUp {
-			return gaveUp
-		}
 		return ""
 	}
 	limit := ""
@@ -56,7 +52,7 @@ func explain(history []*record) porcupine.CheckResult {
 		return result
 	}
 	// The limit with the weakest evidence is withdrawn first.
-	for _, limit := range []string{laterCommit, oneVersion, gaveUp} {
+	for _, limit := range []string{laterCommit, oneVersion} {
 		for _, op := range history {
 			if op.limit != limit {
 				continue

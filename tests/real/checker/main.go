@@ -38,6 +38,7 @@ func main() {
 			for _, op := range history {
 				if op.limit != "" {
 					counts[op.limit]++
+					log.Printf("%s: the write of %s needs the limit %s", key, op.Value, op.limit)
 				}
 			}
 		}

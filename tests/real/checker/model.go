@@ -11,7 +11,6 @@ import (
 type record struct {
 	Program, Kind, Key, Seen, Value, Verdict string
 	Call, Decided, Return                    int64
-	GaveUp                                   bool `json:"gave_up"`
 
 	// The known limit under which this operation may break the rules, if any.
 	limit string
@@ -29,10 +28,11 @@ var register = porcupine.NondeterministicModel{
 			return nil
 		}
 		var next []any
-		if op.Kind != "swap" || state == op.Seen || op.limit != "" {
+		// No client can keep the server from storing a swap over a newer value, but it must not report that as a success.
+		if op.Kind != "swap" || state == op.Seen || op.Verdict == "unknown" || op.limit != "" {
 			next = append(next, op.Value)
 		}
-		if op.Verdict == "unknown" || op.limit == gaveUp {
+		if op.Verdict == "unknown" {
 			next = append(next, state)
 		}
 		return next
