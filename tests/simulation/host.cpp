@@ -60,6 +60,7 @@ void Host::on_reply(core::Reply reply) {
 
 void Host::on_view(core::WatchId id, wire::View view) {
   loop_.post([this, id, view = std::move(view)] {
+    if (streams_with_view_.insert(id).second) guarantees_.connection_changed();
     wire::LeaderView told = view;
     mutant_.change(told);
     if (session_closing_ || !judges_policy_) return session_.on_view(id, std::move(told), agenda_.now());
@@ -78,6 +79,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
 
 void Host::on_stream_end(core::StreamEnd end) {
   loop_.post([this, end = std::move(end)] {
+    guarantees_.connection_changed();
     // The status of a cancelled stream is ignored.
     if (judges_policy_ && end.status == 16 && replaced_.count(end.id) == 0) policy_.stream_refused(end.id);
     if (!spoken_[end.id] && replaced_.count(end.id) == 0) policy_.stream_ends_without_view(end);
@@ -191,6 +193,7 @@ void Host::trace_beliefs(const ClusterView& before, const ClusterView& after) {
 
 void Host::block_loop(Duration time) {
   trace_("client {}: its loop is blocked", index_);
+  guarantees_.loop_blocked(time);
   loop_.pause(time);
 }
 

@@ -173,6 +173,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
   std::vector<core::Action> checked_, taken_;     // actions before and after `take_actions`
   std::map<core::WatchId, std::size_t> streams_;  // the node of each stream
   std::map<core::WatchId, bool> spoken_;
+  std::set<core::WatchId> streams_with_view_;
   std::set<core::WatchId> replaced_;        // streams that the session has cancelled
   std::set<std::size_t> outages_;           // the nodes whose outage the session knows
   std::set<std::size_t> paused_outages_;    // the loop has paused since the last request to reconnect to these

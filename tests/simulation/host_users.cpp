@@ -160,6 +160,8 @@ core::Request Host::request_of(OperationRecord& operation, const core::Ticket& t
   request.has_idempotency_key = operation.has_idempotency_key;
   request.user_idempotency_key = operation.users_key;
   request.may_apply_twice = operation.repeatable;
+  // A bulk call is repeatable by default, which does not permit it to overwrite a later write.
+  request.may_overwrite = operation.repeatable && (!operation.in_bulk || scenario_.options.writes.repeatable);
   request.ordered_by_key = operation.by_key;
   request.ticket = ticket;
   request.submitted = operation.submitted;

@@ -215,14 +215,20 @@ void draw_features(Scenario& scenario) {
   if (crowded.chance(0.2)) scenario.options.limits.queued_per_node = crowded.between(0, 8);
   Dice vectors{scenario.seed, 11};
   if (vectors.chance(0.25)) scenario.vectors = vectors.chance(0.3) ? 0.6 : 0.2;
+  scenario.dialects.says_it_keeps_vectors = vectors.chance(0.7);
   Dice snapshots{scenario.seed, 10};
   // Without leaders, snapshots cover shards that only some nodes have.
   if (snapshots.chance(scenario.leaders_possible ? 0.25 : 1)) scenario.snapshots = snapshots.chance(0.3) ? 0.3 : 0.05;
   if (scenario.cluster.profile == Profile::replicated || scenario.clients == 1) return;
   // Confirmation assumes that a write which depends on another one is applied at least one commit tick later.
   scenario.cluster.commit_delay = true;
-  // It also assumes prompt acknowledgements, and cannot detect a delay of less than one tick.
-  scenario.faults.stall = scenario.faults.partition = Duration{0};
+  // It also assumes a steady network, because it cannot detect a delay of less than one tick. A distant server and a
+  // slow loop make read-backs late, which the client can tell.
+  scenario.faults.partition = Duration{0};
+  Dice late{scenario.seed, 23};
+  if (late.chance(0.3))
+    scenario.latency = late.up_to(std::min<Duration>(60ms, scenario.options.retry.attempt_timeout / 4));
+  if (late.chance(0.3)) scenario.faults.stall = 200ms + late.up_to(1s);
   scenario.faults.freezes = false;
   scenario.jitter = std::min<Duration>(scenario.jitter, 10ms);
   scenario.snapshots = 0;  // they undo what other clients have just written
@@ -286,6 +292,8 @@ bool Scenario::loses_writes() const {
   return cluster.profile == Profile::norikv && options.writes.confirm == Confirm::never;
 }
 
+bool Scenario::must_confirm() const { return cluster.profile == Profile::norikv && !loses_writes(); }
+
 bool Scenario::writes_are_safe() const {
   return !loses_writes() || options.writes.in_flight_per_shard == 1 ||
          (options.writes.in_flight_per_shard > 1 && options.writes.spacing > Duration{0});
@@ -332,7 +340,7 @@ void draw_origin_of_options(Scenario& scenario) {
     use_url(scenario, dice);
     if (Dice{scenario.seed, 21}.chance(0.4)) options.total_shards = some_hint(scenario, Dice{scenario.seed, 22});
   } else if (options.total_shards == scenario.cluster.total_shards && dice.chance(0.2)) {
-    options.pin_shards = true;
+    options.pin_shards = true;  // only the flow scenario has not pinned its number yet
   }
   options.fail_fast = Dice{scenario.seed, 20}.chance(0.2);
 }

@@ -72,6 +72,7 @@ struct Dialects {
   bool not_leader_is_precondition = false;
   bool missing_is_not_found = false;
   bool says_it_keeps_writes = false;  ///< As the test cluster does in the profile `replicated`.
+  bool says_it_keeps_vectors = false;
   bool sdk_levels = false;  ///< It knows "lease", "linearizable" and "stale_ok" instead of the server's names.
 };
 
@@ -123,6 +124,8 @@ struct Scenario {
   [[nodiscard]] bool writes_are_safe() const;
   /// Whether the server may lose writes that the client does not read back.
   [[nodiscard]] bool loses_writes() const;
+  /// Whether the server may lose writes, and the client is to confirm them.
+  [[nodiscard]] bool must_confirm() const;
   [[nodiscard]] std::string describe() const;
 };
 

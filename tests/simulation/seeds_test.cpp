@@ -133,13 +133,30 @@ TEST_CASE("Seed 65310: a leader whose views never claim the shard is forgotten")
 // `set_nodes` left one node while the write was in flight, and the slow refusal then counted as a follower's.
 TEST_CASE("Seed 86201: a write that a former leader refuses slowly may have been applied") { check_seed(86201); }
 
+// The client noted a time to live only at its read-back, so it took the expiry of a cancelled put for a remove.
+TEST_CASE("Seed 44968: an expiry during an update is no concurrent write") { check_seed(44968); }
+
+// The server restarted before the read-back was sent, and brought back an expired value of the same client.
+TEST_CASE("Seed 71084: a value that a restart has brought back is no concurrent write") { check_seed(71084); }
+
+// A stalled entry of a bulk call got the error of another key or shard.
+TEST_CASE("Seeds 191559 and 115513: an entry does not borrow an unrelated error") {
+  for (const std::uint64_t seed : {191559U, 115513U}) check_seed(seed);
+}
+
+// A recheck had waited for a slot, and was sent beside the read-back.
+TEST_CASE("Seed 222: no recheck is sent after the answer to its write") { check_seed(222); }
+
+// The field with which the node said that it keeps writes made the reply look invalid.
+TEST_CASE("Seed 58: the remove of a missing vector succeeds") { check_seed(58); }
+
+// Under a hint that was too large, the client's own writes collided and counted as dropped.
+TEST_CASE("Seed 442: no shard is said to drop writes while the hint is in doubt") { check_seed(442); }
+
 // --- Correct behaviour that a check took for a fault ---
 
 // The error counted a write as lost that the server had applied and overwritten within one commit.
 TEST_CASE("Seed 6175: a write that was never visible counts as dropped") { check_seed(6175); }
-
-// The server denied the first read of an entry, and then lost its write.
-TEST_CASE("Seed 32491: the loss of a write whose key must not be read is not noticed") { check_flow_seed(32491); }
 
 // A conditional remove was unanswered, then lost, then refused. The check took its read-back for a first read.
 TEST_CASE("Seed 45751: an unanswered write is read back after its retry was lost") { check_seed(45751); }
@@ -178,7 +195,14 @@ TEST_CASE("Seed 1459: the server knows the idempotency key of a write that was n
 TEST_CASE("Seed 47332: a count of lost writes is about the shard that the error names") { check_seed(47332); }
 
 // The check took a remove that the server had dropped for one that had replaced the expired value.
-TEST_CASE("Seed 64502: a kill brings back an expired value whose remove was lost") { check_seed(64502); }
+TEST_CASE("Seeds 64502 and 104298: a kill brings back an expired value whose remove was lost") {
+  for (const std::uint64_t seed : {64502U, 104298U}) check_seed(seed);
+}
+
+// The check expected a recheck beside a write that might have been opening its shard.
+TEST_CASE("Seeds 28568 and 44844: a condition is not rechecked after a sign of a restart") {
+  for (const std::uint64_t seed : {28568U, 44844U}) check_seed(seed);
+}
 
 // The server reported a timeout shortly before the deadline, and the check expected that code.
 TEST_CASE("Seed 68316: a very short last attempt does not hide a refused connection") { check_seed(68316); }

@@ -218,6 +218,8 @@ void Servers::serve_vector(std::size_t node, const Shared& server_call) {
   core::Reply made;
   if (in_time) {
     made.body = *answer;
+    if (writes(server_call->method) && scenario_.dialects.says_it_keeps_vectors)
+      made.body->append(wire::keeps_writes_field);
   } else {
     made.status = 1;
     made.message = "Timeout expired";

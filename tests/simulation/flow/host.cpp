@@ -40,6 +40,7 @@ core::Request FlowHost::request_of(std::uint64_t number, const std::string& valu
   request.ticket.bytes = asked.key.size() + value.size();
   request.trace = std::make_shared<const TraceContext>(TraceContext{trace_of(number), {}});
   request.may_apply_twice = asked.repeatable && asked.kind != OperationKind::get;
+  request.may_overwrite = request.may_apply_twice && (!asked.bulk || scenario_.options.writes.repeatable);
   request.ordered_by_key = asked.bulk && asked.kind != OperationKind::get;
   request.method = wire::Method::put;
   std::string payload;

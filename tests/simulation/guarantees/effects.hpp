@@ -19,24 +19,18 @@ class Effects {
   /// Whether another operation's write was applied to the same key within [after, before]. Writes that were reported as
   /// not applied are ignored: they were never visible.
   [[nodiscard]] bool between(const ObservedOperation& operation, TimePoint after, TimePoint before) const;
-  /// Whether `value` was written to the operation's key since its first request.
-  [[nodiscard]] bool written_during(const ObservedOperation& operation, Value value) const;
-  /// Whether another operation on the key succeeded in that interval although its write was lost, because the client
-  /// considered it overwritten.
-  [[nodiscard]] bool lost_between(const ObservedOperation& operation, TimePoint after, TimePoint before) const;
-  /// Whether `value` was written to the key with a time to live, so that a server restart may have restored it.
-  [[nodiscard]] bool may_come_back(const ObservedOperation& operation, Value value) const;
+  /// The last write of another client that became visible in the key within (after, before); null if there is none.
+  [[nodiscard]] const ObservedRequest* last_of_rivals(const ObservedOperation& operation, TimePoint after,
+                                                      TimePoint before) const;
+  /// Whether a write of another client was applied to the key before the operation ended.
+  [[nodiscard]] bool has_rival(const ObservedOperation& operation) const;
 
  private:
   struct Effect {
     const ObservedOperation* operation = nullptr;
     const ObservedRequest* write = nullptr;
   };
-  struct Key {
-    std::vector<Effect> effects;
-    std::vector<const ObservedOperation*> lost;
-  };
-  std::map<std::string, Key> keys_;
+  std::map<std::string, std::vector<Effect>> keys_;
 };
 
 }  // namespace norikv::simulation

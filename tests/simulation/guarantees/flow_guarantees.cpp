@@ -59,6 +59,12 @@ void FlowGuarantees::on_result(std::uint64_t number, const Error* error, Authors
   asked.told = agenda_.now();
   asked.outcome = error == nullptr ? Told::succeeded : told_by(*error);
   asked.found = std::move(found);
+  if (error != nullptr) check_cause(number, *error);
+}
+
+void FlowGuarantees::check_cause(std::uint64_t number, const Error& error) {
+  if (error.cause == ErrorCause::concurrent_write)
+    fail("no-rival", number, "blames a concurrent write, but there is only one client: " + error.describe());
 }
 
 void FlowGuarantees::on_idle() {
@@ -141,6 +147,7 @@ void FlowGuarantees::on_result(std::size_t number, const BulkResult& result,
   for (const BulkResult::Failed& failed : result.failed) list(failed.index, failed.key, told_by(failed.error));
   for (const BulkResult::NotTried& skipped : result.not_tried) list(skipped.index, skipped.key, Told::not_applied);
   if (violation_) return;
+  for (const BulkResult::Failed& failed : result.failed) check_cause(bulk.first + failed.index, failed.error);
   if (found.empty()) check_lists(bulk, result);
   check_success(number, result);
 }
@@ -228,7 +235,6 @@ void FlowGuarantees::on_reply(const core::Reply& reply) {
   if (!call) return;
   const auto& [number, writes, record, with_wrong_number] = call.mapped();
   const Asked& asked = asked_.at(number);
-  if (!writes && reply.status == core::grpc_status::permission_denied) unreadable_.emplace(asked.key, number);
   // A client that trusts a wrong number of shards can't know which reads open a shard. No value has crossed the link if
   // it gives one of them up during the opening.
   if (!writes && record->is_opening && with_wrong_number) return;
@@ -299,10 +305,6 @@ void FlowGuarantees::check_stored(std::uint64_t number, const Writes& applied) {
   }
   if (explains(first == applied.begin() ? Authors{} : std::prev(first)->value)) return;
   if (asked.kind == OperationKind::get) return fail("result", number, "returns a value that the key did not have");
-  // As `WarningKind::writes_unconfirmed` documents, the loss of a write is not noticed if its key must not be read.
-  for (auto [denied, end] = unreadable_.equal_range(asked.key); denied != end; ++denied) {
-    if (scenario_.cluster.profile == testing::Profile::norikv && may_replace(denied->second, number)) return;
-  }
   fail("lost-write", number, "has succeeded, but was not stored");
 }
 

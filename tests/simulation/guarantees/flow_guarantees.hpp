@@ -108,6 +108,7 @@ class FlowGuarantees {
   };
 
   void fail(std::string check, std::uint64_t number, const std::string& detail);
+  void check_cause(std::uint64_t number, const Error& error);
   void check_lists(const Bulk& bulk, const BulkResult& result);
   void check_success(std::size_t number, const BulkResult& result);
   void check_applied(const Writes& applied);
@@ -125,9 +126,8 @@ class FlowGuarantees {
   std::map<std::size_t, TimePoint> bulk_deadlines_;
   std::map<std::string, Writes> writes_;  // by key
   std::map<core::CallId, InFlight> in_flight_;
-  std::set<std::uint64_t> given_up_;                      // the entries whose call with a value the client has given up
-  std::map<std::size_t, std::size_t> sent_again_;         // by bulk call: how often such a value was then sent again
-  std::multimap<std::string, std::uint64_t> unreadable_;  // by key: the operations whose read a server has denied
+  std::set<std::uint64_t> given_up_;               // the entries whose call with a value the client has given up
+  std::map<std::size_t, std::size_t> sent_again_;  // by bulk call: how often such a value was then sent again
 };
 
 }  // namespace norikv::simulation

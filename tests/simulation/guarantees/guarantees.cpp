@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/grpc_status.hpp"
 #include "wire/vectors.hpp"
 
 // Records what a host reports and runs the checks on it. Checks guarantee 1: each callback is called exactly once.
@@ -124,9 +125,13 @@ const ObservedOperation* Guarantees::sent(const core::Call& call, std::size_t no
     check_idempotency_key(*operation, request);
     check_order(*operation);
   }
-  entry->second = {operation, operation->requests.size(), node};
-  operation->requests.push_back(std::move(request));
-  return operation;
+  const bool is_recheck = !request.is_write() && operation->is_writing();
+  if (is_recheck && (!operation->has_condition() || scenario_.options.writes.confirm == Confirm::never))
+    fail("foreign-request", *operation, "its key is read beside a write that needs no recheck");
+  std::vector<ObservedRequest>& requests = is_recheck ? operation->rechecks : operation->requests;
+  entry->second = {operation, requests.size(), node, is_recheck};
+  requests.push_back(std::move(request));
+  return is_recheck ? nullptr : operation;
 }
 
 // All requests of an operation carry the trace context of its user.
@@ -144,8 +149,9 @@ ObservedOperation* Guarantees::owner_of(const core::Call& call, const ServerRequ
 void Guarantees::answered(const core::Reply& reply) {
   const OnWire call = on_wire_.at(reply.id);
   on_wire_.erase(reply.id);
+  if (reply.status == core::grpc_status::unavailable) connection_changed();
   if (call.operation == nullptr) return;
-  ObservedRequest& request = call.operation->requests[call.request];
+  ObservedRequest& request = call.observed();
   request.ended = agenda_.now();
   request.answered = agenda_.stamp();
   request.meaning = meaning_of(reply, request.method);
@@ -155,7 +161,7 @@ void Guarantees::answered(const core::Reply& reply) {
 std::shared_ptr<ServerRecord> Guarantees::server_record_of(core::CallId call) const {
   const auto found = on_wire_.find(call);
   if (found == on_wire_.end() || found->second.operation == nullptr) return nullptr;
-  return found->second.operation->requests[found->second.request].server;
+  return found->second.observed().server;
 }
 
 void Guarantees::at_end(const Effects& effects) const {
@@ -163,10 +169,13 @@ void Guarantees::at_end(const Effects& effects) const {
     if (operation->pending()) fail("callback-missing", *operation, "its callback never came");
     if (operation->role == Role::member) check_member_applied(*operation);
     check_loss_count(*operation);
+    check_has_rival(*operation, effects);
   }
   for (const ObservedOperation* operation : senders_) {
     check_applied(*operation);
-    check_stored(*operation, effects);
+    check_stored(*operation);
+    check_confirmed(*operation);
+    check_condition_held(*operation, effects);
   }
   check_drop_warnings();
 }

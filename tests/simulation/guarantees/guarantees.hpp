@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <norikv/cluster.hpp>
@@ -42,6 +43,7 @@ class Guarantees {
   void warning(const WarningEvent& event);
   /// A turn of the event loop has ended, and no input or callback waits for the next one.
   void loop_idle();
+  void loop_blocked(Duration time) { blocks_.emplace_back(agenda_.now(), agenda_.now() + time); }
 
   // Combined writes. What the client says about a group is checked against both the servers and the members.
   /// The client is about to run an update function of the key's group, or has run the last one of a round.
@@ -52,7 +54,7 @@ class Guarantees {
   void group_ended(std::uint64_t key, const Result<Updated>& result);
 
   // What the network sees.
-  /// Returns the operation that the call belongs to; null for a leader probe.
+  /// Returns the operation that the call belongs to; null for a leader probe or a recheck.
   const ObservedOperation* sent(const core::Call& call, std::size_t node);
   /// Whether the network has reported an outage of each node of the client.
   void set_all_nodes_down(bool are_down, bool is_in_doubt);
@@ -60,6 +62,8 @@ class Guarantees {
   void set_awaits_attempt(bool awaits);
   /// The loop runs again after a pause. Its last turn began at `last_turn`.
   void loop_resumed(TimePoint last_turn);
+  /// A connection or a topology stream has ended, or a new stream has begun. The server may have restarted.
+  void connection_changed() { connection_changes_.push_back(agenda_.now()); }
   void answered(const core::Reply& reply);
   /// The record in which the server notes how it handled the call; null for a probe.
   [[nodiscard]] std::shared_ptr<ServerRecord> server_record_of(core::CallId call) const;
@@ -80,6 +84,11 @@ class Guarantees {
     ObservedOperation* operation = nullptr;  // null for a leader probe
     std::size_t request = 0;
     std::size_t node = 0;
+    bool is_recheck = false;
+
+    [[nodiscard]] ObservedRequest& observed() const {
+      return (is_recheck ? operation->rechecks : operation->requests)[request];
+    }
   };
   struct DropWarning {
     WarningEvent event;
@@ -120,8 +129,16 @@ class Guarantees {
 
   // stored_writes.cpp
   void check_order(const ObservedOperation& operation) const;
-  void check_stored(const ObservedOperation& operation, const Effects& effects) const;
+  void check_stored(const ObservedOperation& operation) const;
   [[nodiscard]] bool answered_by_key(const ObservedOperation& operation) const;
+  void check_confirmed(const ObservedOperation& operation) const;
+
+  // concurrent_writes.cpp
+  void check_condition_held(const ObservedOperation& operation, const Effects& effects) const;
+  [[nodiscard]] bool could_not_see(const ObservedOperation& operation, const ObservedRequest& write,
+                                   const ObservedRequest& other) const;
+  [[nodiscard]] bool may_have_restarted(const ObservedOperation& operation, const ObservedRequest& write) const;
+  void check_has_rival(const ObservedOperation& operation, const Effects& effects) const;
 
   // fail_fast.cpp
   void check_none_waits_for_outage() const;
@@ -161,7 +178,9 @@ class Guarantees {
   std::uint64_t all_down_until_ = 0;             // ... and of the end of the last one
   std::optional<std::uint64_t> awaits_attempt_since_;
   bool is_outage_in_doubt_ = false;
-  std::map<TimePoint, TimePoint> pauses_;  // from and until when the loop has surely not run
+  std::map<TimePoint, TimePoint> pauses_;                // from and until when the loop has surely not run
+  std::vector<std::pair<TimePoint, TimePoint>> blocks_;  // from and until when the loop was blocked
+  std::vector<TimePoint> connection_changes_;
   // The state of the latest topology event.
   std::optional<std::uint64_t> generation_;
   std::vector<std::string> leaders_;  // by shard

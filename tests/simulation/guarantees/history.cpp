@@ -15,22 +15,6 @@ bool asks_leader(const ObservedOperation& operation) {
          operation.consistency == Consistency::linearizable;
 }
 
-// Whether the request writes the operation's final value (for an update, that of its last round) and was not
-// discarded.
-bool writes_last(const ObservedOperation& operation, const ObservedRequest& request) {
-  return request.is_write() && request.value == operation.value && !operation.discarded(request);
-}
-
-bool has_read_only_missing(const ObservedOperation& operation) {
-  bool has_read = false;
-  for (const ObservedRequest& request : operation.requests) {
-    if (request.is_write() || !request.succeeded()) continue;
-    if (request.value != missing) return false;
-    has_read = true;
-  }
-  return has_read;
-}
-
 const char* name_of(Access::Kind kind) {
   constexpr const char* texts[] = {"put", "remove", "get", "replace", "insert", "remove_if", "mismatch", "revive"};
   return texts[static_cast<std::size_t>(kind)];
@@ -84,7 +68,7 @@ std::vector<Access> Histories::repeats_of(const ObservedOperation& operation, Ac
   std::vector<Access> repeats;
   std::vector<const ObservedRequest*> applied;
   for (const ObservedRequest& request : operation.requests) {
-    if (writes_last(operation, request) && request.server->applied > 0) applied.push_back(&request);
+    if (operation.writes_last(request) && request.server->applied > 0) applied.push_back(&request);
   }
   std::ranges::stable_sort(applied, {}, [](const ObservedRequest* request) { return request->server->place; });
   for (std::size_t i = 0; i < applied.size(); ++i) {
@@ -131,7 +115,7 @@ void Histories::tell_reads(const ObservedOperation& operation) {
       continue;
     }
     if (operation.looks != Looks::update || scenario_.cluster.profile == testing::Profile::norikv) continue;
-    if (!request.meaning.mismatch || (last_is_open && writes_last(operation, request))) continue;
+    if (!request.meaning.mismatch || (last_is_open && operation.writes_last(request))) continue;
     const auto round = std::find_if(operation.rounds.begin(), operation.rounds.end(),
                                     [&](const Round& each) { return each.stored == request.value; });
     if (round == operation.rounds.end() || round->seen == missing) continue;
@@ -142,15 +126,10 @@ void Histories::tell_reads(const ObservedOperation& operation) {
 // The write that an operation made or may have made; none if its result says nothing about the register.
 std::optional<Access> Histories::write_of(const ObservedOperation& operation) const {
   if (operation.succeeded() && !operation.wrote()) return std::nullopt;
-  const bool lost = operation.succeeded() && operation.applied() == 0;
-  // The server deduplicated it by its idempotency key, or lost it and denied the read-back, or it would have expired.
-  if (lost && (operation.shares_key || operation.read_denied() || operation.ttl)) return std::nullopt;
-  // No read can show that the remove of an expired value was lost, and a kill then brings that value back. The history
-  // has the remove's reads, so the key must still have been missing meanwhile.
-  const auto expires = [&](const ObservedOperation* other) { return other->ttl && other->key == operation.key; };
-  if (lost && operation.method == wire::Method::remove && has_read_only_missing(operation) &&
-      std::ranges::any_of(operations_, expires))
-    return std::nullopt;
+  // `check_stored` accepts the success of a write that was not applied only if the server has recognised its
+  // idempotency key, or if the key was missing anyway. The history has its reads, so other operations must explain
+  // that.
+  if (operation.succeeded() && operation.applied() == 0) return std::nullopt;
   if (operation.error && !may_be_open(operation)) {
     // If NoriKV 0.1.0 applies a retried write twice, the version changes but the value does not.
     const bool mismatch = operation.error->code == ErrorCode::precondition_failed && operation.error->mismatch &&
@@ -164,13 +143,9 @@ std::optional<Access> Histories::write_of(const ObservedOperation& operation) co
   access.expected = expected_of(operation).value_or(missing);
   access.begin = operation.begin;
   access.end = may_be_open(operation) ? Access::never : operation.end;
-  if (lost) {  // it was overwritten immediately, or the key was missing anyway
-    access.kind = operation.method == wire::Method::remove ? Access::Kind::remove : Access::Kind::put;
-    return access;
-  }
   bool sent = false;
   for (const ObservedRequest& request : operation.requests) {
-    if (!writes_last(operation, request)) continue;
+    if (!operation.writes_last(request)) continue;
     // A write cannot take effect before its first request is sent.
     if (!std::exchange(sent, true)) access.begin = request.sent;
     if (operation.succeeded() && request.succeeded() && &request == operation.latest_write())
@@ -180,8 +155,8 @@ std::optional<Access> Histories::write_of(const ObservedOperation& operation) co
 }
 
 // A conditional write is atomic if the server compares at commit time, or if no other write of the key falls between
-// comparison and commit. Otherwise both succeed and it counts as unconditional, as documented for `at`, `absent` and
-// `update`.
+// comparison and commit. Otherwise it counts as unconditional, and `check_condition_held` decides whether it may
+// succeed.
 Access::Kind Histories::kind_of(const ObservedOperation& operation) const {
   using Kind = Access::Kind;
   const bool compared = !may_be_overtaken(operation) && !may_expire_unnoticed(operation);
@@ -204,22 +179,11 @@ Access::Kind Histories::kind_of(const ObservedOperation& operation) const {
 // Whether another write of the key took effect between this operation's last comparison and its write. Of a write that
 // the server has applied more than once only the first application can be conditional (`repeats_of`).
 bool Histories::may_be_overtaken(const ObservedOperation& operation) const {
-  const ObservedRequest* write = nullptr;
-  for (const ObservedRequest& request : operation.requests) {
-    if (!writes_last(operation, request) || request.server->applied == 0) continue;
-    if (write == nullptr || request.server->place < write->server->place) write = &request;
-  }
+  const ObservedRequest* const write = operation.first_applied();
   if (write == nullptr) return false;
-  // The server checks a write's expected version; NoriKV 0.1.0 does so on arrival.
-  const bool names_version =
-      operation.looks == Looks::update ? operation.rounds.back().version.has_value() : operation.wanted.has_value();
-  if (names_version && scenario_.cluster.profile == testing::Profile::replicated) return false;
-  const bool by_server = names_version && operation.method == wire::Method::put;
-  const ObservedRequest* const comparison = by_server ? write : operation.read_before(write->sent);
-  if (comparison == nullptr || !comparison->server->served) return false;
-  const TimePoint compared = *comparison->server->served;
-  return effects_.between(operation, compared, write->server->at) ||
-         effects_.lost_between(operation, compared, write->server->at);
+  if (operation.names_version() && scenario_.cluster.profile == testing::Profile::replicated) return false;
+  const std::optional<TimePoint> compared = operation.compared_before(*write);
+  return compared && effects_.between(operation, *compared, write->server->at);
 }
 
 // NoriKV 0.1.0 compares on arrival and writes on commit. The lane excludes other writes in between, but the value can

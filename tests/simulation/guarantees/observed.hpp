@@ -112,6 +112,8 @@ struct ObservedOperation {
   std::vector<Round> rounds;
   std::optional<Updated> updated;  ///< Of an update that succeeded.
   std::vector<ObservedRequest> requests;
+  /// The reads that started while a write request was in flight. They are not among `requests`.
+  std::vector<ObservedRequest> rechecks;
 
   [[nodiscard]] bool pending() const { return told == 0; }
   [[nodiscard]] bool succeeded() const { return told > 0 && !error; }
@@ -121,6 +123,7 @@ struct ObservedOperation {
   }
   [[nodiscard]] bool failed_without_effect() const { return error && !error->maybe_applied; }
   [[nodiscard]] bool is_write() const { return writes(method); }
+  [[nodiscard]] bool has_condition() const { return looks != Looks::never || wanted; }
   /// Whether it may be sent again after an unknown outcome.
   [[nodiscard]] bool may_repeat() const { return has_idempotency_key || repeatable; }
   [[nodiscard]] bool is_vector() const { return wire::is_vector(method); }
@@ -149,15 +152,35 @@ struct ObservedOperation {
     }
     return read;
   }
-  /// Whether it is a write that can be sent without a read, and the server denied a read of its key.
-  [[nodiscard]] bool read_denied() const {
-    return is_write() && looks == Looks::never && std::ranges::any_of(requests, [](const auto& each) {
-             return !each.is_write() && each.ended && each.meaning.code == ErrorCode::permission_denied;
-           });
-  }
+  /// Whether a request that writes has not been answered yet.
+  [[nodiscard]] bool is_writing() const { return latest_write() != nullptr && !latest_write()->ended; }
   /// Whether the write was acknowledged, was never visible, and is not the write that the result reports.
   [[nodiscard]] bool discarded(const ObservedRequest& write) const {
     return write.succeeded() && !write.server->took_effect() && (&write != latest_write() || !wrote());
+  }
+  /// Whether the request writes the final value, for an update that of its last round, and is not `discarded`.
+  [[nodiscard]] bool writes_last(const ObservedRequest& request) const {
+    return request.is_write() && request.value == value && !discarded(request);
+  }
+  /// Of the requests that write the final value, the one that was applied first; null if none was applied.
+  [[nodiscard]] const ObservedRequest* first_applied() const {
+    const ObservedRequest* first = nullptr;
+    for (const ObservedRequest& each : requests) {
+      if (!writes_last(each) || each.server->applied == 0) continue;
+      if (first == nullptr || each.server->place < first->server->place) first = &each;
+    }
+    return first;
+  }
+  /// Whether its write requests have an expected version.
+  [[nodiscard]] bool names_version() const {
+    return looks == Looks::update ? rounds.back().version.has_value() : wanted.has_value();
+  }
+  /// When the server last looked at the key for this write. NoriKV 0.1.0 compares the version of a put on arrival, and
+  /// only the client's read checks any other condition.
+  [[nodiscard]] std::optional<TimePoint> compared_before(const ObservedRequest& write) const {
+    const ObservedRequest* const look =
+        names_version() && method == wire::Method::put ? &write : read_before(write.sent);
+    return look == nullptr ? std::nullopt : look->server->served;
   }
   /// How often the servers applied it, without the writes that are `discarded`.
   [[nodiscard]] std::uint32_t applied() const {

@@ -7,27 +7,12 @@
 namespace norikv::simulation {
 namespace {
 
-// Whether a read after an acknowledgement has found a concurrent write. The operation then counts as overwritten by it,
-// also if it was sent again without effect. For a write with a condition that is a conflict, and excuses nothing.
-bool was_overwritten(const ObservedOperation& operation, const Effects& effects) {
-  if (operation.looks != Looks::never || operation.wanted) return false;
-  const auto acknowledged =
-      std::ranges::find_if(operation.requests, [](const auto& each) { return each.is_write() && each.succeeded(); });
-  return std::any_of(acknowledged, operation.requests.end(), [&](const ObservedRequest& read) {
-    return !read.is_write() && read.succeeded() && read.value != missing &&
-           effects.written_during(operation, read.value);
-  });
-}
-
-// Whether the key would be in the same state had the lost write been applied. Also true if the server denies reads: the
-// client then cannot detect the loss, and issues a warning.
-bool makes_no_difference(const ObservedOperation& operation, const Effects& effects) {
-  if (operation.read_denied() || was_overwritten(operation, effects)) return true;
+// Whether the read-back has found what the write would have left: no value after a remove or an expiry.
+bool makes_no_difference(const ObservedOperation& operation) {
   const ObservedRequest* const read = operation.read_before(operation.end);
-  if (read == nullptr || read->sent < operation.latest_write()->sent) return false;
-  if (read->value == missing) return operation.method == wire::Method::remove || operation.ttl;
-  return effects.between(operation, operation.requests.front().started, operation.told_at) ||
-         effects.may_come_back(operation, read->value);
+  const ObservedRequest& write = *operation.latest_write();
+  if (read == nullptr || read->sent < write.sent || read->value != missing) return false;
+  return operation.method == wire::Method::remove || (operation.ttl && write.started + *operation.ttl <= *read->ended);
 }
 
 }  // namespace
@@ -43,10 +28,28 @@ void Guarantees::check_order(const ObservedOperation& operation) const {
   }
 }
 
-void Guarantees::check_stored(const ObservedOperation& operation, const Effects& effects) const {
-  if (operation.wrote() && operation.applied() == 0 && scenario_.writes_are_safe() && !answered_by_key(operation) &&
-      !makes_no_difference(operation, effects))
-    fail("lost-write", operation, "it was acknowledged and never applied");
+// On NoriKV 0.1.0 the write that overwrites another within its commit may be an update of the older value. Any other
+// server has ordered the two, so that the first one counts as stored.
+void Guarantees::check_stored(const ObservedOperation& operation) const {
+  if (!operation.wrote() || !scenario_.writes_are_safe() || answered_by_key(operation)) return;
+  if (makes_no_difference(operation)) return;
+  if (operation.applied() == 0) fail("lost-write", operation, "it was acknowledged and never applied");
+  const auto took_effect = [](const ObservedRequest& each) { return each.server->took_effect(); };
+  if (scenario_.must_confirm() && !operation.is_vector() && std::ranges::none_of(operation.requests, took_effect))
+    fail("replaced-write", operation, "it succeeds, although another write of its commit has replaced it");
+}
+
+// A server that loses writes does so only now and then, so a success without evidence is wrong even if it is true.
+void Guarantees::check_confirmed(const ObservedOperation& operation) const {
+  if (!operation.wrote() || !scenario_.must_confirm()) return;
+  if (operation.is_vector()) {
+    if (!scenario_.dialects.says_it_keeps_vectors)
+      fail("unconfirmed", operation, "a vector write succeeds, although the server does not say that it keeps it");
+    return;
+  }
+  const ObservedRequest* const read = operation.read_before(operation.end);
+  if (read == nullptr || read->sent < operation.latest_write()->sent)
+    fail("unconfirmed", operation, "it succeeds without a read-back");
 }
 
 // Whether the server deduplicated the write by its idempotency key and returned the version of the earlier write. A

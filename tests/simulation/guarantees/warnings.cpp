@@ -26,8 +26,6 @@ const ObservedRequest* read_after(const ObservedOperation& operation, const Obse
 void Guarantees::warning(const WarningEvent& event) {
   // The client may have raised the warning at any time since its loop was idle.
   if (event.kind == WarningKind::writes_dropped) drop_warnings_.push_back({event, last_idle_, agenda_.stamp()});
-  if (event.kind == WarningKind::writes_unconfirmed && std::ranges::none_of(senders_, &ObservedOperation::read_denied))
-    fail("false-warning", event.message);
 }
 
 void Guarantees::check_drop_warnings() const {

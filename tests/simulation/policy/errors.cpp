@@ -25,6 +25,13 @@ bool ended_by_read(const OperationRecord& operation) {
          (code == ErrorCode::precondition_failed && operation.has_just_read());
 }
 
+// Whether a vector write has failed because the node has acknowledged it without saying that it keeps it.
+bool is_unconfirmed_vector_write(const OperationRecord& operation, const Scenario& scenario) {
+  if (scenario.dialects.says_it_keeps_vectors || scenario.options.writes.confirm == Confirm::never) return false;
+  const AttemptRecord* const write = operation.last_write();
+  return operation.is_vector() && write != nullptr && write->succeeded() && operation.error->code == ErrorCode::aborted;
+}
+
 // The attempts that an error must count. For a write this excludes successful requests, and reads that are abandoned or
 // still in flight.
 std::size_t attempts_that_failed(const OperationRecord& operation) {
@@ -90,7 +97,7 @@ void Policy::check_code(const OperationRecord& operation) const {
       [[fallthrough]];
     default:
       if (error.code == ErrorCode::unauthenticated && source_failed(operation)) return;  // it waited for a token
-      if (ended_by_read(operation)) return;
+      if (ended_by_read(operation) || is_unconfirmed_vector_write(operation, scenario_)) return;
       // After an inconclusive read-back, a failed write keeps its own error.
       if (told_by_server && operation.attempts.back().reads_back && operation.outcome_unknown()) return;
       // Some node has the shard, or may have it, even if the last reply was NOT_FOUND.
@@ -224,7 +231,7 @@ void Policy::check_collisions() const {
     if (a == nullptr || b == nullptr || !collide(*a, *b)) fail("collisions", "a false alarm: " + warning.message);
   }
   for (const OperationRecord& lost : operations_) {
-    if (!lost.wrote() || lost.applied() > 0 || lost.was_read_back() || lost.read_denied()) continue;
+    if (!lost.wrote() || lost.applied() > 0 || lost.was_read_back()) continue;
     const bool noticeable = std::any_of(operations_.begin(), operations_.end(), [&](const OperationRecord& other) {
       return &other != &lost && collide(lost, other);
     });

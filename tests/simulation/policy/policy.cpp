@@ -68,7 +68,7 @@ void Policy::warning(const WarningEvent& event) {
     collisions_.push_back(event);
   else if (event.kind == WarningKind::no_topology_stream)
     check_stream_warning(event);
-  else if (event.kind != WarningKind::writes_dropped && event.kind != WarningKind::writes_unconfirmed)
+  else if (event.kind != WarningKind::writes_dropped)
     fail("unexpected-warning", event.message);
 }
 
@@ -117,6 +117,7 @@ void Policy::started(const core::Call& call, OperationRecord* owner, std::size_t
   check_renewed(operation, entry.token);
   if (is_write) {
     check_settled(operation);
+    check_not_denied(operation);
     check_known_key(operation, node, after);
   }
   if (!operation.had_late_reply) {

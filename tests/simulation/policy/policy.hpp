@@ -40,7 +40,7 @@ class Policy {
   void named(const std::vector<std::size_t>& nodes) { named_ = std::set(nodes.begin(), nodes.end()); }
   void closing(TimePoint at) { closes_at_ = closes_at_ ? std::min(*closes_at_, at) : at; }
 
-  // The wire. `owner`: the operation that the call belongs to; null for a leader probe.
+  // The wire. `owner`: the operation that the call belongs to; null for a leader probe or a recheck.
   /// `before` and `after`: the client's cluster view around the input that started the call.
   /// `state`: how sure the client is of it, which views do not show.
   void started(const core::Call& call, OperationRecord* owner, std::size_t node, const ClusterView& before,
@@ -91,7 +91,7 @@ class Policy {
 
  private:
   struct OnWire {
-    OperationRecord* operation = nullptr;  // null for a leader probe
+    OperationRecord* operation = nullptr;  // null for a leader probe or a recheck
     OperationRecord* late_of = nullptr;    // the operation that has gone on without it, and may still take its answer
     std::size_t attempt = 0;
     wire::Method method{};
@@ -140,6 +140,7 @@ class Policy {
   // queues.cpp: checks on admission, and on the order and overlap of writes
   void check_room(const OperationRecord& latest) const;
   void check_settled(const OperationRecord& operation) const;
+  void check_not_denied(const OperationRecord& operation) const;
   void check_spacing(const OperationRecord& operation) const;
   void check_lane(const OperationRecord& operation);
   [[nodiscard]] static bool holds_place(const OperationRecord& operation);

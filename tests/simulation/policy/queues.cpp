@@ -40,6 +40,14 @@ void Policy::check_settled(const OperationRecord& operation) const {
   }
 }
 
+// A write that can't be read back is refused before it is sent.
+void Policy::check_not_denied(const OperationRecord& operation) const {
+  if (!scenario_.must_confirm() || operation.attempts.empty() || operation.had_late_reply) return;
+  const AttemptRecord& last = operation.last_answered();
+  if (last.ended && !last.is_write() && !last.given_up && last.meaning.code == ErrorCode::permission_denied)
+    fail("read-denied", operation, "it is sent although its key must not be read");
+}
+
 // A write that had to wait and read its key again is exempt: spacing applied before that read, and the read-back
 // detects a loss.
 void Policy::check_spacing(const OperationRecord& operation) const {
