@@ -62,6 +62,28 @@ const OperationRecord* read_stale_value(const Policy& policy) {
   return nullptr;
 }
 
+bool has_failed(const core::Completion& end, ErrorCode code) {
+  return !end.outcome && end.outcome.error().code == code;
+}
+
+/// Turns the error of a put or a remove into a success.
+void succeed(core::Completion& end) {
+  if (std::holds_alternative<PutCallback>(end.callback) || std::holds_alternative<RemoveCallback>(end.callback))
+    end.outcome = Version{};
+}
+
+/// Whether the action is a read beside a write request, which is in flight or among the earlier actions.
+bool is_recheck(const Mutation::Actions& actions, std::size_t index, const Policy& policy) {
+  const auto* const read = std::get_if<core::Call>(&actions[index]);
+  const std::optional<std::uint64_t> number = read == nullptr ? std::nullopt : traced_in(read->metadata);
+  if (!number || writes(read->method)) return false;
+  return policy.operation(*number).is_writing() ||
+         std::ranges::any_of(std::span{actions}.first(index), [&](const core::Action& action) {
+           const auto* const call = std::get_if<core::Call>(&action);
+           return call != nullptr && writes(call->method) && traced_in(call->metadata) == number;
+         });
+}
+
 constexpr Mutation all[] = {
     // --- Results and callbacks.
     {"a callback is dropped", "completion",
@@ -173,6 +195,33 @@ constexpr Mutation all[] = {
      [](Incoming& answer) {
        if (answer.attempt.reads_back && answer.attempt.succeeded()) fail(answer.reply, permission_denied);
      }},
+    {"a replaced write that is not sent again succeeds", "confirmation",
+     [](core::Completion& end) {
+       if (has_failed(end, ErrorCode::aborted) && end.outcome.error().cause == ErrorCause::concurrent_write) succeed(end);
+     }},
+    {"a write succeeds if its read-back is denied", "confirmation",
+     [](core::Completion& end) {
+       if (!has_failed(end, ErrorCode::permission_denied)) return;
+       if (end.outcome.error().message.find("was acknowledged") != std::string::npos) succeed(end);
+     }},
+    {"every acknowledgement of a vector write counts", "confirmation",
+     [](Incoming& answer, Mutant& mutant) {
+       const bool is_acknowledged = answer.attempt.is_write() && answer.attempt.succeeded();
+       if (answer.operation.is_vector() && is_acknowledged && !mutant.scenario().dialects.says_it_keeps_vectors)
+         answer.reply.body->append(wire::keeps_writes_field);
+     }},
+    {"a write is sent although its first read is denied", "confirmation",
+     [](Incoming& answer, Mutant& mutant) {
+       // A plain write goes on without a first read that the node has failed for another reason.
+       const OperationRecord& write = answer.operation;
+       const bool is_first_read = write.is_write() && !write.has_condition() && write.last_write() == nullptr;
+       if (is_first_read && answer.reply.status == permission_denied && answer.reply.http_status == 0 && mutant.scenario().must_confirm())
+         fail(answer.reply, data_loss);
+     }},
+    {"an unconfirmed write is blamed on another client", "confirmation",
+     [](Error& error) {
+       if (error.cause == ErrorCause::write_unconfirmed) error.cause = ErrorCause::concurrent_write;
+     }},
     {"lost writes are not reported", "collision warnings",
      [](core::Delivery& delivery) {
        if (std::holds_alternative<WarningEvent>(delivery)) delivery = core::Deferred{[] {}};
@@ -203,6 +252,21 @@ constexpr Mutation all[] = {
      [](core::Request& request) {
        if (request.conditional && request.conditional->kind == core::Conditional::Kind::absent)
          request.conditional.reset();
+     }},
+    {"a condition is not rechecked", "conditions",
+     [](Mutation::Actions& actions, Mutant& mutant) {
+       for (std::size_t i = 0; i < actions.size(); ++i) {
+         if (!is_recheck(actions, i, mutant.policy())) continue;
+         const core::Call call = std::get<core::Call>(actions[i]);
+         actions.erase(actions.begin() + static_cast<std::ptrdiff_t>(i--));
+         mutant.session().on_reply({call.id, unimplemented, "Changed", Sent::unknown, {}, {}}, call.decided);
+         for (core::Action& next : mutant.session().take_actions()) actions.push_back(std::move(next));
+       }
+     }},
+    {"a conditional write succeeds whatever its rechecks have found", "conditions",
+     [](core::Completion& end) {
+       if (has_failed(end, ErrorCode::precondition_failed) && end.outcome.error().cause == ErrorCause::concurrent_write)
+         succeed(end);
      }},
     {"an update's function runs once too often", "updates",
      [](core::Request& request) {
