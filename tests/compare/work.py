@@ -14,7 +14,9 @@ from pathlib import Path
 from builds import ENVIRONMENT, HERE, TODAY, Programs, Release, note, output
 from findings import Finding, reason_for
 
-WORKLOADS = ["gets", "backlog", "puts", "load", "watches"]
+WORKLOADS = ["gets", "backlog", "puts", "creates", "updates", "load", "watches"]
+# These pairs would only run more of the same.
+ALIKE = [("gets", "backlog"), *combinations(["puts", "creates", "updates"], 2)]
 # Runs of the same library mostly differ by less than this factor, and small counts by no more than SLACK.
 TOLERANCE = 1.25
 SLACK = 2
@@ -57,7 +59,7 @@ class Scenario:
 
 def scenarios() -> list[Scenario]:
     """The backlog consists of gets too, and makes others wait only at a distance."""
-    mixes = [mix for size in (2, 1) for mix in combinations(WORKLOADS, size) if mix != ("gets", "backlog")]
+    mixes = [mix for size in (2, 1) for mix in combinations(WORKLOADS, size) if mix not in ALIKE]
     return [Scenario(mix, distant) for distant in (True, False) for mix in mixes if distant or "backlog" not in mix]
 
 

@@ -24,12 +24,17 @@ using Clock = std::chrono::steady_clock;
 
 constexpr int small_keys = 64;
 constexpr int large_keys = 24;
+constexpr int updated_keys = 32;
 
 std::string key(const char* kind, int number) { return kind + std::to_string(number); }
+
+/// Each text is new, so that no write is confirmed or refused because of what an earlier run has stored.
+std::string new_text() { return std::to_string(Clock::now().time_since_epoch().count()); }
 
 int prepare(const std::string& url) {
   std::vector<norikv::KeyValue> entries{{"changing", ""}};
   for (int number = 0; number < small_keys; ++number) entries.emplace_back(key("small", number), std::string(100, 's'));
+  for (int number = 0; number < updated_keys; ++number) entries.emplace_back(key("updated", number), "first");
   for (int number = 0; number < large_keys; ++number) {
     entries.emplace_back(key("large", number), std::string(50'000 + 2'000 * number, 'l'));
   }
@@ -49,6 +54,10 @@ class Workloads {
       for (int caller = 0; caller < (name == "gets" ? 16 : 1000); ++caller) get(caller);
     } else if (name == "puts") {
       for (int caller = 0; caller < 32; ++caller) put();
+    } else if (name == "creates") {
+      for (int caller = 0; caller < 32; ++caller) create();
+    } else if (name == "updates") {
+      for (int caller = 0; caller < updated_keys; ++caller) update(key("updated", caller));
     } else if (name == "load") {
       load();
     } else if (name == "watches") {
@@ -83,16 +92,31 @@ class Workloads {
     });
   }
 
-  /// Each value is new, so that no write is confirmed by what an earlier run has stored.
-  norikv::KeyValue next_entry() {
-    return {key("written", ++written_), std::to_string(Clock::now().time_since_epoch().count())};
-  }
+  norikv::KeyValue next_entry() { return {key("written", ++written_), new_text()}; }
 
   void put() {
     const norikv::KeyValue entry = next_entry();
     client_.put(entry.first, entry.second, [this](const auto& written) {
       count("puts", written.has_value());
       if (running()) put();
+    });
+  }
+
+  void create() {
+    const norikv::KeyValue entry = next_entry();
+    client_.put(entry.first + "/" + entry.second, entry.second, {.precondition = norikv::absent},
+                [this](const auto& written) {
+                  count("puts with absent", written.has_value());
+                  if (running()) create();
+                });
+  }
+
+  /// Each caller has its own key, so no update has a rival.
+  void update(const std::string& updated) {
+    const auto change = [](const std::optional<norikv::Entry>&) { return norikv::Change::store(new_text()); };
+    client_.update(updated, change, [this, updated](const auto& result) {
+      count("updates", result.has_value());
+      if (running()) update(updated);
     });
   }
 
@@ -126,7 +150,7 @@ class Workloads {
 void change_watched_key(const std::string& url, Clock::time_point end) {
   auto writer = norikv::blocking::Client::from_url(url).value();
   for (auto now = Clock::now(); now < end; now = Clock::now()) {
-    (void)writer.put("changing", std::to_string(now.time_since_epoch().count()));
+    (void)writer.put("changing", new_text());
     std::this_thread::sleep_until(now + 200ms);
   }
 }
