@@ -49,9 +49,11 @@ class FlowWorld {
     throw_violation();
   }
 
-  // A fault can end a request while its opening goes on.
+  // A fault can end a request while its opening goes on. A restart ends both.
   void check_openings() {
-    if (scenario_.health == FlowScenario::Health::healthy && servers_.openings().overlapping() > 0)
+    using Health = FlowScenario::Health;
+    if ((scenario_.health == Health::healthy || scenario_.health == Health::restarts) &&
+        servers_.openings().overlapping() > 0)
       guarantees_.fail("opened-twice", "a node opened a shard twice at once");
   }
 
