@@ -49,30 +49,24 @@ class Writers(Case):
         self.assertEqual(writer.call("get", "busy").text.strip(",").split(","), [str(n) for n in range(1000)])
 
     def test_combined_writers(self):
-        """no combined update of a shared key is applied twice or denied"""
+        """no combined update of a shared key is lost, applied twice or denied"""
         def update(writer):
             return [self.ledger.write(writer, "append", "shared", unique()).verdict for _ in range(10)].count("ok")
 
         with ThreadPoolExecutor(30) as pool:
             succeeded = sum(pool.map(update, self.writers() * 10))
-        found = self.ledger.audit(self.server)
+        self.assertEqual(self.ledger.audit(self.server), {})
         self.assertGreater(succeeded, 150)
-        # As many lost writes as test_one_key permits, each with up to 10 updates.
-        self.assertLessEqual(found.pop("lost", 0), 50)
-        self.assertEqual(found, {})
 
     def test_one_key(self):
-        """no update of a shared key is applied twice or denied, and few are lost"""
+        """no update of a shared key is lost, applied twice or denied"""
         def update(writer):
             return [self.ledger.write(writer, "append", "shared", unique()).verdict for _ in range(30)].count("ok")
 
         with ThreadPoolExecutor(3) as pool:
             succeeded = sum(pool.map(update, self.writers()))
-        found = self.ledger.audit(self.server)
+        self.assertEqual(self.ledger.audit(self.server), {})
         self.assertGreater(succeeded, 45)
-        # The server's comparison is not atomic. That loses up to 1 update in 100; without confirmation 2 in 3 are lost.
-        self.assertLessEqual(found.pop("lost", 0), 5)
-        self.assertEqual(found, {})
 
 
 if __name__ == "__main__":

@@ -151,7 +151,7 @@ class Writers(unittest.TestCase):
         """a crowd of clients that fight for one key counts 95 % of its successes or more, and ends in time"""
         succeeded, counted = self.fight(serving())
         # Some writes of a crowd arrive just before a commit, which then falls between the server's comparison and its write.
-        # A read-back cannot see that (docs/server.md, "Limits of confirmation"). Without confirmation 1 % would be counted.
+        # A client misses that if the crowd keeps its loop busy until the next commit. Without confirmation 1 % would be counted.
         self.assertGreaterEqual(counted, 0.95 * succeeded)
 
     def test_crowd_exactly(self):
