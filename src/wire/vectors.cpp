@@ -39,6 +39,7 @@ Decoded<bool> decode_flag(std::string_view reply, std::string_view name, std::ui
   Message message;
   if (auto error = parse(message, reply, name)) return tl::make_unexpected(std::move(*error));
   const bool set = read(message);
+  if (says_it_keeps_writes(reply)) reply.remove_suffix(keeps_writes_field.size());
   if (!set && !consists_of(reply, {number_tag(1), meta})) return failed(name, "has no valid boolean result");
   return set;
 }
