@@ -222,8 +222,13 @@ Error Bulk::explain_stall(std::uint32_t shard, TimePoint now) const {
   std::optional<core::OpId> witness = session.oldest_operation(shard);
   const auto running = std::ranges::find_if(entries_, [](const Item& item) { return item.operation.has_value(); });
   if (!witness && running != entries_.end()) witness = session.oldest_operation(running->demand.shard);
-  if (!witness)
-    return tally_.listed() > 0 ? tally_.last_error() : util::make_error(ErrorCode::deadline_exceeded, "out of time");
+  if (!witness) {
+    // What has become of another key's write, or of the writes of another shard, does not explain this stall.
+    const Error& last = tally_.last_error();
+    const bool is_unrelated = last.cause == ErrorCause::concurrent_write ||
+                              (last.cause == ErrorCause::writes_dropped && last.shard.value_or(shard) != shard);
+    return tally_.listed() > 0 && !is_unrelated ? last : util::make_error(ErrorCode::deadline_exceeded, "out of time");
+  }
   return *session.error_so_far(*witness, ErrorCode::deadline_exceeded, "out of time", now);
 }
 
