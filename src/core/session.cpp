@@ -106,6 +106,8 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   op.stopped_at_deadline = op.request().deadline <= now;
   // The pending reply or the deadline timer continues the operation.
   if (router_.has_request_at(op, node) || op.stopped_at_deadline) return;
+  if (op.request().is_recheck() && !operations_.at(op.request().rechecks).awaits_write())
+    return fail(op.id(), ErrorCode::cancelled, "its write has been answered", now);
   if (!may_send(op, now)) return await_token(op);
   leave_slot_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);

@@ -19,8 +19,7 @@ void Session::schedule_rechecks(Operation& write, TimePoint now) {
 }
 
 void Session::start_recheck(Operation& write, TimePoint now) {
-  const bool awaits_answer = write.stage() == Stage::request && write.in_flight.any();
-  if (!awaits_answer) return;
+  if (!write.awaits_write()) return;
   const Request& written = write.request();
   Request request;
   request.origin = Request::Origin::background;

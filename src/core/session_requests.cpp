@@ -22,6 +22,7 @@ Verdict no_answer_in_time(const CallRecord& read) {
 
 void Session::schedule_second(Operation& op, TimePoint now) {
   env_.timers.cancel(op.timers.second);
+  if (op.request().is_recheck()) return;  // a second request could come after its write's answer
   if (const std::optional<Duration> after = router_.second_request_after(op))
     op.timers.second =
         env_.timers.schedule(now + *after, {TimerKind::operation_second, static_cast<std::uint64_t>(op.id())});

@@ -18,7 +18,7 @@ TEST_CASE("A write with a time to live is refused without unenforced, and says w
   Guest guest{cluster};
   const bool unenforced = GENERATE(false, true);
   PutOutcome put;
-  UpdateOutcome first, combined;
+  Outcome<Updated> first, combined;
   std::optional<BulkResult> bulk;
   guest->put("put", "value", {.ttl = 1h, .unenforced = unenforced}, put.callback());
   const auto with_ttl = [](const auto&) { return Change::store("value", 1h); };
@@ -38,7 +38,7 @@ TEST_CASE("A write with a time to live is refused without unenforced, and says w
 }
 
 TEST_CASE("After a late read-back, a bulk entry overwrites another client's value only if repeatable was set") {
-  const Cluster cluster = start();
+  Cluster cluster = start();
   const auto [of_call, of_client, is_repeated] = GENERATE(table<std::optional<bool>, bool, bool>(
       {{std::nullopt, false, false}, {std::nullopt, true, true}, {true, false, true}, {false, true, false}}));
   ClientOptions options = cluster.client_options();

@@ -42,7 +42,9 @@ void Confirmation::on_first_read(const std::optional<Entry>& found) {
 
 void Confirmation::on_sent(const WriteContext& context) {
   history_.sent = context.now;
-  if (is_needed(context)) context.confirmer.on_sent(context.now);
+  if (!is_needed(context)) return;
+  context.confirmer.on_sent(context.now);
+  context.confirmer.note_ttl(request_);
 }
 
 void Confirmation::on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found) {

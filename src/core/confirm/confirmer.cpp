@@ -86,6 +86,10 @@ void Confirmer::on_sent(TimePoint now) {
   check_loop(now);
 }
 
+void Confirmer::note_ttl(const Request& request) {
+  if (request.method == wire::Method::put && stored_by(request).ttl_ms > 0) has_written_ttl_ = true;
+}
+
 void Confirmer::check_loop(TimePoint now) {
   if (env_.timers.pending(loop_check_) || now - last_sent_ > server::slowest_prompt_answer) return;
   loop_check_ = env_.timers.schedule(now + loop_check_interval, {TimerKind::loop_check, 0});
@@ -159,7 +163,8 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   write.has_user_key = request.user_idempotency_key;
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
-  if (write.ttl) has_written_ttl_ = true;
+  // A restart, which no failed read need have shown, brings this client's own expired entries back.
+  if (has_written_ttl_ && now - write.at >= server::shortest_restart) write.interrupted = true;
   write.typical_latency = typical_latency_.value_or(server::commit_interval);
   // A prompt read-back proves a loss only because nobody can overwrite the value before the next commit. On a server
   // without a commit interval, others may have read and replaced it at any time.
@@ -223,7 +228,7 @@ std::string never_stored(std::uint32_t losses) {
 
 std::uint32_t Confirmer::count_loss(const Request& request, const std::string& node, TimePoint sent, TimePoint now) {
   // With a wrong number of shards the client's own writes collide, however often they are repeated.
-  if (!shards_.is_certain(request.key)) return 0;
+  if (!shards_.is_certain(request.key) || shards_.is_doubtful_hint()) return 0;
   const std::uint32_t shard = request.shard;
   Losses& losses = losses_[shard];
   if (sent < losses.last) return losses.in_a_row;

@@ -70,6 +70,8 @@ class Confirmer {
   // The requests of a write.
   /// A write was sent that will be read back.
   void on_sent(TimePoint now);
+  /// Called on sending, because a write that ends without a read-back can be stored and expire too.
+  void note_ttl(const Request& request);
   void set_says_it_keeps_writes(const CallRecord& write, bool says_so);
   /// Notes the node's term, and whether it has waited for a commit.
   void on_acknowledged(const CallRecord& call, Version version, TimePoint now);

@@ -49,6 +49,8 @@ class Operation {
   [[nodiscard]] bool is_probe() const { return (static_cast<std::uint64_t>(id()) & probe_id_bit) != 0; }
   /// Whether it is a probe that ends with its leader search.
   [[nodiscard]] bool only_finds_leader() const { return is_probe() && !request_.is_background(); }
+  /// Whether its write request is in flight.
+  [[nodiscard]] bool awaits_write() const { return stage() == Stage::request && in_flight.any(); }
   /// Whether it holds its place in the `WritePipeline`.
   [[nodiscard]] bool has_place() const { return write.has_place() && !is_requeued; }
   [[nodiscard]] bool writes() const { return request_.effect() == Effect::write; }
