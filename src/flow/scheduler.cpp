@@ -196,6 +196,10 @@ void Scheduler::on_answer(Job& job, std::size_t reply_bytes, TimePoint now) {
 }
 
 Stall Scheduler::on_failure(Job& job, const Error& error, TimePoint now) {
+  if (error.cause == ErrorCause::concurrent_write) {  // the shard works, since it has stored the other write
+    on_answer(job, 0, now);
+    return Stall::none;
+  }
   ShardQueue& queue = queue_of(job);
   if (error.code == ErrorCode::deadline_exceeded) capacity_.on_timeout(job.demand, job.usage_);
   const bool has_stalled = silence_of(queue, now) >= job.demand.timeout - margin_of(job.demand.timeout);

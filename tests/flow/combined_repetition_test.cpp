@@ -57,6 +57,22 @@ TEST_CASE("A replaced group is repeated however many writes wait behind it, if t
   CHECK(world.failed.empty());
 }
 
+TEST_CASE("A bulk call does not take a shard for dead whose entries other clients keep replacing") {
+  ClientOptions options = combining();
+  options.limits.operations = 2;
+  World world{options};
+  std::uint64_t index = 1;
+  world.serve = [&](const Seen& seen) {
+    if (seen.method != wire::Method::get) return Service{150ms, test::written(++index)};
+    ++index;
+    return Service{100ms, test::found("other " + std::to_string(index), index)};
+  };
+  const BulkResult result = world.run(world.order(core::Effect::write, 100));
+  CHECK_FALSE(result.stopped);
+  REQUIRE(result.failed.size() == 100);
+  for (const auto& entry : result.failed) CHECK(entry.error.cause == ErrorCause::concurrent_write);
+}
+
 TEST_CASE("A replaced group gives way to a write with little time, wherever that waits") {
   Contended world{1};
   world.put("first");
