@@ -12,6 +12,11 @@
 namespace norikv::core {
 namespace {
 
+SlotQueue::Group slot_group_of(const Request& request) {
+  if (request.is_recheck()) return SlotQueue::Group::rechecks;
+  return request.is_bulk_write() ? SlotQueue::Group::bulk_writes : SlotQueue::Group::others;
+}
+
 WriteFsm::Waited reason_of_wait(const Operation& op, bool has_got_slot) {
   if (has_got_slot) return WriteFsm::Waited::for_slot;
   return op.waits() == Waits::send_interval ? WriteFsm::Waited::for_interval : WriteFsm::Waited::otherwise;
@@ -115,9 +120,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   const bool is_next = admitted_at == node || !calls_.has_queue(node);
   if (!is_next || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
-    const bool is_bulk_write = op.request().is_bulk_write();
-    return calls_.enqueue(node, op.id(), op.shard(),
-                          is_bulk_write ? SlotQueue::Group::bulk_writes : SlotQueue::Group::others);
+    return calls_.enqueue(node, op.id(), op.shard(), slot_group_of(op.request()));
   }
   if (try_postpone_second_attempt(op, node, now)) return;
   if (op.stage_effect() == Effect::write) op.write.on_sent(write_context(now));

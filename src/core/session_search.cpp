@@ -13,7 +13,7 @@ void Session::await_leader(Operation& op, TimePoint now) {
   if (op.in_flight.any()) return;  // the pending reply continues the operation
   const std::uint32_t shard = op.shard();
   op.wait_for(Waits::leader);
-  // A read that confirms a write can't search, because it handles failures differently (a write-only token, say).
+  // A read that confirms a write can't search, because it handles failures differently.
   const bool may_search = op.method() == wire::Method::get && op.request().proves_leader() && !op.write.confirms();
   const TimePoint half = now + (op.request().deadline - now) / 2;
   search_.wait(shard, {op.id(), may_search}, half);

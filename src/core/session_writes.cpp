@@ -109,7 +109,10 @@ void Session::on_write_answer(Operation& op, const CallRecord& call, Success&& a
   op.route.prefer(std::nullopt);
   confirmer_.on_read(call, now);
   auto& found = std::get<std::optional<Entry>>(answer);
-  if (op.stage() == Stage::first_read) return execute(op, op.write.on_first_read(context, std::move(found)), now);
+  if (op.stage() == Stage::first_read) {
+    end_rechecks(op, now);  // they belong to the previous try
+    return execute(op, op.write.on_first_read(context, std::move(found)), now);
+  }
   execute(op, op.write.on_read_back(context, call, found, streams_.stream_to(call.node)), now);
 }
 

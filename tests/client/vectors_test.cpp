@@ -228,6 +228,7 @@ TEST_CASE("A vector write that the server acknowledges and may discard fails wit
                                  .election = 5ms,
                                  .vectors = VectorService::not_implemented_yet});
   VectorGuest guest{cluster};
+  REQUIRE(guest.put(key_of(0), "value"));  // that a server keeps keys says nothing about its vectors
   for (const Error& error : {guest.create("ns").error(), guest.insert("ns", "a", origin).error(),
                              guest.remove("ns", "a").error(), guest.drop("ns").error()}) {
     CHECK(error.code == ErrorCode::aborted);

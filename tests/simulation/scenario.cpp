@@ -340,7 +340,7 @@ void draw_origin_of_options(Scenario& scenario) {
     use_url(scenario, dice);
     if (Dice{scenario.seed, 21}.chance(0.4)) options.total_shards = some_hint(scenario, Dice{scenario.seed, 22});
   } else if (options.total_shards == scenario.cluster.total_shards && dice.chance(0.2)) {
-    options.pin_shards = true;  // only the flow scenario has not pinned its number yet
+    options.pin_shards = true;
   }
   options.fail_fast = Dice{scenario.seed, 20}.chance(0.2);
 }

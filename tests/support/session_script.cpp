@@ -254,6 +254,12 @@ OnWire Script::expect(wire::Method method, std::optional<std::size_t> node) {
   return {};
 }
 
+void Script::skip_rechecks() {
+  for (auto& [id, request] : on_wire_) {
+    if (request.method == a_get) request.seen = true;
+  }
+}
+
 bool Script::quiet() const {
   for (const auto& [id, request] : on_wire_) {
     if (!request.seen) return false;

@@ -253,6 +253,8 @@ class Script {
 
   // Servers. `expect` takes the oldest request that no `expect` has taken.
   OnWire expect(wire::Method method, std::optional<std::size_t> node = std::nullopt);
+  /// Takes the reads that accompany a conditional write, and leaves them unanswered. No other read may be new.
+  void skip_rechecks();
   /// Whether `expect` has taken all requests in flight.
   [[nodiscard]] bool quiet() const;
   void answer(const OnWire& request, Answer answer);

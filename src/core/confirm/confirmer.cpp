@@ -57,6 +57,12 @@ bool Confirmer::trusts(std::optional<std::size_t> leader) const {
   return leader ? is_trusted(nodes_[*leader]) : std::ranges::any_of(nodes_, is_trusted);
 }
 
+bool Confirmer::accepts_vector_write(std::size_t node) const {
+  const Confirm confirm = env_.options.writes.confirm;
+  return nodes_[node].says_it_keeps_vectors || confirm == Confirm::never ||
+         (confirm == Confirm::automatic && nodes_[node].has_real_term);
+}
+
 std::uint32_t Confirmer::commits_to_spread(const Request& request, std::optional<std::size_t> leader,
                                            std::uint32_t contention, TimePoint now) const {
   // The client that has won the last conflict backs off as far as the losers. Otherwise it would compete for every
@@ -82,12 +88,13 @@ std::optional<ShardOffset::Steady> Confirmer::offset_for(const Request& request,
 // --- the requests of a write ---
 
 void Confirmer::on_sent(TimePoint now) {
+  if (now - last_sent_ < server::fastest_commit) last_overlap_ = now;
   last_sent_ = now;
   check_loop(now);
 }
 
 void Confirmer::note_ttl(const Request& request) {
-  if (request.method == wire::Method::put && stored_by(request).ttl_ms > 0) has_written_ttl_ = true;
+  if (request.method == wire::Method::put && stored_by(request).ttl_ms > 0) expiring_.add(request.key);
 }
 
 void Confirmer::check_loop(TimePoint now) {
@@ -138,9 +145,8 @@ void Confirmer::on_read(const CallRecord& call, TimePoint now) {
 /// writer must not get an error for that.
 bool Confirmer::shows_other_write(const Request& request, const std::optional<Entry>& found) const {
   const bool removes = request.method == wire::Method::remove;
-  const wire::Stored stored = stored_by(request);
-  if (!found) return request.expected && !removes && !has_written_ttl_ && stored.ttl_ms == 0;
-  const bool own = !removes && found->value == stored.value;
+  if (!found) return request.expected && !removes && !expiring_.may_contain(request.key);
+  const bool own = !removes && found->value == stored_by(request).value;
   return !own && found->version.index > request.expected.value_or(Version{}).index;
 }
 
@@ -164,7 +170,8 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   if (!write.before && request.expected) write.before = Before{request.expected};  // the server has compared it
   if (stored.ttl_ms > 0) write.ttl = std::chrono::milliseconds{stored.ttl_ms};
   // A restart, which no failed read need have shown, brings this client's own expired entries back.
-  if (has_written_ttl_ && now - write.at >= server::shortest_restart) write.interrupted = true;
+  const bool may_have_restarted = (!stream || stream != write.stream) && now - write.at >= server::shortest_restart;
+  if (may_have_restarted && expiring_.may_contain(request.key)) write.interrupted = true;
   write.typical_latency = typical_latency_.value_or(server::commit_interval);
   // A prompt read-back proves a loss only because nobody can overwrite the value before the next commit. On a server
   // without a commit interval, others may have read and replaced it at any time.
@@ -228,7 +235,7 @@ std::string never_stored(std::uint32_t losses) {
 
 std::uint32_t Confirmer::count_loss(const Request& request, const std::string& node, TimePoint sent, TimePoint now) {
   // With a wrong number of shards the client's own writes collide, however often they are repeated.
-  if (!shards_.is_certain(request.key) || shards_.is_doubtful_hint()) return 0;
+  if (!shards_.is_certain(request.key) || (shards_.is_doubtful_hint() && sent <= last_overlap_)) return 0;
   const std::uint32_t shard = request.shard;
   Losses& losses = losses_[shard];
   if (sent < losses.last) return losses.in_a_row;

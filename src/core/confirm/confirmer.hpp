@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/confirm/collision_detector.hpp"
+#include "core/confirm/expiring_keys.hpp"
 #include "core/confirm/fate.hpp"
 #include "core/confirm/shard_offset.hpp"
 #include "core/confirm/stored_writes.hpp"
@@ -52,9 +53,7 @@ class Confirmer {
     return env_.options.writes.confirm != Confirm::never && !trusts(leader);
   }
   /// Whether this node's acknowledgement of a vector write counts as a success, since no read can confirm it.
-  [[nodiscard]] bool accepts_vector_write(std::size_t node) const {
-    return nodes_[node].says_it_keeps_vectors || !confirms(node);
-  }
+  [[nodiscard]] bool accepts_vector_write(std::size_t node) const;
   /// Whether the user and the token let a write read its key.
   [[nodiscard]] bool may_read() const { return env_.options.writes.confirm != Confirm::never && !reads_are_forbidden_; }
   /// The backoff window of a write, in server commits, of which it picks one at random; 0 = no delay. `contention`: the
@@ -165,10 +164,11 @@ class Confirmer {
   bool has_collided_ = false;                // for all nodes, because they run the same program
   std::optional<Duration> typical_latency_;  // moving average over confirmed writes
   TimePoint last_sent_{};                    // of the writes that are to be confirmed
+  TimePoint last_overlap_{};                 // when one of them was sent right after another
   TimerId loop_check_;
   std::unordered_map<std::uint32_t, Losses> losses_;  // by shard
   bool reads_are_forbidden_ = false;                  // until a read succeeds
-  bool has_written_ttl_ = false;
+  ExpiringKeys expiring_;
 };
 
 }  // namespace norikv::core

@@ -13,15 +13,15 @@
 namespace norikv::core {
 
 /// The operations that wait for a slot at one node. Bulk writes and the other operations each keep their order, and
-/// get the free slots alternately.
+/// get the free slots alternately. Rechecks go first, because they show nothing once their write is committed.
 ///
 /// A bulk write has had its wait in the scheduler. In one queue with thousands of reads it would wait again for each
 /// stage, each repetition and each send interval that it misses.
 class SlotQueue {
  public:
-  enum class Group : std::uint8_t { bulk_writes, others };
+  enum class Group : std::uint8_t { bulk_writes, others, rechecks };
 
-  [[nodiscard]] std::size_t size() const { return groups_[0].size() + groups_[1].size(); }
+  [[nodiscard]] std::size_t size() const { return groups_[0].size() + groups_[1].size() + groups_[2].size(); }
   [[nodiscard]] bool empty() const { return size() == 0; }
 
   void add(OpId id, std::uint32_t shard, Group group) {
@@ -36,9 +36,9 @@ class SlotQueue {
   /// Requires that the queue is not empty.
   [[nodiscard]] OpId take_next() {
     NORIKV_ASSERT(!empty());
-    if (!groups_[1 - last_].empty()) last_ = 1 - last_;
-    const OpId id = groups_[last_].front().id;
-    groups_[last_].pop_front();
+    std::deque<Waiter>& group = next_group();
+    const OpId id = group.front().id;
+    group.pop_front();
     return id;
   }
   /// Moves the operations whose shard satisfies `is_wanted` to the end of `taken`.
@@ -59,8 +59,15 @@ class SlotQueue {
     std::uint32_t shard = 0;
   };
 
-  std::array<std::deque<Waiter>, 2> groups_;
-  std::size_t last_ = 1;  // the group that got the latest slot
+  std::deque<Waiter>& next_group() {
+    std::deque<Waiter>& rechecks = groups_[static_cast<std::size_t>(Group::rechecks)];
+    if (!rechecks.empty()) return rechecks;
+    if (!groups_[1 - last_].empty()) last_ = 1 - last_;
+    return groups_[last_];
+  }
+
+  std::array<std::deque<Waiter>, 3> groups_;
+  std::size_t last_ = 1;  // which of the first two groups got the latest slot
 };
 
 }  // namespace norikv::core

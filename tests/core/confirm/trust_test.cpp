@@ -35,6 +35,7 @@ struct RealTerms : Script {
   void acknowledge(Duration takes) {
     const OnWire request = next(a_put);
     wait(network + takes);
+    skip_rechecks();
     answer(request, written(++index, 1));
   }
   void confirm_puts(int count, Duration takes) {
@@ -154,7 +155,7 @@ TEST_CASE("With real terms, a prompt read-back proves something only after write
   script.read(kind == 2 ? missing() : found("other", script.index + 1));
   // The update has a conflict, the first put is replaced, and the second one is lost.
   CHECK(write.pending() == has_interval);
-  if (!has_interval) CHECK((kind == 1 ? write.succeeded() : write.error().maybe_applied));
+  if (!has_interval) CHECK(write.error().maybe_applied);
 }
 
 }  // namespace norikv::core_trust_test

@@ -28,6 +28,7 @@ struct Confirming : Script {
   OnWire acknowledge(std::uint64_t index) {
     OnWire request = expect(a_put);
     wait(150ms);
+    skip_rechecks();
     answer(request, written(index));
     return request;
   }
@@ -68,15 +69,15 @@ TEST_CASE("A put that was acknowledged and lost is sent again, under another ide
   CHECK(script.warnings.empty());
 }
 
-TEST_CASE("A put that somebody else may have overwritten is a success, whose version fits nothing") {
+TEST_CASE("A put that somebody else may have overwritten fails with maybe_applied") {
   Confirming script;
   const auto put = script.put(0);
   script.before(found("old", 3));
   script.acknowledge(4);
   script.wait(76ms);
   script.read_back(found("other", 4));
-  CHECK(put.succeeded());
-  CHECK(put.version() == Version{});
+  REQUIRE(put.failed_with(ErrorCode::aborted));
+  CHECK(put.error().maybe_applied);
 }
 
 TEST_CASE("A remove is confirmed too") {
@@ -467,24 +468,15 @@ TEST_CASE("A write that was not answered reads its key before it is repeated") {
   CHECK(script.quiet());
 }
 
-TEST_CASE("An unanswered write is retried without a read if reading is forbidden or the server is trusted") {
+TEST_CASE("An unanswered write is retried without a read if the server is trusted") {
   Confirming script{{.in_flight_per_shard = 1, .confirm = Confirm::automatic}};
-  SECTION("forbidden") {
-    const auto put = script.put(0, {.idempotent = true});
-    script.before(status(7, "this token may only write"));
-    script.answer(script.expect(a_put), lost());
-    script.wait(600ms);
-    CHECK(script.expect(a_put).is_about(put));
-  }
-  SECTION("reliable") {
-    script.put(0);
-    script.before(missing());
-    script.answer(script.expect(a_put), written(4, 2));
-    const auto put = script.put(0, {.idempotent = true});
-    script.answer(script.expect(a_put), lost());
-    script.wait(600ms);
-    CHECK(script.expect(a_put).is_about(put));
-  }
+  script.put(0);
+  script.before(missing());
+  script.answer(script.expect(a_put), written(4, 2));
+  const auto put = script.put(0, {.idempotent = true});
+  script.answer(script.expect(a_put), lost());
+  script.wait(600ms);
+  CHECK(script.expect(a_put).is_about(put));
 }
 
 TEST_CASE("A put of a new key that had to wait reads it again, because the server does not check absence") {
@@ -571,6 +563,7 @@ TEST_CASE("One slow read does not make a late acknowledgement count as prompt") 
   script.answer(look, found("", 2));
   const OnWire write = script.expect(a_put);
   script.wait(270ms);  // it may have taken effect at once, and others have built on it
+  script.skip_rechecks();
   script.answer(write, written(3));
   script.read_back(found("++", 4));
   CHECK(update.failed_with(ErrorCode::precondition_failed));
@@ -636,6 +629,7 @@ TEST_CASE("An acknowledgement that waited in a blocked loop does not count as re
   const auto update = script.update(0, store_more);
   script.before(missing());
   const auto write = script.expect(a_put);
+  script.skip_rechecks();
   script.block(110ms);
   script.answer(write, written(4));
   script.read_back(found("other", 1));

@@ -80,6 +80,7 @@ TEST_CASE("A read-back across a change of leader can confirm a write, but not di
   script.answer(script.expect(a_get, 0), found("old", 3));
   const auto write = script.expect(a_put, 0);
   script.wait(150ms);
+  script.skip_rechecks();
   script.answer(write, written(4));
   script.answer(script.expect(a_get, 0), not_leader());
   if (successor == 0) script.answer(script.expect(a_get, 1), not_leader());

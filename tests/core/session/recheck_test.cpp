@@ -18,7 +18,7 @@ ClientOptions confirming(Confirm confirm) {
 }
 
 struct Checked : Led<> {
-  explicit Checked(Confirm confirm = Confirm::always) : Led(confirming(confirm)) {}
+  explicit Checked(const ClientOptions& options = confirming(Confirm::always)) : Led(options) {}
 
   void read(Answer found) { answer(expect(a_get), std::move(found)); }
   /// Answers the recheck that follows a write request after 75 ms, and then acknowledges the write.
@@ -83,33 +83,58 @@ TEST_CASE("A recheck does not fail the write of a key's only writer") {
   const Answer uncovered_by_expiry = found("older", 2);
   script.commit(script.expect(a_put),
                 GENERATE_COPY(found("old", 3), found("value", 5), uncovered_by_expiry, lost(), status(13), status(7)));
-  script.read(found("value", 5));
+  while (!script.quiet()) script.read(found("value", 5));  // a lost answer causes a search for the leader too
   CHECK(update.succeeded());
   script.wait(1s);
   CHECK(script.quiet());
 }
 
-TEST_CASE("A client that writes with a time to live does not take a missing key for another client's remove") {
+TEST_CASE("A missing key is another client's remove unless this client has given that key a time to live") {
+  const bool is_same_key = GENERATE(false, true);
   Checked script;
-  script.put(0, {.ttl = 1s});
+  script.put(0, {.ordered_as = is_same_key ? "key" : "another key", .ttl = 1s});
   script.read(missing());
   script.answer(script.expect(a_put), written(3));
   script.read(found("value", 3));
-  const auto update = script.update(0, store);
+  const auto update = script.update(0, store, {}, "key");
   script.read(found("old", 3));
   script.commit(script.expect(a_put), missing());
   script.read(found("value", 5));
-  CHECK(update.succeeded());
+  CHECK((is_same_key ? update.succeeded() : has_overwritten(update)));
+}
+
+TEST_CASE("A recheck goes ahead of the requests that wait for a slot") {
+  ClientOptions options = confirming(Confirm::always);
+  options.limits.in_flight_per_node = 2;
+  Checked script{options};
+  const auto update = script.update(0, store);
+  script.read(found("old", 3));
+  const OnWire write = script.expect(a_put);
+  for (int i = 0; i < 3; ++i) script.get(0);
+  const OnWire first = script.expect(a_get);
+  script.wait(75ms);
+  script.answer(first, missing());
+  script.read(found("other", 4));
+  script.answer(write, written(5));
+  while (!script.quiet()) script.read(found("value", 5));
+  CHECK(has_overwritten(update));
 }
 
 TEST_CASE("What a recheck has found does not count against the next round of an update") {
   Checked script;
   const auto update = script.update(0, store);
   script.read(found("old", 3));
-  script.commit(script.expect(a_put), found("other", 6));
+  const OnWire write = script.expect(a_put);
+  script.wait(75ms);
+  const OnWire recheck = script.expect(a_get);
+  const bool is_late = GENERATE(false, true);
+  if (!is_late) script.answer(recheck, found("other", 6));
+  script.wait(75ms);
+  script.answer(write, written(5));
   script.read(found("other", 6));
   while (script.quiet()) script.wait(1ms);
   script.read(found("other", 6));
+  if (is_late) CHECK(script.cancelled(recheck));
   script.answer(script.expect(a_put), written(7));
   script.read(found("value", 7));
   CHECK(update.succeeded());
@@ -148,7 +173,7 @@ TEST_CASE("Only a conditional write that is read back and still in flight is rec
   script.wait(100ms);
   CHECK(script.quiet());
 
-  Checked unconfirmed{Confirm::never};
+  Checked unconfirmed{confirming(Confirm::never)};
   unconfirmed.put(0, {.look_first = Kind::absent});
   unconfirmed.read(missing());
   unconfirmed.expect(a_put);

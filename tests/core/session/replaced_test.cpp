@@ -248,8 +248,8 @@ TEST_CASE("Puts that are always replaced and arrive three times a second all giv
   Contended script{confirming(GENERATE(values({test::ordered_writes, test::pipelined_writes})))};
   for (int time = 0; time < 20'000 || script.pending() > 0; time += 5) {
     if (time < 20'000 && time % 335 == 0) {
-      // The last put has none behind it, and may use all of its time.
-      const Duration limit = time + 335 < 20'000 ? 3s : 5s;
+      // A repetition may use one of the three spare writes of `RepetitionLimit`. The last put has none behind it.
+      const Duration limit = time + 335 < 20'000 ? 5s - 2 * core::server::time_for_a_write : Duration{5s};
       script.when_told(script.put(0, {.ordered_as = "key"}),
                        [&, limit, began = script.now()] { CHECK(script.now() - began < limit); });
     }

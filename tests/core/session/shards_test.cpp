@@ -404,7 +404,6 @@ TEST_CASE("Under a guessed number of shards, equal versions in one lane are no c
 TEST_CASE("With an unknown shard count, a write to a trusted server opens its shard by a read, if it may read") {
   const bool may_read = GENERATE(true, false);
   OneShard script{OneShard::UnknownCount{}};
-  if (!may_read) script.answer_to_reads = test::status(7, "this token only writes");
   std::uint64_t index = 0;
   const auto reads_for = [&](const std::string& key) {
     const std::uint64_t before = script.session().counters().writes.confirmations.value();
@@ -414,9 +413,11 @@ TEST_CASE("With an unknown shard count, a write to a trusted server opens its sh
     return script.session().counters().writes.confirmations.value() - before;
   };
   CHECK(reads_for("first") == 1);  // the server's term is not known yet
-  CHECK(reads_for("second") == (may_read ? 1 : 0));
+  if (!may_read) script.answer_to_reads = test::status(7, "this token only writes");
+  CHECK(reads_for("second") == 1);
   CHECK(reads_for("second") == 0);
-  CHECK(script.succeeded.size() == 3);
+  CHECK(reads_for("third") == (may_read ? 1 : 0));
+  CHECK(script.succeeded.size() == 4);
 }
 
 }  // namespace norikv::shards_test

@@ -166,7 +166,7 @@ TEST_CASE("Without a first read a lost remove and a lost put of a new key are re
 
 TEST_CASE("Without a first read a newer entry is overwritten only if it is from the same commit") {
   Known script;
-  const auto put = script.repeatable();
+  const auto put = script.put(0, {.repeatable = true, .is_bulk = true});
   script.acknowledge();
   const int later = GENERATE(0, 1);
   SECTION("in time") {
@@ -178,8 +178,8 @@ TEST_CASE("Without a first read a newer entry is overwritten only if it is from 
   SECTION("late") {
     script.wait(900ms);
     script.read(script.entry("other", later));
-    CHECK(put.succeeded());
-    CHECK(put.version() == Version{});
+    REQUIRE(put.failed_with(ErrorCode::aborted));
+    CHECK(put.error().cause == ErrorCause::concurrent_write);
   }
 }
 

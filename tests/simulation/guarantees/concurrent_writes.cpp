@@ -31,7 +31,9 @@ bool Guarantees::could_not_see(const ObservedOperation& operation, const Observe
   if (other.value == missing) {
     // A remove leaves no trace in a missing key, and does what this remove does. It also looks like an expiry.
     if (!operation.names_version() || operation.method == wire::Method::remove) return true;
-    const auto has_ttl = [&](const ObservedOperation* each) { return each->ttl && each->begin < operation.end; };
+    const auto has_ttl = [&](const ObservedOperation* each) {
+      return each->ttl && each->register_name() == operation.key && each->begin < operation.end;
+    };
     if (std::ranges::any_of(senders_, has_ttl)) return true;
   }
   const TimePoint due = write.started + last_recheck;
