@@ -64,12 +64,11 @@ function isLostInJson(value: unknown, isElement: boolean): boolean {
   return isMap(value) || isSet(value) || isNativeError(value) || isArrayBufferView(value) || Object.keys(value).length === 0;
 }
 
-/** Throws a SyntaxError that names the key. */
+/** Throws a SyntaxError that names the key. It omits the parser's error, which quotes the value. */
 export function parse(key: Bytes, text: string): unknown {
   try {
     return JSON.parse(text);
-  } catch (cause) {
-    const error = new SyntaxError(`the value of the key ${inspect(key)} is not JSON: ${(cause as Error).message}`, { cause });
-    throw Object.assign(error, { key });
+  } catch {
+    throw Object.assign(new SyntaxError(`the value of the key ${inspect(key)} is not JSON`), { key });
   }
 }

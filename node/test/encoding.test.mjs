@@ -1,6 +1,7 @@
-// The default encoding of a client.
+// The encodings, and the default encoding of a client.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import { Client } from 'norikv';
 
@@ -40,4 +41,16 @@ test('a client for JSON refuses bytes, and names the option for them', async (t)
   for (const call of [() => client.put('a', values.buffer), () => client.update('a', () => values.buffer), () => client.putMany([['a', new Uint8Array(1)]])])
     await assert.rejects(call, { message: /\{ encoding: 'buffer' \}/ });
   assert.equal(await client.get('a'), null);
+});
+
+test('the error for a value that is not JSON shows nothing of that value', async (t) => {
+  const client = support.client(t, plainUrl, { encoding: 'json' });
+  await client.put('no JSON', 'x\x1b[2Jhunter2', { encoding: 'utf8' });
+  const calls = [client.get('no JSON'), client.getEntry('no JSON'), client.getMany(['no JSON']), client.update('no JSON', () => 1)];
+  const errors = await Promise.all(calls.map(support.failure));
+  errors.push((await client.watchKey('no JSON').next()).value.error);
+  for (const error of errors) {
+    assert.deepEqual([error.name, error.message], ['SyntaxError', "the value of the key 'no JSON' is not JSON"]);
+    assert.doesNotMatch(inspect(error), /\[2J|hunter/);
+  }
 });
