@@ -184,9 +184,9 @@ function mustBe(name: string, expected: string, value: unknown): NorikvError {
   return invalid(`${name} must be ${expected}, not ${secretOptions.has(name) ? kindOf(value) : shown(value)}`);
 }
 
-/** Quotes a string only if it is a short word, because any other may be a URL or a secret. */
+/** Never quotes a string, because even a short word may be a password. */
 function shown(value: unknown): string {
-  if (typeof value === 'string' && !/^[\w -]{0,20}$/.test(value)) return 'this string';
+  if (typeof value === 'string') return 'this string';
   return typeof value === 'object' ? kindOf(value) : inspect(value);
 }
 

@@ -144,8 +144,8 @@ export function messageOf(thrown: unknown): string {
   return isError(thrown) ? thrown.message : inspect(thrown);
 }
 
-// In Jest's sandbox, errors of Node itself are not instances of the global `Error`.
-function isError(value: unknown): value is Error {
+/** In Jest's sandbox, errors of Node itself are not instances of the global `Error`. */
+export function isError(value: unknown): value is Error {
   return value instanceof Error || isNativeError(value);
 }
 

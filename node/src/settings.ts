@@ -2,7 +2,7 @@ import { defaultAuthorities } from './authorities';
 import { warnIfDetached } from './buffers';
 import { checkOptions, isBytes, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
-import { invalid, messageOf } from './errors';
+import { invalid, isError, messageOf } from './errors';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
@@ -111,7 +111,8 @@ function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
       else if (typeof given?.token === 'string') answer(given.token, given.expiresIn);
       else answer(undefined, 'it must return a string or { token, expiresIn }');
     } catch (error) {
-      answer(undefined, messageOf(error));
+      // An object that is no error may be the response of a token service, so its content is not shown.
+      answer(undefined, typeof error === 'string' || isError(error) ? messageOf(error) : `it has thrown ${kindOf(error)}`);
     }
   };
 }

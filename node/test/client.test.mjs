@@ -193,8 +193,8 @@ test('an option that the types do not allow is refused, not ignored', async (t) 
   const wrong = { ttl: '5', timeout: '5', ifVersion: { version: '1:1' }, idempotencyKey: 5, signal: new AbortController() };
   for (const [name, value] of Object.entries(wrong))
     await assert.rejects(client.put('refused', '', { [name]: value }), { code: 'INVALID_ARGUMENT', message: new RegExp(`^${name} must be`) });
-  await assert.rejects(client.get('refused', 'utf8'), { message: "the options must be an object, not 'utf8'" });
-  await assert.rejects(client.get('refused', { consistency: 'strong' }), { message: /^consistency must be one of lease, .* not 'strong'$/ });
+  await assert.rejects(client.get('refused', 'utf8'), { message: 'the options must be an object, not this string' });
+  await assert.rejects(client.get('refused', { consistency: 'strong' }), { message: /^consistency must be one of lease, .* not this string$/ });
   assert.equal(await client.get('refused'), null);
   for (const totalShards of ['16', 1e12]) assert.throws(() => new Client({ ...options, totalShards }), { message: /^totalShards must be/ });
   await assert.rejects(client.put('refused', '', { TTL: 5 }), { message: /^put has no option TTL; it takes .*ttl/ });

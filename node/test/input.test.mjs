@@ -4,6 +4,7 @@ import readline from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
 import { ReadableStream } from 'node:stream/web';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import { Client } from 'norikv';
 import { serve } from 'norikv/testing';
@@ -17,6 +18,24 @@ test('a message about options quotes neither a URL that is used as a name nor a 
   assert.throws(() => new Client({ ...options, 'norikv://db?token=SECRET': true }), { message: /^Client has no option of this name; [^:]*$/ });
   for (const token of [123456, 123456n])
     assert.throws(() => new Client({ ...options, token }), { message: `token must be a string or a function, not ${typeof token}` });
+});
+
+test('a message about options does not quote a short secret that is in the wrong place', async (t) => {
+  const secret = 'hunter2';
+  const client = support.client(t, options);
+  for (const attempt of [
+    ...['tls', 'allowPlaintextToken', 'timeout', 'encoding', 'retry'].map((name) => () => new Client({ ...options, [name]: secret })),
+    () => Client.connect(options, secret),
+    () => client.get('a', secret),
+    () => client.get('a', { consistency: secret }),
+  ]) await assert.rejects(async () => attempt(), (error) => error.code === 'INVALID_ARGUMENT' && !inspect(error).includes(secret));
+});
+
+test('an error does not show the content of an object that the token function has thrown', async (t) => {
+  const token = () => Promise.reject({ refreshToken: 'hunter2' });
+  const error = await support.failure(support.client(t, { ...options, allowPlaintextToken: true, token }).get('a', { timeout: 1000 }));
+  assert.doesNotMatch(inspect(error), /hunter2/);
+  assert.match(error.message, /it has thrown Object/);
 });
 
 test('a stream of bytes is no source, and a stream of objects is one', async (t) => {
