@@ -151,6 +151,16 @@ export function checkOptions(call: CallName, options: object): void {
   check(call, rulesOf[call], options);
 }
 
+/** Throws unless a put has at most one condition, and that condition checks something. */
+export function checkCondition(options: Pick<PutOptions, 'ifAbsent' | 'ifVersion'>): void {
+  const { ifAbsent, ifVersion } = options;
+  if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
+  if (!ifAbsent && ifVersion === undefined && 'ifVersion' in options) {
+    throw invalid('ifVersion is undefined; add ifAbsent: true if the key must be missing, or leave ifVersion out to ' +
+                  'write unconditionally');
+  }
+}
+
 /**
  * Throws for a TTL without `unenforced`. The library would refuse it too, but only after `update` has called its
  * function, or `putMany` has begun to read its source. `Infinity` is no TTL.

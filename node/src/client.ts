@@ -3,13 +3,15 @@ import { EventEmitter } from 'node:events';
 import { checkLength, copy } from './buffers';
 import { Bulk } from './bulk';
 import { Calls } from './calls';
-import { checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, checkTtl, isBytes } from './checks';
+import {
+  checkCondition, checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, checkTtl, isBytes,
+} from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, parse, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
 import { endingAtOnce, type Loop } from './ending';
-import { type BulkResult, invalid, toError } from './errors';
+import { type BulkResult, toError } from './errors';
 import { Events, hasUserListener } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
 import { asText, withVersion } from './native';
@@ -126,8 +128,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkSingleKey(key, 'putMany');
     checkOptions('put', options);
     checkTtl(options);
+    checkCondition(options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
-    if (ifAbsent && ifVersion !== undefined) throw invalid('put takes ifAbsent or ifVersion, not both');
     const keyLength = key.length;
     const bytes = this.#codec.forCall(options).encode('value', value);
     const valueLength = bytes.length;

@@ -199,7 +199,7 @@ export interface TtlOptions {
 export interface PutOptions extends RemoveOptions, TtlOptions {
   /** Writes only if the key is missing. */
   ifAbsent?: boolean | undefined;
-  /** Writes only if the key has this version. */
+  /** Writes only if the key has this version. An explicit `undefined` is refused, unless `ifAbsent` is true. */
   ifVersion?: Version | undefined;
   encoding?: Encoding | undefined;
 }

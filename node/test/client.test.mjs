@@ -43,6 +43,20 @@ test('a condition that does not hold is a PreconditionError', async (t) => {
   await assert.rejects(client.put('condition', '3', { ifVersion: 'no version' }), PreconditionError);
 });
 
+test('an ifVersion that is no version never writes, unless ifAbsent is the condition', async (t) => {
+  const client = support.client(t, { ...options, encoding: 'utf8' });
+  for (const given of [{ ifVersion: undefined }, { ifVersion: undefined, ifAbsent: false }, Object.create({ ifVersion: undefined })])
+    await assert.rejects(client.put('seat', 'wrong', given), { code: 'INVALID_ARGUMENT', maybeApplied: false, message: /ifAbsent: true/ });
+  await assert.rejects(client.put('seat', 'wrong', { ifVersion: null }), { code: 'INVALID_ARGUMENT' });
+  await assert.rejects(client.put('seat', 'wrong', { ifVersion: '' }), PreconditionError);
+  for (const value of ['created', 'replaced']) {
+    const entry = await client.getEntry('seat');
+    await client.put('seat', value, { ifVersion: entry?.version, ifAbsent: !entry });
+  }
+  await assert.rejects(client.put('seat', 'wrong', { ifVersion: undefined, ifAbsent: true }), PreconditionError);
+  assert.equal(await client.get('seat'), 'replaced');
+});
+
 test('a key with a time to live disappears', async (t) => {
   const client = support.client(t, options);
   await client.put('short', 'life', { ttl: 20, unenforced: true });

@@ -21,7 +21,7 @@ try { await client.update('a', (value) => `${value}${text}${bytes}${version}`); 
 
 await using server = await startServer({ command: undefined });
 await Client.connect({ ...server.options, tls: undefined, retry: { notLeader: { cap: undefined } } }, { signal: undefined });
-await client.put('a', 'b', { signal: undefined, ifVersion: undefined, idempotencyKey: false });
+await client.put('a', 'b', { signal: undefined, ifVersion: undefined, ifAbsent: true, idempotencyKey: false });
 declare const anyOptions: GetOptions;
 (await client.get('a', anyOptions))?.length;
 // @ts-expect-error: these options may have an encoding
