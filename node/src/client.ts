@@ -179,7 +179,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   /**
    * Reads the key, calls `change` for the new value, and writes it if the key has not changed meanwhile; otherwise
    * starts again. If `change` returns undefined, nothing is written. Resolves to the resulting entry, or null if the
-   * key is missing.
+   * key is missing. It fails instead of writing if the encoding can't decode the old value without loss.
    *
    * With NoriKV 0.1.0 an update can be applied twice after a pause of the server. And a new client can't tell its own
    * bytes from the same bytes of another program, so short programs that run at the same time lose up to two thirds of

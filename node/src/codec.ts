@@ -1,7 +1,10 @@
+import { isUtf8 } from 'node:buffer';
 import { inspect } from 'node:util';
 import { isArrayBufferView, isBoxedPrimitive, isDate, isMap, isNativeError, isNumberObject, isSet } from 'node:util/types';
 
 import { checkBytes, isBytes, kindOf, typeError, wrongType } from './checks';
+import { invalid } from './errors';
+import { hasInexactNumber } from './json_numbers';
 import type { Bytes, DefaultEncoding } from './options';
 
 const representable = 'a value that JSON can represent';
@@ -34,6 +37,20 @@ export class Codec {
     if (this.encoding === 'buffer') return bytes;
     return this.encoding === 'json' ? parse(key, bytes.toString()) : bytes.toString();
   }
+
+  /** Throws if `decode` loses data of these bytes, so that an update would store the loss. */
+  checkLossless(key: Bytes, stored: Buffer): void {
+    if (this.encoding === 'buffer') return;
+    if (!isUtf8(stored)) throw lossError(key, "is not valid UTF-8; update it with { encoding: 'buffer' }");
+    if (this.encoding === 'json' && hasInexactNumber(stored.toString())) {
+      throw lossError(key, "has a number that JavaScript would round; update it with { encoding: 'utf8' } and a JSON " +
+                           'parser that keeps such numbers, or store them as strings');
+    }
+  }
+}
+
+function lossError(key: Bytes, problem: string): Error {
+  return Object.assign(invalid(`the update would lose data, because the value of the key ${inspect(key)} ${problem}`), { key });
 }
 
 function jsonText(name: string, value: unknown): string {

@@ -19,6 +19,7 @@ export async function update(calls: Calls, codec: Codec, key: Bytes, keyLength: 
     try {
       const value = change((latest === null ? null : codec.decode(key, latest)) as never);
       if (value === undefined) return undefined;
+      if (entry !== null) codec.checkLossless(key, entry.value);
       // The result is made from these bytes after the write, when the program's buffer may be detached.
       latest = copy(codec.encode('what `change` returned', value));
       return latest;

@@ -54,3 +54,29 @@ test('the error for a value that is not JSON shows nothing of that value', async
     assert.doesNotMatch(inspect(error), /\[2J|hunter/);
   }
 });
+
+test('an update fails instead of storing what its decoding has damaged', async (t) => {
+  const client = support.client(t, plainUrl);
+  for (const [stored, encoding, remedy] of [
+    [Buffer.from('{"id":1234567890123456789}'), 'json', /round.*\{ encoding: 'utf8' \}/],
+    [Buffer.from('{"name":"caf\xe9"}', 'latin1'), 'json', /UTF-8.*\{ encoding: 'buffer' \}/],
+    [Buffer.from('caf\xe9', 'latin1'), 'utf8', /UTF-8.*\{ encoding: 'buffer' \}/],
+  ]) {
+    await client.put('lossy', stored);
+    const refusal = { code: 'INVALID_ARGUMENT', maybeApplied: false, key: 'lossy', message: remedy };
+    await assert.rejects(client.update('lossy', (old) => old, { encoding }), refusal);
+    await client.update('lossy', () => undefined, { encoding });
+    assert.deepEqual((await client.update('lossy', (old) => old)).value, stored);
+  }
+  await client.put('lossy', '\ufffd 1234567890123456789');
+  await client.update('lossy', (old) => old, { encoding: 'utf8' });
+});
+
+test('a number of JSON is inexact only if writing it back would change its value', async () => {
+  const { hasInexactNumber } = await import('./node_modules/norikv/dist/json_numbers.js');
+  const exact = ['0', '-0', '-0.0', '1.0', '-1.50', '100', '1E2', '1e+21', '1000000000000000000000', '0.00000001', '0.1', '5e-324',
+    '0e999', '9007199254740992', '0.10000000000000001', '0.30000000000000004', '"9007199254740993"', '"\\"9007199254740993"'];
+  const inexact = ['9007199254740993', '-9007199254740993', `${2n ** 60n}`, `${2n ** 55n}`, '0.12345678901234567890', '1e400', '1e-400',
+    '9007199254740993.0', '"\\\\",9007199254740993'];
+  assert.deepEqual([...exact, ...inexact].filter((text) => hasInexactNumber(`{"a":[true,${text}]}`)), inexact);
+});
