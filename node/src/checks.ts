@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 
-import { warnIfDetached } from './buffers';
+import { copy, warnIfDetached } from './buffers';
 import { invalid, NorikvError, unsent } from './errors';
 import type {
   Backoff, Bytes, ClientOptions, GetOptions, IndexOptions, PutManyOptions, PutOptions, ReadOptions, RemoveManyOptions,
@@ -216,16 +216,16 @@ export function checkBytes(name: string, value: unknown, advice = 'toWellFormed(
   return value;
 }
 
-/** Returns a key. Throws for anything else. */
-export function checkKey(key: unknown): Bytes {
-  return checkBytes('key', key, 'key.toWellFormed() reaches an existing entry that was stored under such a key');
+/** Returns a copy of a key. Throws for anything else. */
+export function copyKey(key: unknown): Bytes {
+  return copy(checkBytes('key', key, 'key.toWellFormed() reaches an existing entry that was stored under such a key'));
 }
 
-/** As `checkKey`, for a call that has the counterpart `many` for several keys. */
-export function checkSingleKey(key: unknown, many: 'getMany' | 'putMany' | 'removeMany'): void {
+/** As `copyKey`, for a call that has the counterpart `many` for several keys. */
+export function copySingleKey(key: unknown, many: 'getMany' | 'putMany' | 'removeMany'): Bytes {
   if (!isBytes(key) && ['Array', 'Set', 'Map', 'Object'].includes(kindOf(key)))
     throw wrongType('key', 'a string or a Uint8Array', key, `for several keys use ${many}`);
-  checkKey(key);
+  return copyKey(key);
 }
 
 /** Throws at once for a callback, because nobody would read the iterator that reports other mistakes. */

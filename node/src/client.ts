@@ -1,10 +1,11 @@
 import { EventEmitter } from 'node:events';
+import { isUint8Array } from 'node:util/types';
 
-import { checkLength, copy } from './buffers';
+import { copy } from './buffers';
 import { Bulk } from './bulk';
 import { Calls } from './calls';
 import {
-  checkCondition, checkIterable, checkKey, checkNoCallback, checkOptions, checkSingleKey, checkTtl, isBytes,
+  checkCondition, checkIterable, checkNoCallback, checkOptions, checkTtl, copyKey, copySingleKey, isBytes,
 } from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
 import { Codec, parse, type WithEncoding } from './codec';
@@ -66,7 +67,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   static async connect(options: WithEncoding<ClientOptions>, how: ConnectOptions = {}): Promise<unknown> {
     const settings = connectOptions(options);
     checkOptions('connect', how);
-    // The program may detach the prefix during the search.
+    // The program may change the prefix during the search.
     settings.keyPrefix &&= copy(settings.keyPrefix);
     // `pinShards` applies to the number that is found.
     const totalShards = await findTotalShards({ ...settings, pinShards: undefined }, how);
@@ -83,11 +84,10 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   get(key: Bytes, options: TextOptions<GetOptions>): Promise<string | null>;
   get<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<T | null>;
   get(key: Bytes, options?: GetOptions): Promise<ValueOf<Default> | string | null>;
-  async get(key: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
-    checkSingleKey(key, 'getMany');
+  async get(givenKey: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
+    const key = copySingleKey(givenKey, 'getMany');
     checkOptions('get', options);
-    const keyLength = key.length;
-    return await traced(this, 'get', key, () => this.#get(key, keyLength, options, 0));
+    return await traced(this, 'get', key, () => this.#get(key, options, 0));
   }
 
   /** The key's value with its version; null if it is missing. */
@@ -97,10 +97,10 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   getEntry(key: Bytes, options: TextOptions<GetOptions>): Promise<Entry<string> | null>;
   getEntry<T = unknown>(key: Bytes, options: JsonOptions<GetOptions>): Promise<Entry<T> | null>;
   getEntry(key: Bytes, options?: GetOptions): Promise<Entry<ValueOf<Default> | string> | null>;
-  async getEntry(key: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
+  async getEntry(givenKey: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('getEntry', options);
-    const keyLength = checkKey(key).length;
-    return await traced(this, 'getEntry', key, () => this.#get(key, keyLength, options, withVersion));
+    const key = copyKey(givenKey);
+    return await traced(this, 'getEntry', key, () => this.#get(key, options, withVersion));
   }
 
   /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
@@ -113,10 +113,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async getMany(keys: KeyList, options: WithEncoding<GetOptions> = {}): Promise<unknown[]> {
     checkIterable('keys', keys);
     checkOptions('getMany', options);
-    // A generator can detach one key while it makes the next, so each length is taken at once.
-    const list = Array.from(keys, (key) => ({ key, length: checkKey(key).length }));
-    return await traced(this, 'getMany', undefined, () =>
-      Promise.all(list.map(({ key, length }) => this.#get(key, length, options, 0))));
+    const list = Array.from(keys, copyKey);
+    return await traced(this, 'getMany', undefined, () => Promise.all(list.map((key) => this.#get(key, options, 0))));
   }
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
@@ -124,39 +122,32 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   put(key: Bytes, value: InputOf<Default>, options?: BufferOptions<PutOptions>): Promise<Version>;
   put(key: Bytes, value: Bytes, options: RawOptions<PutOptions>): Promise<Version>;
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Version>;
-  async put(key: Bytes, value: unknown, options: WithEncoding<PutOptions> = {}): Promise<Version> {
-    checkSingleKey(key, 'putMany');
+  async put(givenKey: Bytes, value: unknown, options: WithEncoding<PutOptions> = {}): Promise<Version> {
+    const key = copySingleKey(givenKey, 'putMany');
     checkOptions('put', options);
     checkTtl(options);
     checkCondition(options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
-    const keyLength = key.length;
-    const bytes = this.#codec.forCall(options).encode('value', value);
-    const valueLength = bytes.length;
+    const bytes = copy(this.#codec.forCall(options).encode('value', value));
     const calls = this.#calls;
-    return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) => {
-      checkLength('key', key, keyLength);
-      checkLength('value', bytes, valueLength, key);
-      return calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable);
-    }, key));
+    return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
+      calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
   }
 
   /** Removes a key, if it exists. */
   async remove(key: Bytes, options: RemoveOptions = {}): Promise<void> {
-    checkSingleKey(key, 'removeMany');
+    const ownKey = copySingleKey(key, 'removeMany');
     checkOptions('remove', options);
     const { idempotencyKey, repeatable } = options;
-    const keyLength = key.length;
     const calls = this.#calls;
-    await traced(this, 'remove', key, () => calls.run(calls.writes, key, 0, options, (timeout, id) => {
-      checkLength('key', key, keyLength);
-      return calls.native.remove(key, timeout, id, idempotencyKey, repeatable);
-    }, key));
+    await traced(this, 'remove', ownKey, () => calls.run(calls.writes, ownKey, 0, options, (timeout, id) =>
+      calls.native.remove(ownKey, timeout, id, idempotencyKey, repeatable), ownKey));
   }
 
   /**
-   * Stores any number of entries, taking them from the source as it proceeds. Those of one key keep their order. Unless
-   * all succeed, it rejects with a `BulkError`, whose `result` lists those that failed or were not tried.
+   * Stores any number of entries. It copies an array, a Map or a Set at once, and reads a generator or a stream as it
+   * proceeds. Entries of one key keep their order. Unless all succeed, it rejects with a `BulkError`, whose `result`
+   * lists those that failed or were not tried.
    */
   putMany(entries: Source<readonly [Bytes, unknown]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>;
   putMany(entries: Source<readonly [Bytes, InputOf<Default>]>, options?: BufferOptions<PutManyOptions>): Promise<BulkResult>;
@@ -196,12 +187,12 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
          options: RawOptions<UpdateOptions>): Promise<Entry | null>;
   update(key: Bytes, change: (value: ValueOf<Default> | string | null) => Bytes | undefined,
          options?: UpdateOptions): Promise<Entry<ValueOf<Default> | string> | null>;
-  async update(key: Bytes, change: (value: never) => unknown,
+  async update(givenKey: Bytes, change: (value: never) => unknown,
                options: WithEncoding<UpdateOptions> = {}): Promise<Entry<unknown> | null> {
     checkOptions('update', options);
     checkTtl(options);
-    const keyLength = checkKey(key).length;
-    return await traced(this, 'update', key, () => update(this.#calls, this.#codec.forCall(options), key, keyLength, change, options));
+    const key = copyKey(givenKey);
+    return await traced(this, 'update', key, () => update(this.#calls, this.#codec.forCall(options), key, change, options));
   }
 
   /** Resolves once a node has answered or, with `allNodes`, every node. */
@@ -217,7 +208,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
 
   /** The shard that holds a key, with `keyPrefix` and the current `totalShards`: an index of `cluster().leaders`. */
   shardOf(key: Bytes): number {
-    return this.#calls.shardOf(checkKey(key));
+    return this.#calls.shardOf(copyKey(key));
   }
 
   /** What the client knows about nodes, members and leaders. */
@@ -249,8 +240,9 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   watchKey(key: Bytes, options?: WatchKeyOptions): AsyncGenerator<KeyEvent<ValueOf<Default> | string>, void, undefined>;
   watchKey(key: Bytes, options: WithEncoding<WatchKeyOptions> = {}, ...more: unknown[]): Loop<KeyEvent<unknown>> {
     checkNoCallback('watchKey', 'watchKey(key)', [options, ...more]);
-    const keyLength = isBytes(key) ? key.length : 0;  // the iterator reports a key of a wrong type
-    return endingAtOnce((ended) => watchKey(this.#events, this.#codec, key, keyLength, options, ended));
+    // The iterator reports an invalid key, but it starts only at the first `next()`.
+    const ownKey = isUint8Array(key) ? copyKey(key) : key;
+    return endingAtOnce((ended) => watchKey(this.#events, this.#codec, ownKey, options, ended));
   }
 
   /** Yields the known members, then the `member` events until the client closes. Keeps the process alive. */
@@ -303,13 +295,11 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     return this;
   }
 
-  #get(key: Bytes, keyLength: number, options: WithEncoding<GetOptions>, form: number): Promise<unknown> {
+  #get(key: Bytes, options: WithEncoding<GetOptions>, form: number): Promise<unknown> {
     const { consistency, encoding = this.#codec.encoding } = options;
     const calls = this.#calls;
-    const found = calls.run(calls.reads, key, 0, options, (timeout, id) => {
-      checkLength('key', key, keyLength);
-      return calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency);
-    }, key);
+    const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
+      calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency), key);
     return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>) : found;
   }
 }

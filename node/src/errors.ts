@@ -58,7 +58,7 @@ export class NorikvError extends Error {
   readonly shard: number | null;
   /** The first and the latest requests. */
   readonly attempts: Attempt[];
-  /** The key as it was passed, if the error concerns one. */
+  /** The key, if the error concerns one: the string that was passed, or a copy of the bytes. */
   declare readonly key?: Bytes;
 
   constructor(error: NativeError, options?: { cause?: unknown }) {

@@ -1,5 +1,4 @@
-import { checkLength } from './buffers';
-import { checkKey, checkOptions, isBytes } from './checks';
+import { checkOptions, copyKey } from './checks';
 import type { Codec, WithEncoding } from './codec';
 import type { Loop } from './ending';
 import { type NativeError, type NorikvError, toError } from './errors';
@@ -32,12 +31,11 @@ interface NativeKeyEvent {
 /** undefined before the first valid state. */
 type State = Entry | null | undefined;
 
-/** `Client.watchKey`. It starts at the first `next()`, and `keyLength` is the key's length at the call. */
-export async function* watchKey(events: Events, clientCodec: Codec, key: Bytes, keyLength: number,
+/** `Client.watchKey`. It starts at the first `next()`. */
+export async function* watchKey(events: Events, clientCodec: Codec, givenKey: Bytes,
                                 options: WithEncoding<WatchKeyOptions>, ended: AbortSignal): Loop<KeyEvent<unknown>> {
   checkOptions('watchKey', options);
-  if (isBytes(key)) checkLength('key', key, keyLength);
-  checkKey(key);
+  const key = copyKey(givenKey);
   const { interval, signal } = options;
   const codec = clientCodec.forCall(options);
   const decoded = (entry: State) => entry && { ...entry, value: codec.decode(key, entry.value) };

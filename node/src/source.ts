@@ -15,12 +15,18 @@ export interface OpenSource {
   release(): unknown;
 }
 
+const collections = ['Array', 'Map', 'Set', 'Array Iterator', 'Map Iterator', 'Set Iterator'];
+
+/** Whether all items of a source are in memory already, where the program may clear or change them after the call. */
+export function isCollection(source: unknown): source is Iterable<unknown> {
+  return collections.includes(kindOf(source)) && !(Symbol.asyncIterator in Object(source));
+}
+
 /** Throws a TypeError that mentions `name` for what is no source of whole items. */
 export function open(name: 'keys' | 'entries', source: Source<unknown>): OpenSource {
   if (!(Symbol.asyncIterator in Object(source))) {
     checkIterable(name, source);
-    // The caller may refill its array for the next call.
-    const iterator = (Array.isArray(source) ? source.slice() : (source as Iterable<unknown>))[Symbol.iterator]();
+    const iterator = (source as Iterable<unknown>)[Symbol.iterator]();
     return { waits: false, next: () => iterator.next(), release: () => iterator.return?.() };
   }
   if (isByteStream(source)) throw bytesError(name);

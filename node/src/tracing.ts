@@ -6,7 +6,7 @@ import type { Bytes } from './options';
 export interface TracedCall {
   /** The method, such as `get` or `vectors.search`. */
   operation: string;
-  /** As it was passed; for vectors the name of the index; undefined for calls with many keys. */
+  /** The string or a copy of the bytes; for vectors the name of the index; undefined for calls with many keys. */
   key: Bytes | undefined;
   result?: unknown;
   error?: unknown;

@@ -1,12 +1,12 @@
-import { checkLength, copy } from './buffers';
+import { copy } from './buffers';
 import type { Calls } from './calls';
 import { wrongType } from './checks';
 import type { Codec, WithEncoding } from './codec';
 import { bound } from './context';
 import type { Bytes, Entry, UpdateOptions } from './options';
 
-/** `Client.update`. `keyLength` is the key's length at the call. */
-export async function update(calls: Calls, codec: Codec, key: Bytes, keyLength: number, change: (value: never) => unknown,
+/** `Client.update`. */
+export async function update(calls: Calls, codec: Codec, key: Bytes, change: (value: never) => unknown,
                              options: WithEncoding<UpdateOptions>): Promise<Entry<unknown> | null> {
   if (typeof change !== 'function') throw wrongType('change', 'a function', change);
   const { ttl, idempotencyKey } = options;
@@ -20,7 +20,7 @@ export async function update(calls: Calls, codec: Codec, key: Bytes, keyLength: 
       const value = change((latest === null ? null : codec.decode(key, latest)) as never);
       if (value === undefined) return undefined;
       if (entry !== null) codec.checkLossless(key, entry.value);
-      // The result is made from these bytes after the write, when the program's buffer may be detached.
+      // The result is made from these bytes after the write, when the program's buffer may have changed.
       latest = copy(codec.encode('what `change` returned', value));
       return latest;
     } catch (error) {
@@ -28,10 +28,8 @@ export async function update(calls: Calls, codec: Codec, key: Bytes, keyLength: 
       return undefined;
     }
   });
-  const version = await calls.run(calls.writes, key, 0, options, (timeout, id) => {
-    checkLength('key', key, keyLength);
-    return calls.native.update(key, step, timeout, id, ttl, idempotencyKey);
-  }, key);
+  const version = await calls.run(calls.writes, key, 0, options, (timeout, id) =>
+    calls.native.update(key, step, timeout, id, ttl, idempotencyKey), key);
   if (failure !== undefined) throw failure.error;
   if (version === null || latest === null) return null;
   const needsDecoding = codec.encoding !== 'buffer' || typeof latest === 'string';  // a buffer is already a copy

@@ -8,117 +8,103 @@ import * as support from './support.mjs';
 const { options } = await support.cluster();
 const bytesOf = (text) => new TextEncoder().encode(text);
 const detach = ({ buffer }) => structuredClone(buffer, { transfer: [buffer] });
-const refusal = (name) => ({ code: 'INVALID_ARGUMENT', maybeApplied: false, message: new RegExp(`of the ${name} .*detached.*copy`) });
-
-/** With a prefix, the empty key is valid, so a lost key would reach another entry. */
 const prefixed = (t, keyPrefix) => support.client(t, { ...options, keyPrefix, encoding: 'utf8' });
+const wipe = (bytes) => bytes.fill(0);
 
-test('a put fails and keeps the old value if its value is detached or resized before it starts', async (t) => {
+test('a put stores the bytes that it was given, although the array is then wiped, detached or resized', async (t) => {
   const client = prefixed(t, 'value:');
   const memory = new WebAssembly.Memory({ initial: 1 });
-  const losses = [[bytesOf('new'), detach], [Buffer.from(memory.buffer, 8, 3), () => memory.grow(1)]];
+  const changes = [[bytesOf('new'), wipe], [bytesOf('new'), detach], [Buffer.from(memory.buffer, 8, 3).fill('new'), () => memory.grow(1)]];
   if ('resize' in ArrayBuffer.prototype) {
-    for (const [length, size] of [[undefined, 2], [undefined, 8], [4, 2]])
-      losses.push([new Uint8Array(new ArrayBuffer(4, { maxByteLength: 8 }), 0, length), ({ buffer }) => buffer.resize(size)]);
+    const resizable = new Uint8Array(new ArrayBuffer(3, { maxByteLength: 8 }));
+    resizable.set(bytesOf('new'));
+    changes.push([resizable, ({ buffer }) => buffer.resize(2)]);
   }
-  await client.put('key', 'old');
-  for (const [value, lose] of losses) {
-    const call = client.put('key', value);
-    lose(value);
-    await assert.rejects(call, { ...refusal('value'), key: 'key' });
+  for (const [index, [value, change]] of changes.entries()) {
+    const call = client.put(`${index}`, value);
+    change(value);
+    await call;
+    assert.equal(await client.get(`${index}`), 'new', `${change}`);
   }
-  assert.equal(await client.get('key'), 'old');
-  assert.equal(client.stats().failed, losses.length);
 });
 
-test('queued puts with detached buffers fail, and do not hold up the others', async (t) => {
+test('queued puts from one refilled buffer store their own keys and values', async (t) => {
   const client = prefixed(t, 'queued:');
-  const names = Array.from({ length: 300 }, (_, index) => `${index}`);
-  const arrays = names.map(bytesOf);
-  const calls = arrays.map((bytes) => client.put(bytes, bytes));
-  const last = client.put('last', 'value');
-  await null;  // the first calls start in a microtask
-  arrays.forEach(detach);
-  const results = await Promise.allSettled(calls);
-  await last;
-  assert.deepEqual([results[0].status, results.at(-1).reason?.code], ['fulfilled', 'INVALID_ARGUMENT']);
-  assert.deepEqual(await client.getMany(names), names.map((name, index) => (results[index].reason ? null : name)));
+  const names = Array.from({ length: 300 }, (_, index) => `${index}`.padStart(3));
+  const buffer = Buffer.alloc(3);
+  await Promise.all(names.map((name) => client.put(buffer.fill(name), buffer)));
+  assert.deepEqual(await client.getMany(names), names);
 });
 
-test('every method fails if its key is detached before it starts', async (t) => {
+test('every method uses the key that it was given', async (t) => {
   const client = prefixed(t, 'key:');
-  await client.put('', 'other');
+  const stored = (call) => call.then(() => client.get('key'));
   const calls = [
-    (key) => client.get(key),
-    (key) => client.getEntry(key),
-    (key) => client.getMany(['a', key]),
-    (key) => client.put(key, 'new'),
-    (key) => client.remove(key),
-    (key) => client.update(key, () => 'new'),
-    (key) => client.putMany([[key, 'new']]),
-    (key) => client.removeMany([key]),
-    (key) => client.removeMany(new Set([key])),
-    (key) => Promise.resolve(client.watchKey(key)).then((events) => events.next()),
+    [(key) => client.get(key), 'old'],
+    [(key) => client.getEntry(key).then((entry) => entry?.value), 'old'],
+    [(key) => client.getMany(['a', key]).then((values) => values[1]), 'old'],
+    [(key) => stored(client.put(key, 'new')), 'new'],
+    [(key) => client.put(key, 'new', { ifAbsent: true }).catch((error) => `${error.key}`), 'key'],
+    [(key) => stored(client.remove(key)), null],
+    [(key) => stored(client.update(key, () => 'new')), 'new'],
+    [(key) => stored(client.putMany([[key, 'new']])), 'new'],
+    [(key) => stored(client.removeMany(new Set([key]))), null],
+    [(key) => Promise.resolve(client.watchKey(key)).then((events) => events.next()).then(({ value }) => value.after?.value), 'old'],
   ];
-  for (const start of calls) {
-    const key = bytesOf('key');
-    const call = start(key);
-    detach(key);
-    await assert.rejects(call, refusal('key'), `${start}`);
-  }
-  assert.equal(await client.get(''), 'other');
-});
-
-test('a call fails if reading its other arguments detaches a key', async (t) => {
-  const client = prefixed(t, 'arguments:');
-  const [first, second] = ['a', 'b'].map(bytesOf);
-  function* keys() {
-    yield first;
-    detach(first);
-  }
-  await assert.rejects(client.getMany(keys()), refusal('key'));
-  await assert.rejects(client.put(second, { toJSON: () => detach(second).byteLength }, { encoding: 'json' }), refusal('key'));
-});
-
-test('a bulk call fails only the entries of an array or a Map that have lost their memory', async (t) => {
-  const client = prefixed(t, 'bulk:');
-  for (const collect of [(entries) => entries, (entries) => new Map(entries)]) {
-    const entries = Array.from({ length: 300 }, (_, index) => [`${index}`, bytesOf('new')]);
-    const call = client.putMany(collect(entries));
-    detach(entries[1][1]);
-    detach(entries[299][1]);
-    const { result } = await support.failure(call);
-    assert.deepEqual([result.succeeded, ...result.failed.map(({ key }) => key)], [298, '1', '299']);
-    assert.match(result.failed[1].error.message, refusal('value').message);
-    assert.deepEqual(await client.getMany(['0', '1', '299']), ['new', null, null]);
+  for (const [start, expected] of calls) {
+    for (const change of [wipe, detach]) {
+      await client.put('key', 'old');
+      const key = bytesOf('key');
+      const call = start(key);
+      change(key);
+      assert.equal(await call, expected, `${start}`);
+    }
   }
 });
 
-test('a bulk call fails a detached entry that has moved within its Map or Set', async (t) => {
-  const client = prefixed(t, 'moved:');
-  await client.putMany([['', 'other'], ['key', 'old']]);
-  const bytes = bytesOf('key');
-  const entries = new Map([['deleted', 'new'], ['key', bytes]]);
-  const keys = new Set(['deleted', bytes]);
-  const calls = [
-    assert.rejects(client.putMany(entries), refusal('value')),
-    assert.rejects(client.removeMany(keys), refusal('key')),
-  ];
-  entries.delete('deleted');
-  keys.delete('deleted');
-  detach(bytes);
+test('a generator of keys for getMany may reuse its buffer', async (t) => {
+  const client = prefixed(t, 'generated:');
+  await client.putMany([['x', '1'], ['y', '2']]);
+  const buffer = Buffer.alloc(1);
+  assert.deepEqual(await client.getMany((function* () { for (const key of 'xy') yield buffer.fill(key); })()), ['1', '2']);
+});
+
+test('a bulk call uses the entries that a collection had at the call', async (t) => {
+  const client = prefixed(t, 'collection:');
+  const keys = Array.from({ length: 300 }, (_, index) => `${index}`);
+  for (const sourceOf of [(collection) => collection, (collection) => collection[Symbol.iterator]()]) {
+    const map = new Map(keys.map((key) => [key, key]));
+    const stored = client.putMany(sourceOf(map));
+    map.clear();
+    await stored;
+    assert.deepEqual(await client.getMany(keys), keys);
+
+    const [set, array] = [new Set(keys.slice(0, 100)), keys.slice(100)];
+    const removed = [client.removeMany(sourceOf(set)), client.removeMany(sourceOf(array))];
+    set.clear();
+    array.length = 0;
+    await Promise.all(removed);
+    assert.deepEqual(await client.getMany(keys), keys.map(() => null));
+  }
+});
+
+test('putMany stores the values that a collection had at the call', async (t) => {
+  const client = prefixed(t, 'values:');
+  const [bytes, pair, counter] = [bytesOf('given'), ['pair', 'given'], { count: 5 }];
+  const calls = [client.putMany([['bytes', bytes], pair]), client.putMany(new Map([['json', counter]]), { encoding: 'json' })];
+  wipe(bytes);
+  pair[1] = 'later';
+  counter.count = 0;
   await Promise.all(calls);
-  assert.deepEqual(await client.getMany(['', 'key']), ['other', 'old']);
+  assert.deepEqual(await client.getMany(['bytes', 'pair', 'json']), ['given', 'given', '{"count":5}']);
 });
 
-test('a bulk call accepts an entry that the program has replaced', async (t) => {
-  const client = prefixed(t, 'replaced:');
-  const entries = new Map([['key', bytesOf('first')]]);
-  const call = client.putMany(entries);
-  detach(entries.get('key'));
-  entries.set('key', bytesOf('second'));
-  await call;
-  assert.equal(await client.get('key'), 'second');
+test('putMany makes no error for the entries of a collection that lie far beyond maxFailures', async (t) => {
+  let converted = 0;
+  const invalid = { toJSON: () => void ++converted };
+  const call = prefixed(t, 'invalid:').putMany(Array(100_000).fill(['key', invalid]), { encoding: 'json', maxFailures: 10 });
+  assert.equal(converted, 10);
+  assert.equal((await support.failure(call)).stopped, true);
 });
 
 test('an update returns what it has stored, although that buffer is detached during the write', async (t) => {

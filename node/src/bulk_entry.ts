@@ -1,0 +1,61 @@
+import { copy } from './buffers';
+import { copyKey, typeError, wrongType } from './checks';
+import type { Codec } from './codec';
+import { messageOf, NorikvError, unsent } from './errors';
+import type { Bytes } from './options';
+
+/** An entry of a bulk call that no later change by the program affects. */
+export type BulkEntry = { key: Bytes; value: Bytes; error?: undefined } | { key: unknown; error: NorikvError };
+
+/** Checks, encodes and copies an item of a source. Never throws. */
+export type Convert = (item: unknown) => BulkEntry;
+
+/** The conversion for `removeMany`. */
+export function keyToEntry(key: unknown): BulkEntry {
+  try {
+    return { key: copyKey(key), value: '' };
+  } catch (cause) {
+    return invalidEntry(key, cause);
+  }
+}
+
+/** The conversion for `putMany`. */
+export function pairToEntry(codec: Codec, pair: unknown): BulkEntry {
+  const key: unknown = Array.isArray(pair) ? pair[0] : pair;
+  try {
+    if (!Array.isArray(pair)) throw wrongType('an entry', 'an array of key and value', pair);
+    if (pair.length > 2) throw typeError('an entry must have only a key and a value; options apply to the whole call');
+    return { key: copyKey(key), value: storedValue(codec, pair[1]) };
+  } catch (cause) {
+    return invalidEntry(key, cause);
+  }
+}
+
+function storedValue(codec: Codec, value: unknown): Bytes {
+  const bytes = codec.encode('value', value);
+  // The JSON of a whole collection may not fit in the heap, and a Buffer is outside of it.
+  return codec.encoding === 'json' ? Buffer.from(bytes) : copy(bytes);
+}
+
+function invalidEntry(key: unknown, cause: unknown): BulkEntry {
+  return { key, error: new NorikvError(unsent('INVALID_ARGUMENT', messageOf(cause)), { cause }) };
+}
+
+/**
+ * Converts all items at once, and returns the entries. It leaves the items after `maxFailures` invalid ones until they
+ * are asked for, because the call stops there and each error is large.
+ */
+export function convertNow(items: unknown[], convert: Convert, maxFailures: number): Generator<BulkEntry> {
+  const entries: BulkEntry[] = [];
+  for (let failures = 0; entries.length < items.length && failures < maxFailures;) {
+    const entry = convert(items[entries.length]);
+    entries.push(entry);
+    if (entry.error !== undefined) failures += 1;
+  }
+  return followedBy(entries, items.slice(entries.length), convert);
+}
+
+function* followedBy(entries: BulkEntry[], rest: unknown[], convert: Convert): Generator<BulkEntry> {
+  yield* entries;
+  for (const item of rest) yield convert(item);
+}
