@@ -31,6 +31,8 @@ export class Calls implements Host {
   readonly clock = new Clock();
   /** Kept alive here: see `withWeakToken`. */
   readonly token: NativeOptions['token'];
+  /** The pending calls of `runInParts`. */
+  readonly #inParts = new Set<Promise<unknown>>();
   #lastId = 0;
   #closing = false;
 
@@ -66,11 +68,28 @@ export class Calls implements Host {
   }
 
   /** Runs a call. `size` is that of its data besides the key; its error has `named` as its `key`. */
-  async run<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
+  run<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
+    if (this.#closing) return Promise.reject(toError(closed, undefined, named));
+    return this.runPart(gate, key, size, options, start, named);
+  }
+
+  /** Runs a call that consists of calls of `runPart`. `close` waits for it, also for the parts that have not begun. */
+  async runInParts<T>(task: () => Promise<T>): Promise<T> {
+    if (this.#closing) throw toError(closed);
+    const pending = task();
+    this.#inParts.add(pending);
+    try {
+      return await pending;
+    } finally {
+      this.#inParts.delete(pending);
+    }
+  }
+
+  /** As `run`, but also while the client closes. */
+  async runPart<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
     const { signal, timeout = this.native.settings.timeout } = options;
     let forget: (() => void) | undefined;
     try {
-      if (this.#closing) throw closed;
       if (signal?.aborted) throw cancelled;
       return await new Promise<T>((resolve, reject) => {
         const id = signal === undefined ? 0 : this.#nextId();
@@ -89,6 +108,7 @@ export class Calls implements Host {
   /** Refuses further calls, and closes after the pending ones. */
   async close(): Promise<void> {
     this.#closing = true;
+    await Promise.allSettled(this.#inParts);
     await Promise.all(this.#gates().map((gate) => gate.idle()));
     await this.native.close();
   }

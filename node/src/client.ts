@@ -8,19 +8,20 @@ import {
   checkCondition, checkIterable, checkNoCallback, checkOptions, checkTtl, copyKey, copySingleKey, isBytes,
 } from './checks';
 import type { ClientEvents, ClusterState, MemberEvent, Stats, TopologyEvent } from './cluster';
-import { Codec, parse, type WithEncoding } from './codec';
+import { Codec, type WithEncoding } from './codec';
 import { findTotalShards } from './connect';
 import { asyncDispose } from './dispose';
 import { endingAtOnce, type Loop } from './ending';
 import { type BulkResult, toError } from './errors';
 import { Events, hasUserListener } from './events';
 import { type KeyEvent, watchKey } from './key_watch';
-import { asText, withVersion } from './native';
+import { withVersion } from './native';
 import type {
   BufferOptions, Bytes, ClientOptions, CloseOptions, ConnectOptions, DefaultEncoding, Entry, GetOptions, InputOf, JsonOf,
   JsonOptions, KeyList, PutManyOptions, PutOptions, RawOptions, ReadyOptions, RemoveManyOptions, RemoveOptions, Source,
   TextOptions, UpdateOptions, UrlClientOptions, ValueOf, Version, WatchKeyOptions, WatchOptions,
 } from './options';
+import { get, getMany } from './reads';
 import { Converted, connectOptions, constructorOptions } from './settings';
 import { clearTimeout, longestTimer, setTimeout } from './timers';
 import { traced } from './tracing';
@@ -87,7 +88,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async get(givenKey: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     const key = copySingleKey(givenKey, 'getMany');
     checkOptions('get', options);
-    return await traced(this, 'get', key, () => this.#get(key, options, 0));
+    return await traced(this, 'get', key, () => get(this.#calls, this.#codec, key, options, 0));
   }
 
   /** The key's value with its version; null if it is missing. */
@@ -100,7 +101,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   async getEntry(givenKey: Bytes, options: WithEncoding<GetOptions> = {}): Promise<unknown> {
     checkOptions('getEntry', options);
     const key = copyKey(givenKey);
-    return await traced(this, 'getEntry', key, () => this.#get(key, options, withVersion));
+    return await traced(this, 'getEntry', key, () => get(this.#calls, this.#codec, key, options, withVersion));
   }
 
   /** The values of the keys, in their order. Each is a `get` with its own timeout; the first failure rejects the call. */
@@ -114,7 +115,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkIterable('keys', keys);
     checkOptions('getMany', options);
     const list = Array.from(keys, copyKey);
-    return await traced(this, 'getMany', undefined, () => Promise.all(list.map((key) => this.#get(key, options, 0))));
+    return await traced(this, 'getMany', undefined, () => getMany(this.#calls, this.#codec, list, options));
   }
 
   /** Stores a value. Writes of one key take effect in the order of the calls. */
@@ -294,18 +295,4 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     if (name.length === 0 || name[0] === 'newListener' || name[0] === 'removeListener') this.#events.followListeners();
     return this;
   }
-
-  #get(key: Bytes, options: WithEncoding<GetOptions>, form: number): Promise<unknown> {
-    const { consistency, encoding = this.#codec.encoding } = options;
-    const calls = this.#calls;
-    const found = calls.run(calls.reads, key, 0, options, (timeout, id) =>
-      calls.native.get(key, timeout, id, encoding === 'buffer' ? form : form + asText, consistency), key);
-    return encoding === 'json' ? parsed(key, found as Promise<string | Entry<string> | null>) : found;
-  }
-}
-
-async function parsed(key: Bytes, pending: Promise<string | Entry<string> | null>): Promise<unknown> {
-  const found = await pending;
-  if (found === null) return null;
-  return typeof found === 'string' ? parse(key, found) : { ...found, value: parse(key, found.value) };
 }

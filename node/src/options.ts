@@ -92,7 +92,7 @@ export interface ClientOptions {
   failFast?: boolean | undefined;
   /**
    * How many calls may wait in the client's queue, beside those in flight; default: no limit. A further call that would
-   * have to wait ends with `OVERLOADED`, and is not sent. Each key of a `getMany` is a call; bulk writes are not queued.
+   * have to wait ends with `OVERLOADED`, and is not sent. A `getMany` is up to 1,024 calls; bulk writes are not queued.
    */
   maxQueuedCalls?: number | undefined;
   /** The same limit in bytes of the waiting calls' keys, values and vectors; default: no limit. */
