@@ -142,7 +142,7 @@ std::string print_text(Print, const LoadEvent& event) {
 }
 
 std::string print_text(Print, const WarningEvent& event) {
-  return text(event.kind) + ": " + one_line(event.message, event.message.size());
+  return text(event.kind) + ": " + one_line(event.message, std::string::npos);
 }
 
 std::string print_text(Print, const KeyEvent& event) {

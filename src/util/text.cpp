@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "util/escapes.hpp"
+
 namespace norikv::util {
 
 std::string to_text(Duration duration) {
@@ -26,24 +28,23 @@ std::string to_text(Duration duration) {
 }
 
 std::string one_line(std::string_view text, std::size_t limit) {
-  std::size_t end = std::min(text.size(), limit);
-  // Not in the middle of a UTF-8 sequence.
-  while (end < text.size() && end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
-  std::string line(text.substr(0, end));
+  std::string line(text);
   std::replace_if(
       line.begin(), line.end(), [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; }, ' ');
-  if (end < text.size()) line += "...";
-  return line;
+  line = escaped(line);
+  if (line.size() <= limit) return line;
+  // Not in the middle of a UTF-8 sequence.
+  while (limit > 0 && (static_cast<unsigned char>(line[limit]) & 0xc0) == 0x80) --limit;
+  return line.substr(0, limit) + "...";
 }
 
 std::string in_quotes(std::string_view bytes) {
   std::string line = "\"";
   for (const char byte : bytes) {
-    const auto code = static_cast<unsigned char>(byte);
     if (byte == '"' || byte == '\\') line += '\\';
-    line += code < 0x20 || code == 0x7f ? fmt::format("\\x{:02x}", code) : std::string(1, byte);
+    line += byte;
   }
-  return line + '"';
+  return escaped(line + '"');
 }
 
 }  // namespace norikv::util

@@ -12,11 +12,11 @@ namespace norikv::util {
 /// ms".
 [[nodiscard]] std::string to_text(Duration duration);
 
-/// Sanitises text from the network for one line: control characters become spaces, and text beyond `limit` bytes is
-/// replaced by "...".
+/// Sanitises text from the network for one line: the control characters of ASCII become spaces, the rest is `escaped`,
+/// and what is then beyond `limit` bytes is replaced by "...".
 [[nodiscard]] std::string one_line(std::string_view text, std::size_t limit = 200);
 
-/// A key or a value in quotes, with escapes for control characters.
+/// A key or a value in quotes, with escapes for control characters and for bytes that are not UTF-8.
 [[nodiscard]] std::string in_quotes(std::string_view bytes);
 
 }  // namespace norikv::util

@@ -254,6 +254,11 @@ TEST_CASE("Errors, results, values and enumerators print to a stream") {
   CHECK((std::ostringstream{} << std::setw(5) << Version{1, 2}).str() == "  1:2");
 }
 
+TEST_CASE("Printed values and errors have no control characters beyond ASCII") {
+  CHECK(streamed(Entry{"\xc2\x9b \x9b", {0, 5}}) == R"("\xc2\x9b \x9b" at version 0:5)");
+  CHECK(streamed(make(ErrorCode::closed, "\xc2\x85")) == R"(closed: \xc2\x85)");
+}
+
 TEST_CASE("Formatters print the same as streams, with the specifications of a string") {
   const Error error = make(ErrorCode::closed, "gone");
   CHECK(fmt::format("{} {:>6} {}", error, Phase::sent, Result<void>{}) == "closed: gone   sent ok");

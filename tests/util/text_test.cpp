@@ -26,9 +26,31 @@ TEST_CASE("A text from the network stays on one line") {
   CHECK(one_line(std::string_view("a\0b", 3)) == "a b");
 }
 
+TEST_CASE("Controls beyond ASCII, and bytes that are not UTF-8, are escaped") {
+  // C1, the controls of the writing direction, a line separator, a byte-order mark, and a lone byte of C1.
+  for (const std::string shown :
+       {R"(\xc2\x80)", R"(\xc2\x85)", R"(\xc2\x9f)", R"(\xd8\x9c)", R"(\xe2\x80\x8f)", R"(\xe2\x80\xae)",
+        R"(\xe2\x81\xa6)", R"(\xe2\x81\xa9)", R"(\xe2\x80\xa8)", R"(\xef\xbb\xbf)", R"(\x9b)"}) {
+    std::string bytes;
+    for (std::size_t at = 0; at < shown.size(); at += 4)
+      bytes += static_cast<char>(std::stoi(shown.substr(at + 2, 2), nullptr, 16));
+    CHECK(one_line(bytes + ".") == shown + ".");
+    CHECK(util::in_quotes(bytes) == '"' + shown + '"');
+  }
+}
+
+TEST_CASE("Text of any language is not escaped") {
+  // The last two are a no-break space, and an emoji with a joiner.
+  for (const std::string text : {"Größe", "世界", "\u05e9\u05dc", "\u00a0", "\U0001f469\u200d\U0001f4bb"}) {
+    CHECK(one_line(text) == text);
+    CHECK(util::in_quotes(text) == '"' + text + '"');
+  }
+}
+
 TEST_CASE("A long text is cut, and says so") {
   CHECK(one_line("abcdef", 6) == "abcdef");
   CHECK(one_line("abcdefg", 6) == "abcdef...");
+  CHECK(one_line("\xff\xff", 4) == R"(\xff...)");
 }
 
 TEST_CASE("A text is not cut inside a character") { CHECK(one_line("ab世界", 4) == "ab..."); }

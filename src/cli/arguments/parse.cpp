@@ -13,6 +13,7 @@
 
 #include "util/duration_text.hpp"
 #include "util/encoding.hpp"
+#include "util/escapes.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -44,22 +45,6 @@ Parsed<Choice> parse_choice(std::string_view text, std::string_view what, const 
     names += fmt::format("{}{}", names.empty() ? "" : ", ", to_string(choice));
   }
   return tl::unexpected(fmt::format("{} is not {}: use one of {}", in_quotes(text), what, names));
-}
-
-std::string with_escapes(std::string_view text, std::string_view also) {
-  std::string shown;
-  shown.reserve(text.size());
-  while (!text.empty()) {
-    const std::size_t length = util::utf8_length(text);
-    const std::string_view character = text.substr(0, std::max<std::size_t>(length, 1));
-    if (length == 0 || is_control(character) || character == also) {
-      for (const char byte : character) shown += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
-    } else {
-      shown += character;
-    }
-    text.remove_prefix(character.size());
-  }
-  return shown;
 }
 
 }  // namespace
@@ -185,16 +170,9 @@ std::string one_line(std::string_view text) {
   std::string line{text};
   std::ranges::replace_if(
       line, [](char letter) { return letter == '\n' || letter == '\r' || letter == '\t'; }, ' ');
-  return with_escapes(line, "");
+  return util::escaped(line);
 }
 
-std::string printable(std::string_view text) { return with_escapes(text, "\\"); }
-
-bool is_control(std::string_view character) {
-  // In UTF-8 the order of the bytes is that of the code points. The last two ranges are U+202A-E and U+2066-9.
-  return character < " " || (character >= "\x7f" && character <= "\xc2\x9f") ||
-         (character.starts_with("\xe2\x80") && character.back() >= '\xaa' && character.back() <= '\xae') ||
-         (character.starts_with("\xe2\x81") && character.back() >= '\xa6' && character.back() <= '\xa9');
-}
+std::string printable(std::string_view text) { return util::escaped(text, {.also = "\\"}); }
 
 }  // namespace norikv::cli

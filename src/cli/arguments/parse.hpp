@@ -61,7 +61,5 @@ using util::trimmed;
 [[nodiscard]] std::string one_line(std::string_view text);
 /// The whole text, with \xNN for each byte of a control character, of a backslash, or that is not UTF-8.
 [[nodiscard]] std::string printable(std::string_view text);
-/// Whether a terminal may act on this UTF-8 character: C0, DEL, C1, and the controls of the writing direction.
-[[nodiscard]] bool is_control(std::string_view character);
 
 }  // namespace norikv::cli

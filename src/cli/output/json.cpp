@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/arguments/parse.hpp"
 #include "util/encoding.hpp"
+#include "util/escapes.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -20,7 +20,7 @@ std::string serialised(const Json& json) {
   text.reserve(dumped.size());
   for (std::string_view rest = dumped; !rest.empty();) {
     const std::string_view character = rest.substr(0, util::utf8_length(rest));
-    if (is_control(character)) {
+    if (util::is_control(character)) {
       const std::string quoted = Json(character).dump(-1, ' ', true);
       text.append(quoted, 1, quoted.size() - 2);
     } else {
