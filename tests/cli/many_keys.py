@@ -196,41 +196,23 @@ class Import(WithServer):
         self.assertEqual(Path(self.left).read_text(), content)
 
     def test_ambiguous_table(self) -> None:
-        """a table that could be read in two ways is loaded with one warning, from a file and from a pipe"""
-        for content, options, value in ((b"key\tvalue\na\t1\nb\tx\\ny\nc\tC:\\temp\n", [], b"C:\\temp"),
-                                        (b'key|value\na|1\nb|"\\n"\nc|"x|y"\n', ["--delimiter", "|"], b"x|y")):
-            for name in (self.file(content), "-"):
-                run(*self.url, "del", "c")
-                code, _, stderr = run(*self.url, "import", name, *options, stdin=content)
-                self.assertEqual(code, 0, stderr)
-                self.assertRegex(stderr, r"\Anorikv: warning: \S+:3: .*--format .*\n\Z")
-                self.assert_run(value, *self.url, "get", "c")
+        """nothing of a file that could be read in two ways is stored, and of a pipe only the rows before the ambiguous one"""
+        for content in (b"key\tvalue\na\t1\nb\tx\\ny\nc\t2\n", b"key\tvalue\na\t1\nb\t\\N\nc\t2\n", b'key|value\na|1\nb|"x"\nc|2\n'):
+            with self.subTest(content=content):
+                run(*self.url, "del", "a", "b", "c")
+                self.assert_failure(2, "--format raw-tsv", *self.url, "import", self.file(content))
+                self.assertEqual(run(*self.url, "get", "a", "b", "c")[1], b"")
+                code, _, stderr = run(*self.url, "import", "-", stdin=content)
+                self.assertEqual(code, 4, stderr)
+                self.assertRegex(stderr, r"\Anorikv: stdin:3: .*--format .*\n\Z")
+                self.assertEqual(run(*self.url, "get", "a", "b", "c")[1], b"a\t1\n")
 
     def test_marked_base64(self) -> None:
-        """a value that its entry marks as base64 is stored as text with one warning, unless an option says how to read it"""
-        marked = b'{"key":"YQ==","value":"aGk=","base64":true}\n'
-        content = b'{"key":"Yg==","value":"aGk=","base64":false}\n' + marked * 2
-        warning = r"\Anorikv: warning: \S+:2: .*--base64 %s if.*\n\Z"
-        for options, key, value, said in (([], "YQ==", b"aGk=", warning % "value"),
-                                          (["--base64", "key"], "a", b"aGk=", warning % "both"),
-                                          (["--base64", "none"], "YQ==", b"aGk=", r"\A\Z"),
-                                          (["--base64", "value"], "YQ==", b"hi", r"\A\Z"),
-                                          (["--value-field", "base64"], "YQ==", b"true", r"\A\Z"),
-                                          (["--whole-record"], "YQ==", marked.strip(), r"\A\Z")):
-            for name in (self.file(content), "-"):
-                with self.subTest(options=options, name=name):
-                    code, _, stderr = run(*self.url, "import", name, *options, stdin=content)
-                    self.assertEqual(code, 0, stderr)
-                    self.assertRegex(stderr, said)
-                    self.assert_run(value, *self.url, "get", key)
-
-    def test_database_export(self) -> None:
-        """a file with NULL is refused before anything is stored, and a pipe is not stopped halfway"""
-        content = b"key\tvalue\na\t1\nb\t\\N\nc\t2\n"
-        self.assert_failure(2, "--format escaped-tsv", *self.url, "import", self.file(content))
-        self.assertEqual(run(*self.url, "get", "a")[0], 1)
-        self.assertEqual(run(*self.url, "import", "-", stdin=content)[0], 0)
-        self.assert_run(b"2", *self.url, "get", "c")
+        """a value that its entry marks as base64 is decoded, by import and by verify"""
+        name = self.file(b'[{"key":"a","value":"aGk=","base64":true},{"key":"b","value":"aGk="}]')
+        self.assertEqual(run(*self.url, "import", name)[::2], (0, ""))
+        self.assert_run(b"a\thi\nb\taGk=\n", *self.url, "get", "a", "b")
+        self.assertEqual(run(*self.url, "verify", name)[0], 0)
 
     def test_failed_is_private(self) -> None:
         """the file of --failed, new or old, is as private as the input, and completes the load under the same options"""

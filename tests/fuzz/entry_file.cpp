@@ -60,13 +60,20 @@ void check_as_escaped_tsv(const Entries& entries) {
   require(entries_of(file, options) == entries);
 }
 
+bool has_base64_field(const nlohmann::json& object) {
+  for (const auto& field : object.items()) {
+    if (equal_but_for_case(field.key(), "base64")) return true;
+  }
+  return false;
+}
+
 void check_with_library(std::string_view file, const Entries& entries) {
   if (!file.starts_with('[') || file.find('\0') != std::string_view::npos) return;
   const auto array = nlohmann::json::parse(file, nullptr, false);
   if (array.is_discarded()) return;  // more may follow the array
   require(array.size() == entries.size());
   for (std::size_t index = 0; index < entries.size(); ++index) {
-    if (!array[index].contains("value")) continue;
+    if (!array[index].contains("value") || has_base64_field(array[index])) continue;
     const nlohmann::json& value = array[index]["value"];
     const std::string& stored = entries[index].second;
     require(value == (value.is_string() ? nlohmann::json(stored) : nlohmann::json::parse(stored)));

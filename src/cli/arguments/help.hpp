@@ -88,9 +88,10 @@ Examples:
 
 inline constexpr const char* import_more =
     R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
---no-header. A column or field whose name ends in _base64 is decoded. A JSON value that is no
-string is stored as its source text. With --base64 a null value is empty, and so is a missing
-one if no other field could be the value. Nothing is trimmed. Of equal keys the last wins.
+--no-header. A column or field whose name ends in _base64 is decoded, and so is the value of an object
+with "base64":true. A JSON value that is no string is stored as its source text. With --base64 a
+null value is empty, and so is a missing one if no other field could be the value. Nothing is
+trimmed. Of equal keys the last wins. A table whose quotes or backslashes are ambiguous needs --format.
 
 Formats:
   csv          quotes enclose cells, as in RFC 4180

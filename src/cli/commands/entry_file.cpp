@@ -71,20 +71,10 @@ std::optional<Record> EntryFile::next() {
     std::optional<Record> record = reader_->next();
     if (!std::exchange(first_was_read_, true) && !record)
       work_.tell(fmt::format("{} has no {}", name_, options_.keys_only ? "keys" : "entries"));
-    // The rest of a file can withdraw a warning, but the end of a pipe may never come.
-    if (!record || options_.is_pipe) warn_once();
     return record;
   } catch (const InputError& error) {
     throw failure(error);
   }
-}
-
-void EntryFile::warn_once() {
-  if (has_warned_ || !reader_) return;
-  const std::optional<InputError> warning = reader_->warning();
-  if (!warning) return;
-  has_warned_ = true;
-  work_.warn(failure(*warning).message);
 }
 
 bool EntryFile::has_line() {

@@ -46,7 +46,6 @@ class EntryFile {
   std::function<void()> on_idle;
 
  private:
-  void warn_once();
   std::size_t read(std::span<char> buffer);
   std::size_t read_pipe(std::span<char> buffer);
   [[nodiscard]] std::size_t checked(std::ptrdiff_t count) const;
@@ -63,7 +62,6 @@ class EntryFile {
   bool pipe_has_ended_ = false;
   std::optional<EntryReader> reader_;
   bool note_was_told_ = false;
-  bool has_warned_ = false;
   bool first_was_read_ = false;
 };
 

@@ -2,17 +2,17 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "cli/input/table_layout.hpp"
 
 namespace norikv::cli {
 
-/// Watches the rows of a table whose dialect is only guessed, for signs that its writer meant other values. These give
-/// a warning. Only a file with the marks of a database export is refused, and only while nothing of it has been used.
+/// Refuses a table whose dialect is not known if its writer may have meant other values: one with a cell in quotes, or
+/// with a backslash in an entry while each backslash of the table could be an escape.
 ///
-/// Such a file has a cell `\N` or a line `\.`, and each of its backslashes could be an escape. The check reads up to
-/// `max_record_bytes` ahead to decide that. A pipe is stored as it arrives, so it is refused for `\N` only in its first
-/// row. A later `\N` stays text, with the warning.
+/// A file is read to its end before it is used, so any of its rows can show that backslashes are text. A pipe is stored
+/// as it arrives, so the check looks for such a row at once, up to `max_record_bytes` ahead.
 class DialectCheck {
  public:
   DialectCheck(Text& text, const TableLayout& table, const InputOptions& options)
@@ -20,24 +20,21 @@ class DialectCheck {
 
   /// Takes each row that is not empty. Throws an `InputError` to refuse the file.
   void on_row(const Row& row);
-  /// For the rows so far. A later backslash that is no escape withdraws a warning about escapes.
-  [[nodiscard]] std::optional<InputError> warning() const;
+  /// Throws likewise.
+  void on_end() const;
 
  private:
   void explain_wrong_columns(const Row& row) const;
-  void check_quotes(const Row& row);
-  void check_key(const Row& row);
+  void check_key(const Row& row) const;
   void check_escapes(const Row& row);
   [[nodiscard]] bool entry_has_backslash(const Row& row) const;
+  [[nodiscard]] InputError ambiguity(std::uint64_t line, std::string_view finding) const;
 
   Text& text_;
   const TableLayout& table_;
   const InputOptions& options_;
-  std::optional<InputError> warning_;
   std::optional<std::uint64_t> first_escape_line_;
   bool backslashes_are_text_ = false;
-  bool has_export_mark_ = false;
-  bool may_refuse_ = true;
 };
 
 }  // namespace norikv::cli

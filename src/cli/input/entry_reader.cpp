@@ -193,12 +193,6 @@ std::optional<Record> EntryReader::next() {
   return record;
 }
 
-std::optional<InputError> EntryReader::warning() const {
-  if (json_) return json_->warning();
-  if (table_ && table_->warning) return table_->warning;
-  return dialect_check_ ? dialect_check_->warning() : std::nullopt;
-}
-
 std::optional<Record> EntryReader::next_row() {
   if (!table_) return std::nullopt;
   for (text_.skip_line_ends(); text_.peek() != Text::end; text_.skip_line_ends()) {
@@ -223,6 +217,7 @@ std::optional<Record> EntryReader::next_row() {
       record.value = row_as_json(table_->header, std::span{row.cells}.first(table_->named_columns), row.line);
     return record;
   }
+  if (dialect_check_) dialect_check_->on_end();
   return std::nullopt;
 }
 

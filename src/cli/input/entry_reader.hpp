@@ -22,8 +22,6 @@ class EntryReader {
   [[nodiscard]] std::optional<Record> next();
   /// What was skipped above the header, or that options were ignored; empty if neither.
   [[nodiscard]] const std::string& note() const { return note_; }
-  /// A line so far that another --format or --base64 would read differently, and that may be meant so.
-  [[nodiscard]] std::optional<InputError> warning() const;
   /// Whether each line is taken for a key only because no option says otherwise.
   [[nodiscard]] bool is_guessed_list() const { return has_key_per_line_ && !options_.format && !options_.base64; }
   /// As in `Text`.

@@ -91,30 +91,25 @@ bool may_have_value_elsewhere(const JsonFields& object, const InputOptions& opti
   return false;
 }
 
+/// Whether the object has `"base64": true`, as in bulk files of Cloudflare's Workers KV, and means this field by it.
+bool is_marked_as_base64(const JsonFields& object, Field field) {
+  if (has_field(object, "value") && !equal_but_for_case(object.names[field.index], "value")) return false;
+  for (std::size_t index = 0; index < object.names.size(); ++index) {
+    if (index != field.index && equal_but_for_case(object.names[index], "base64"))
+      return object.values[index].text == "true";
+  }
+  return false;
+}
+
 std::string json_value(const JsonFields& object, const InputOptions& options) {
   if (options.whole_record) return object.source;
-  if (const std::optional<Field> field = find_field(Part::value, object.names, options, object.line))
+  if (std::optional<Field> field = find_field(Part::value, object.names, options, object.line)) {
+    if (options.base64 != Base64::none && is_marked_as_base64(object, *field)) field->is_base64 = true;
     return json_bytes(object.values[field->index], Part::value, *field, options, object.line);
+  }
   // etcd leaves out an empty value.
   if (is_given_in_base64(Part::value, options) && !may_have_value_elsewhere(object, options)) return {};
   throw missing_field(Part::value, object, options);
-}
-
-/// Bulk files of Cloudflare's Workers KV have this mark. Decoding the value would change what existing scripts store.
-std::optional<InputError> ignored_base64_mark(const JsonFields& object, const InputOptions& options) {
-  if (options.whole_record || options.base64 == Base64::none) return std::nullopt;
-  for (std::size_t index = 0; index < object.names.size(); ++index) {
-    if (!equal_but_for_case(object.names[index], "base64") || object.values[index].text != "true") continue;
-    const std::optional<Field> value = find_field(Part::value, object.names, options, object.line);
-    if (!value || value->is_base64 || value->index == index) break;
-    return InputError{
-        object.line,
-        fmt::format(R"(the entry has "base64": true, but its value is taken as text: pass --base64 {} if all values )"
-                    "are in base64, or rename the field to {} in the marked entries; --base64 none keeps the text",
-                    is_given_in_base64(Part::key, options) ? "both" : "value",
-                    in_quotes(field_name(Part::value, options) + "_base64"))};
-  }
-  return std::nullopt;
 }
 
 void check_left_mark(const JsonFields& object, LeftMark mark) {
@@ -205,7 +200,6 @@ std::optional<Record> JsonReader::next() {
   if (!options_.base64) refuse_unmarked_base64(object);
   if (options_.keys_only) return record;
   record.value = json_value(object, options_);
-  if (!warning_) warning_ = ignored_base64_mark(object, options_);
   return record;
 }
 

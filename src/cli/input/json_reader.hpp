@@ -15,8 +15,6 @@ class JsonReader {
  public:
   JsonReader(Text& text, const InputOptions& options, LeftMark mark) : text_(text), options_(options), mark_(mark) {}
   [[nodiscard]] std::optional<Record> next();
-  /// The first entry so far whose value is taken as text although the entry marks it as base64.
-  [[nodiscard]] const std::optional<InputError>& warning() const { return warning_; }
 
  private:
   enum class Place : std::uint8_t { outside, after_bracket, after_element, after_comma };
@@ -30,7 +28,6 @@ class JsonReader {
   const LeftMark mark_;
   Place place_ = Place::outside;
   bool is_in_map_ = false;
-  std::optional<InputError> warning_;
 };
 
 }  // namespace norikv::cli

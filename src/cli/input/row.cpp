@@ -116,8 +116,8 @@ std::optional<std::string> unescaped(std::string_view cell, char delimiter) {
 
 std::string format_choices(char delimiter) {
   if (delimiter == '\t') {
-    return "pass --format escaped-tsv for a file from PostgreSQL's COPY or jq's @tsv, --format tsv if quotes enclose "
-           "cells as in CSV, or --format raw-tsv to keep quotes and backslashes as they are";
+    return "pass --format escaped-tsv for a file from `norikv get`, PostgreSQL's COPY or jq's @tsv, --format tsv if "
+           "quotes enclose cells as in CSV, or --format raw-tsv to keep quotes and backslashes as they are";
   }
   return fmt::format(
       "pass --format escaped-tsv --delimiter '{0}' for a file from PostgreSQL's COPY, --format csv if quotes enclose "

@@ -160,11 +160,16 @@ Field numbered_column(Part part, const Row& row, const InputOptions& options) {
                                          in_quotes(number), to_string(part), row.cells.size(), to_string(part))};
 }
 
-/// An unquoted tab before a quote is how a cell of TSV begins, although that row is invalid as TSV with quotes.
-std::optional<InputError> warning_about_tab(const Row& row) {
-  const auto begins_cell = [](const std::string& cell) { return cell.find("\t\"") != std::string::npos; };
-  if (row.has_quotes || std::ranges::none_of(row.cells, begins_cell)) return std::nullopt;
-  return InputError{row.line, "a tab is kept as text, but it may be the delimiter: " + format_choices('\t')};
+/// A row with a tab can be valid TSV without quoting, even if its quotes rule out TSV with quoting.
+void refuse_tab_as_text(const Readings& readings, const std::string& delimiters) {
+  if (delimiters.find('\t') == std::string::npos || readings.contains('\t')) return;
+  const auto has_tab = [](const std::string& cell) { return cell.find('\t') != std::string::npos; };
+  for (const auto& [delimiter, row] : readings) {
+    if (row.cells.size() == 1 || std::ranges::none_of(row.cells, has_tab)) continue;
+    throw InputError{row.line,
+                     fmt::format("the delimiter could be '{0}' or tab: pass --delimiter '{0}', or for a tab {1}",
+                                 delimiter, format_choices('\t'))};
+  }
 }
 
 /// The delimiter is the only one that splits the first row.
@@ -185,7 +190,6 @@ TableLayout layout_of_first_row(const Readings& readings, const InputOptions& op
   if (options.reads_value_field() && !options.value_field)
     layout.named_columns = std::max<std::size_t>(2, layout.key.index + 1);
   layout.dialect_is_known = false;
-  if (!options.format && !options.delimiter) layout.warning = warning_about_tab(row);
   return layout;
 }
 
@@ -203,6 +207,7 @@ std::optional<TableLayout> find_first_row(Text& text, const std::string& delimit
     std::optional<InputError> error;
     const Readings readings = read_ahead(text, delimiters, options, error);
     if (error && hides_error(readings, options)) throw std::move(*error);
+    if (!options.format) refuse_tab_as_text(readings, delimiters);
     const auto is_empty = [](const auto& reading) { return reading.second.is_empty(); };
     if (std::ranges::none_of(readings, is_empty)) return layout_of_first_row(readings, options);
     skip_line(text);

@@ -22,8 +22,7 @@ struct TableLayout {
   /// Some programs quote the cells of TSV, some escape them, and some do neither. So this is false for any delimiter
   /// but those of CSV, unless the options or the start of the file show the dialect.
   bool dialect_is_known = true;
-  std::string note{};                   ///< Tells the user what was skipped, if anything.
-  std::optional<InputError> warning{};  ///< Set if another delimiter may be meant.
+  std::string note{};  ///< Tells the user what was skipped, if anything.
 };
 
 /// Takes what comes before the first entry: a line "sep=;", a title, the header. Returns nothing if the text is empty.

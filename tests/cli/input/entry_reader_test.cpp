@@ -54,21 +54,6 @@ void check_refusal(const std::string& file, int line, const std::string& cause, 
   CHECK(message.find(cause) != std::string::npos);
 }
 
-std::optional<InputError> warning_of(const std::string& file, const InputOptions& options = {}) {
-  EntryReader reader{bytes_of(file), options};
-  while (reader.next()) {
-  }
-  return reader.warning();
-}
-
-void check_warning(const std::string& file, std::uint64_t line, const std::string& advice,
-                   const InputOptions& options = {}) {
-  const InputError warning = warning_of(file, options).value_or(InputError{0, "none"});
-  CAPTURE(file, warning.message);
-  CHECK(warning.line == line);
-  CHECK(warning.message.find(advice) != std::string::npos);
-}
-
 std::string in_utf16(const std::u16string& text, Encoding order) {
   std::string bytes;
   for (const char16_t unit : text) {
@@ -235,6 +220,20 @@ TEST_CASE("exports with unmarked base64 need --base64") {
   CHECK(entries_of(etcd, {.base64 = Base64::both}) == Entries{{"a", "hi"}});
 }
 
+TEST_CASE("a value that its object marks as base64 is decoded") {
+  const std::string marked = R"({"key":"YQ==","value":"aGk=","note":"aGk=","base64":true})";
+  CHECK(entries_of(marked + R"({"key":"b","value":"aGk=","base64":false}{"key":"c","value":"aGk="})") ==
+        Entries{{"YQ==", "hi"}, {"b", "aGk="}, {"c", "aGk="}});
+  CHECK(entries_of(marked, {.base64 = Base64::key}) == Entries{{"a", "hi"}});
+  CHECK(entries_of(marked, {.base64 = Base64::value}) == Entries{{"YQ==", "hi"}});
+  CHECK(entries_of(marked, {.base64 = Base64::none}) == Entries{{"YQ==", "aGk="}});
+  CHECK(entries_of(marked, {.value_field = "note"}) == Entries{{"YQ==", "aGk="}});
+  CHECK(entries_of(marked, {.whole_record = true}) == Entries{{"YQ==", marked}});
+  CHECK(entries_of(R"({"key":"a","data":"aGk=","base64":true})", {.value_field = "data"}) == Entries{{"a", "hi"}});
+  CHECK(entries_of(R"({"key":"a","base64":true})", {.value_field = "base64"}) == Entries{{"a", "true"}});
+  check_refusal(R"({"key":"a","value":"hi!","base64":true})", 1, "not valid base64");
+}
+
 TEST_CASE("escaped TSV is decoded, and NULL is empty") {
   InputOptions options{.format = FileFormat::escaped_tsv, .has_header = false};
   CHECK(
@@ -252,15 +251,12 @@ TEST_CASE("escaped TSV is decoded, and NULL is empty") {
   CHECK(entries_of("a\\|b|c\n", options) == Entries{{"a|b", "c"}});
 }
 
-TEST_CASE("TSV without a format is read as it is, with a warning, if every backslash may be an escape") {
+TEST_CASE("TSV without a format is refused if every backslash may be an escape") {
   const std::string value = GENERATE("C:\\\\new", "one\\ntwo", "C:\\temp", "\\x0a");
   const std::string file = "key\tvalue\na\t1\nb\t" + value + "\n";
-  check_warning(file, 3, "--format escaped-tsv");
-  check_warning(file, 3, "--format raw-tsv", {.delimiter = '\t'});
+  check_refusal(file, 3, "--format escaped-tsv");
+  check_refusal(file, 3, "--format raw-tsv", {.delimiter = '\t'});
   const Entries as_written{{"a", "1"}, {"b", value}};
-  CHECK(entries_of(file) == as_written);
-  CHECK_FALSE(warning_of(file, {.format = FileFormat::tsv}));
-  CHECK_FALSE(warning_of(file + "c\tC:\\dir\n"));
   CHECK(entries_of(file, {.format = FileFormat::raw_tsv}) == as_written);
   CHECK(entries_of(file, {.format = FileFormat::tsv}) == as_written);
   CHECK(entries_of(file + "\nc\tC:\\dir\n").at(1).second == value);
@@ -269,16 +265,32 @@ TEST_CASE("TSV without a format is read as it is, with a warning, if every backs
   CHECK(entries_of("key\tvalue\tnote\nb\t1\t" + value) == Entries{{"b", "1"}});
 }
 
-TEST_CASE("a table with the marks of a database export is refused, but a pipe only at its first row") {
+TEST_CASE("a table with the marks of a database export is refused") {
   const std::string file = "key\tvalue\na\tone\\ntwo\nb\t\\N\n";
   check_refusal(file, 2, "--format escaped-tsv");
   check_refusal("key\tvalue\tnote\na\t1\t\\N\nb\t\\t\t\n", 3, "--format escaped-tsv");
   check_refusal("key\tvalue\na\t\\n\n\\.\n", 3, "--format escaped-tsv");
   check_refusal("key\tvalue\nb\t\\N\n", 2, "--format escaped-tsv", {.is_pipe = true});
-  check_warning(file, 2, "--format escaped-tsv", {.is_pipe = true});
   CHECK(entries_of(file, {.format = FileFormat::tsv}).at(1).second == "\\N");
   CHECK(entries_of(file + "c\tC:\\dir\n").at(1).second == "\\N");
   CHECK(entries_of("key\tvalue\tnote\nb\t1\t\\N\n") == Entries{{"b", "1"}});
+}
+
+TEST_CASE("a pipe is refused before its first ambiguous entry is used, unless a later row shows its format") {
+  const std::string rows = "key|value\na|1\nb|C:\\temp\nc|2\n";
+  for (const std::string& pipe : {rows, rows + "d|x\\|y\n"}) {
+    EntryReader reader{bytes_of(pipe), {.is_pipe = true}};
+    CHECK(reader.next().value().key == "a");
+    CHECK_THROWS_AS(reader.next(), InputError);
+  }
+  CHECK(entries_of(rows + "d|C:\\dir\n", {.is_pipe = true}).at(1).second == "C:\\temp");
+}
+
+TEST_CASE("a row at any distance shows that the backslashes of a file are text") {
+  std::string file = "key\tvalue\na\tC:\\temp\n";
+  while (file.size() < 2 * max_record_bytes) file.append("b\t").append(100'000, 'x').append("\n");
+  file += "c\tC:\\dir\n";
+  CHECK(refusal(bytes_of(file)) == "0: accepted");
 }
 
 TEST_CASE("an escaped apostrophe is decoded as escaped TSV, and otherwise counts like any other escape") {
@@ -286,17 +298,20 @@ TEST_CASE("an escaped apostrophe is decoded as escaped TSV, and otherwise counts
   const std::string apostrophe = "a\tit\\'s\n";
   const std::string null = "b\t\\N\n";
   CHECK(entries_of(header + apostrophe, {.format = FileFormat::escaped_tsv}) == Entries{{"a", "it's"}});
-  check_warning(header + apostrophe, 2, "--format escaped-tsv");
+  check_refusal(header + apostrophe, 2, "--format escaped-tsv");
   check_refusal(header + apostrophe + null, 2, "--format escaped-tsv");
   check_refusal(header + null + apostrophe, 2, "--format escaped-tsv");
-  CHECK_FALSE(warning_of(header + null + apostrophe + "c\tC:\\dir\n"));
+  CHECK(entries_of(header + null + apostrophe + "c\tC:\\dir\n").at(1).second == "it\\'s");
 }
 
-TEST_CASE("a first row that is valid only as CSV is read so, with a warning if it may be TSV") {
+TEST_CASE("a first row that may be CSV, or TSV whose quotes are text, needs an option") {
   const std::string file = "a,x\t\"y\" z\n";
-  CHECK(entries_of(file, {.has_header = false}) == Entries{{"a", "x\t\"y\" z"}});
-  check_warning(file, 1, "--format escaped-tsv", {.has_header = false});
-  check_warning("a\t\"x, y\" z\n", 1, "--format escaped-tsv", {.has_header = false});
+  for (const std::string row : {file.c_str(), "a\t\"x, y\" z\n", "a\t\"x\"y,\"z\"\n"})
+    check_refusal(row, 1, "--format escaped-tsv", {.has_header = false});
+  const Entries as_csv{{"a", "x\t\"y\" z"}};
+  CHECK(entries_of(file, {.delimiter = ',', .has_header = false}) == as_csv);
+  CHECK(entries_of(file, {.format = FileFormat::csv, .has_header = false}) == as_csv);
+  CHECK(entries_of("sep=,\n" + file, {.has_header = false}) == as_csv);
 }
 
 TEST_CASE("the cells of a line are those of any table or JSON that it could belong to") {
@@ -310,10 +325,10 @@ TEST_CASE("the cells of a line are those of any table or JSON that it could belo
   CHECK(cells_of("plain").empty());
 }
 
-TEST_CASE("escapes give a warning beside every delimiter that is not CSV's") {
+TEST_CASE("possible escapes are refused beside every delimiter that is not CSV's") {
   const std::string file = "key|value\np1|a\\nb\\\\c\n";
-  check_warning(file, 2, "--format escaped-tsv --delimiter '|'");
-  check_warning("p1:a\\nb\n", 1, "--format escaped-tsv --delimiter ':'", {.delimiter = ':', .has_header = false});
+  check_refusal(file, 2, "--format escaped-tsv --delimiter '|'");
+  check_refusal("p1:a\\nb\n", 1, "--format escaped-tsv --delimiter ':'", {.delimiter = ':', .has_header = false});
   check_refusal("key|value\np1|a\\|b\n", 2, "--format escaped-tsv --delimiter '|'");
   CHECK(entries_of(file, {.format = FileFormat::escaped_tsv, .delimiter = '|'}) == Entries{{"p1", "a\nb\\c"}});
   CHECK(entries_of(file, {.format = FileFormat::csv}) == Entries{{"p1", "a\\nb\\\\c"}});
@@ -321,8 +336,8 @@ TEST_CASE("escapes give a warning beside every delimiter that is not CSV's") {
   CHECK(entries_of("key;value\np1;a\\nb\n") == Entries{{"p1", "a\\nb"}});
 }
 
-TEST_CASE("a key that get has escaped gives a warning, whatever its value has") {
-  check_warning("a\\x5cb\tC:\\dir\n", 1, "get --json", {.has_header = false});
+TEST_CASE("a key that get may have escaped is refused, whatever its value has") {
+  check_refusal("a\\x5cb\tC:\\dir\n", 1, "the key may have an escape", {.has_header = false});
 }
 
 TEST_CASE("each refusal of TSV for its quotes offers the format with escapes") {
@@ -330,14 +345,13 @@ TEST_CASE("each refusal of TSV for its quotes offers the format with escapes") {
     check_refusal(row + "\n", 1, "--format escaped-tsv", {.has_header = false});
 }
 
-TEST_CASE("quotes beside a delimiter that is not CSV's are dropped with a warning") {
+TEST_CASE("quotes beside a delimiter that is not CSV's need a format") {
   const std::string file = "key|value\na|\"x\"\n";
-  check_warning(file, 2, "--format raw-tsv --delimiter '|'");
+  check_refusal(file, 2, "--format raw-tsv --delimiter '|'");
   check_refusal("a|\"x\" y\n", 1, "--format raw-tsv --delimiter '|'", {.has_header = false});
   CHECK(entries_of(file, {.format = FileFormat::raw_tsv, .delimiter = '|'}) == Entries{{"a", "\"x\""}});
   CHECK(entries_of(file, {.format = FileFormat::csv}) == Entries{{"a", "x"}});
-  CHECK(entries_of(file) == Entries{{"a", "x"}});
-  CHECK(entries_of(file, {.delimiter = '|'}) == Entries{{"a", "x"}});
+  check_refusal(file, 2, "--format csv", {.delimiter = '|'});
   CHECK(entries_of("sep=|\n" + file) == Entries{{"a", "x"}});
   CHECK(entries_of("key;value\na;\"x\"\n") == Entries{{"a", "x"}});
 }
@@ -391,7 +405,7 @@ TEST_CASE("a whole object or row can be the value") {
   CHECK(entries_of("id,name,\n007,\"a\"\"\n\",\n", whole) == Entries{{"007", R"({"id":"007","name":"a\"\n"})"}});
   CHECK(entries_of("a,b,c\n", {.has_header = false, .whole_record = true}) == Entries{{"a", R"(["a","b","c"])"}});
   check_refusal("id,name\n1,\xe9\n", 2, "not UTF-8", whole);
-  check_warning("id\tname\n1\ta\\nb\n", 2, "--format escaped-tsv", whole);
+  check_refusal("id\tname\n1\ta\\nb\n", 2, "--format escaped-tsv", whole);
 }
 
 TEST_CASE("with --base64 a missing or null value is empty, unless it may have another name") {
