@@ -17,6 +17,7 @@ import sys
 import tempfile
 import threading
 import time
+import tty
 import unittest
 from pathlib import Path
 
@@ -394,6 +395,18 @@ class Data(Case):
         finally:
             os.close(controller)
             os.close(terminal)
+
+    def test_controls_on_terminal(self) -> None:
+        """a terminal gets a value's control characters as text, apart from tabs and newlines; a pipe gets the bytes"""
+        value = b"a\x1b[2J\r\xc2\x9b\x9b\n\t\\ \xc3\xa9"
+        self.put("controls", "-", stdin=value)
+        self.assert_run(value, *self.norikv("get", "controls"))
+        controller, terminal = pty.openpty()
+        self.addCleanup(os.close, controller)
+        self.addCleanup(os.close, terminal)
+        tty.setraw(terminal)
+        self.assertEqual(run(*self.norikv("get", "controls"), stdout=terminal)[::2], (0, ""))
+        self.assertEqual(os.read(controller, 100), rb"a\x1b[2J\x0d\xc2\x9b\x9b" + b"\n\t\\ \xc3\xa9\n")
 
     def test_compare_and_swap(self):
         """--if-version writes if the version is the key's, else ends with 1 and changes nothing"""

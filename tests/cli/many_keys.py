@@ -306,6 +306,20 @@ class Keys(WithServer):
         self.assertRegex(run(*self.url, "del", "--keys", name)[1], rb"\ARemoved 1,500 keys")
         self.assertEqual(run(*self.url, "get", "--keys", name)[:2], (1, b""))
 
+    def test_one_line_for_each_key(self) -> None:
+        """no value adds a row to the output of get, and import reads that output exactly or refuses it"""
+        run(*self.url, "put", "role", "guest")
+        copy = ["--url", self.url[1] + "&key_prefix=copy/"]
+        for value in (b"hi\nrole\tadmin", b"a\rb", "a\u2028b".encode(), b"C:\\dir\\new", b"\\N", b'"x"', b'"x"y,"z"', b"\xff\0"):
+            with self.subTest(value=value):
+                run(*self.url, "put", "comment", "-", stdin=value)
+                lines = run(*self.url, "get", "comment", "role")[1]
+                self.assertEqual([line.count("\t") for line in lines.decode().splitlines()], [1, 1])
+                self.assert_failure(2, "--", *copy, "import", self.file(lines), "--no-header")
+                run(*copy, "import", "-", "--no-header", "--format", "escaped-tsv", "--encoding", "bytes", stdin=lines)
+                self.assert_run(value, *copy, "get", "comment")
+                self.assert_run(b"guest", *copy, "get", "role")
+
     def test_table_as_keys(self) -> None:
         """del refuses a table or JSON as a list of keys, and the option that it names removes them"""
         for content, options in ((b"id,profile\nu1,a\n", "--format csv --key-field id"), (b"Users\nu1|a\nu2|b\n", "--format csv --no-header --skip-lines 1"),

@@ -60,11 +60,14 @@ Examples:
   norikv put logo - < logo.png
   norikv put lock me --if-absent)";
 
-inline constexpr const char* get_more = R"(Writes the value as it is, with a newline only if stdout is a terminal.
+inline constexpr const char* get_more =
+    R"(Writes the exact bytes of the value to a pipe or a file. A terminal gets a newline
+after it, and \xNN for control characters other than tabs and newlines.
 A missing key: exit code 1 and nothing on stdout.
 
 With several keys, or --keys, it prints key, tab and value in one line per key, in their order, and
-names each missing key on stderr. Use --json for programs: `import` reads it.
+names each missing key on stderr. Keys and values have \xNN for backslashes, control characters and
+bytes that are not UTF-8. Use --json for programs: `import` reads it without options.
 --json: {"key":"k","value":"v","version":"0:7"}
 
 --watch prints `current VALUE` or `missing`, then `created VALUE`, `updated VALUE` or `removed`,

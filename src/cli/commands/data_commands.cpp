@@ -10,6 +10,7 @@
 #include "cli/output/events.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/output.hpp"
+#include "util/escapes.hpp"
 
 namespace norikv::cli {
 namespace {
@@ -62,7 +63,8 @@ Outcome<void> run(const Get& get, Format format) {
   if (!*found) return tl::unexpected(missing_key_failure());
   const Entry& entry = **found;
   if (format == Format::json) return write_stdout(to_json(get.key, entry) + '\n');
-  return write_stdout(stdout_is_terminal() ? entry.value + '\n' : entry.value);
+  if (!stdout_is_terminal()) return write_stdout(entry.value);
+  return write_stdout(util::escaped(entry.value, {.kept = "\t\n"}) + '\n');
 }
 
 Outcome<void> run(const Del& del, Format format) {

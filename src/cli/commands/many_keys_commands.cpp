@@ -15,7 +15,6 @@
 #include "cli/input/key_list.hpp"
 #include "cli/output/events.hpp"
 #include "cli/output/load_report.hpp"
-#include "cli/output/output.hpp"
 
 // `get` and `del` with several keys or with --keys.
 namespace norikv::cli {
@@ -54,7 +53,7 @@ Outcome<void> with_keys(const Target& target, const KeyList& keys, Format format
 
 void print_entry(const std::string& key, const Entry& entry, Work& work) {
   if (work.prints_json()) return work.print(to_json(key, entry) + '\n');
-  work.print(fmt::format("{}\t{}\n", printable(key), stdout_is_terminal() ? printable(entry.value) : entry.value));
+  work.print(fmt::format("{}\t{}\n", printable(key), printable(entry.value)));
 }
 
 void name_missing(const std::string& key, Work& work) {
