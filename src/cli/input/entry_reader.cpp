@@ -71,13 +71,30 @@ bool is_like_header(const Row& row, const TableLayout& table) {
   return std::ranges::is_permutation(row.cells, table.header, is_same_name);
 }
 
+/// Recognises the count below a table: "(2 rows)" from psql in any language, or "(2 rows affected)" from sqlcmd.
+void refuse_footer(const Row& row, const TableLayout& table) {
+  if (row.cells.size() != 1 || table.columns == 1) return;
+  const std::string_view line = util::trimmed(row.cells.front());
+  if (!line.starts_with('(') || !line.ends_with(')') || line.find_first_of("0123456789") != 1) return;
+  throw InputError{row.line, fmt::format("{} looks like a footer, and is no entry: remove that line, which psql omits "
+                                         "with -P footer=off",
+                                         in_quotes(line))};
+}
+
+std::string advice_for_wrong_columns(const Row& row, const TableLayout& table) {
+  const char* const rule = table.dialect.has_quotes    ? "must be in quotes"
+                           : table.dialect.has_escapes ? "needs an escape"
+                                                       : "needs another format, such as CSV";
+  return fmt::format("{}a cell that contains {} {}", row.cells.size() == 1 ? "remove a footer or a comment; " : "",
+                     row.cells.size() < table.columns ? "a line break" : "the delimiter", rule);
+}
+
 void check_row(const Row& row, const TableLayout& table) {
   const auto wrong = [&row](std::string message) { return InputError{row.line, std::move(message)}; };
   if (row.cells.size() != table.columns) {
-    throw wrong(fmt::format("the row has {} column{}, but {} has {}: a cell that contains {} must be in quotes",
-                            row.cells.size(), row.cells.size() == 1 ? "" : "s",
-                            table.header.empty() ? "the first row" : "the header", table.columns,
-                            row.cells.size() < table.columns ? "a line break" : "the delimiter"));
+    throw wrong(fmt::format("the row has {} column{}, but {} has {}: {}", row.cells.size(),
+                            row.cells.size() == 1 ? "" : "s", table.header.empty() ? "the first row" : "the header",
+                            table.columns, advice_for_wrong_columns(row, table)));
   }
   for (std::size_t column = table.named_columns; column < table.columns; ++column) {
     if (row.cells[column].empty()) continue;
@@ -199,6 +216,7 @@ std::optional<Record> EntryReader::next_row() {
     const bool follows_return = text_.follows_return();
     const Row row = take_row(text_, table_->dialect);
     if (row.is_empty()) continue;
+    refuse_footer(row, *table_);
     if (row.cells.size() != table_->columns && (follows_return || is_at_lone_return(text_))) {
       throw InputError{row.line, fmt::format("the row has {} of {} columns, beside a carriage return: if that is part "
                                              "of a cell, as pandas may write it, pass --line-end lf",

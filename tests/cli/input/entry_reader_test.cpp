@@ -151,6 +151,21 @@ TEST_CASE("a wrong table is refused with line and cause") {
   check_refusal("PK\x03\x04", 1, "workbook");
 }
 
+TEST_CASE("a footer is named as such") {
+  for (const std::string footer : {"(2 rows)", "(1 row)", "(2 Zeilen)", "(2 rows affected)"}) {
+    const std::string cause = '"' + footer + "\" looks like a footer";
+    check_refusal("key|value\na|1\n" + footer + "\n", 3, cause, {.format = FileFormat::raw_tsv, .delimiter = '|'});
+    check_refusal("key,value\ra,1\r\r" + footer + "\r", 4, cause);
+  }
+  check_refusal("key,value\na,1\nEnd of report\n", 3, "footer");
+  CHECK(entries_of("key,value\n(2 rows),(2 rows)\n") == Entries{{"(2 rows)", "(2 rows)"}});
+}
+
+TEST_CASE("quotes are not advised for a format that has none") {
+  check_refusal("key\tvalue\na\t1\t2\n", 2, "needs another format", {.format = FileFormat::raw_tsv});
+  check_refusal("key\tvalue\na\t1\t2\n", 2, "needs an escape", {.format = FileFormat::escaped_tsv});
+}
+
 TEST_CASE("quotes in TSV are dropped only if the header or an option shows that they are quoting") {
   const std::string file = "key\tvalue\na\t\"x\"\n";
   check_refusal(file, 2, "--format raw-tsv");
