@@ -346,6 +346,23 @@ class Keys(WithServer):
             self.assertEqual(run(*self.url, "del", "--keys", "-", stdin=content)[0], 0)
         self.assertEqual(run(*self.url, "get", "New York")[0], 1)
 
+    def test_white_space(self) -> None:
+        """white space around a key of a file is named, with its line; get names it only for a missing key"""
+        run(*self.url, "put", "b", "v")
+        for content, options, said in ((b"a\nb \nc\nd\n", [], ':2: "b " ends with white space'),
+                                       (b"a\n\tb\nc\nd\n", ["--format", "lines"], ':2: " b" begins with white space'),
+                                       (b"key\na\nb\xc2\xa0\nc \n", ["--format", "csv"], r":3: .* ends with white space.*\(2 keys")):
+            for command, code in (("del", 0), ("get", 1)):
+                for name in (self.file(content), "-"):
+                    with self.subTest(content=content, command=command, name=name):
+                        actual, _, stderr = run(*self.url, command, "--keys", name, *options, stdin=content)
+                        self.assertEqual(actual, code, stderr)
+                        self.assertRegex(stderr, said)
+        self.assert_run(b"v", *self.url, "get", "b")
+        run(*self.url, "put", "b ", "v")
+        self.assertNotIn("white space", run(*self.url, "get", "--keys", "-", stdin=b"b \n")[2])
+        self.assertEqual(run(*self.url, "del", "--keys", "-", stdin=b"a\nb c\nd\ne\n")[::2], (0, ""))
+
     def test_del_again(self) -> None:
         """keys that look like rows are removed with a note if the first or all of them are gone"""
         for form in ("auth0|%d", "geo:52.%d,13.4", "Main St %d", '"%d"'):

@@ -70,6 +70,11 @@ void name_not_removed(const std::string& key, Work& work) {
             JsonObject{}.text("note", "may not be removed").bytes("key", key));
 }
 
+void name_padded(const PaddedKeys& keys, std::string_view consequence, const EntryFile* input, Work& work) {
+  if (input == nullptr) return;
+  if (const auto note = keys.note(consequence)) work.tell(input->failure(*note).message);
+}
+
 }  // namespace
 
 Outcome<void> run(const GetMany& get, Format format) {
@@ -79,15 +84,18 @@ Outcome<void> run(const GetMany& get, Format format) {
         std::uint64_t done = 0;
         std::uint64_t missing = 0;
         std::vector<Record> first_missing;
+        PaddedKeys padded;
         work.start("reading", [&] { return progress_of(done, source.total); });
         const auto visit = [&](const Record& record, const std::optional<Entry>& stored) {
-          if (stored)
+          if (stored) {
             print_entry(record.key, *stored, work);
-          else
+          } else {
             name_missing(record.key, work);
+            ++missing;
+            padded.add(record);
+            if (done < first_lines_of_list) first_missing.push_back(record);
+          }
           ++done;
-          if (!stored) ++missing;
-          if (done <= first_lines_of_list && !stored) first_missing.push_back(record);
         };
         Outcome<void> read = read_all(client, get.target, {.consistency = get.consistency}, source, visit, work);
         if (!read && read.error().name == "broken_pipe") return read;
@@ -95,6 +103,7 @@ Outcome<void> run(const GetMany& get, Format format) {
             first_missing.size() == std::min<std::uint64_t>(done, first_lines_of_list)) {
           if (const auto doubt = doubt_about_list(first_missing)) work.tell(input->failure(*doubt).message);
         }
+        name_padded(padded, "was not read", input, work);
         if (get.keys.file || work.stop().requested()) {
           work.tell(
               fmt::format("read {} {}: {} missing", counted(done, "key"), pace_text(done, work.passed()),
@@ -114,7 +123,14 @@ Outcome<void> run(const DelMany& del, Format format) {
           if (input != nullptr) refuse_table_as_list(client, del.target, source, *input, work);
         });
         if (!checked) return checked;
+        PaddedKeys padded;
+        source.next = [&padded, next = std::move(source.next)] {
+          std::optional<Record> record = next();
+          if (record) padded.add(*record);
+          return record;
+        };
         WriteReport report = write_all(client, del.target, Write::remove, {.repeatable = del.repeatable}, source, work);
+        name_padded(padded, "was not removed", input, work);
         const BulkResult& result = report.result;
         const std::uint64_t removed = result.succeeded;
         if (!result.stopped) {  // otherwise these are thousands of keys, and not all that are left

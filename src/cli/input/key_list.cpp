@@ -1,6 +1,7 @@
 #include "cli/input/key_list.hpp"
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -57,6 +58,17 @@ std::vector<std::string> json_scalars(std::string_view line) {
   return scalars;
 }
 
+/// Spreadsheets and web pages add no-break spaces.
+constexpr std::array<std::string_view, 5> spaces{" ", "\t", "\r", "\n", "\xc2\xa0"};
+
+bool begins_with_space(std::string_view key) {
+  return std::ranges::any_of(spaces, [key](std::string_view space) { return key.starts_with(space); });
+}
+
+bool ends_with_space(std::string_view key) {
+  return std::ranges::any_of(spaces, [key](std::string_view space) { return key.ends_with(space); });
+}
+
 }  // namespace
 
 std::set<std::string> cells_of(const std::string& line) {
@@ -99,6 +111,20 @@ std::optional<InputError> doubt_about_list(const std::vector<Record>& first_line
   if (rows.empty() || 2 * std::ranges::count_if(rows, has_space) < std::ssize(rows)) return std::nullopt;
   return doubt(*std::ranges::find_if(rows, has_space), "a row of a table with spaces",
                "keep only the keys, as with awk '{print $1}'");
+}
+
+void PaddedKeys::add(const Record& record) {
+  if (!begins_with_space(record.key) && !ends_with_space(record.key)) return;
+  if (count_++ == 0) first_ = record;
+}
+
+std::optional<InputError> PaddedKeys::note(std::string_view consequence) const {
+  if (count_ == 0) return std::nullopt;
+  const std::string others = count_ == 1 ? "" : fmt::format(" ({} keys have white space around them)", count_);
+  return InputError{
+      first_.line,
+      fmt::format("{} {} with white space, which is part of the key, so the key without it {}{}", in_quotes(first_.key),
+                  ends_with_space(first_.key) ? "ends" : "begins", consequence, others)};
 }
 
 }  // namespace norikv::cli

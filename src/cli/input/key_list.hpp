@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,5 +22,17 @@ inline constexpr std::size_t first_lines_of_list = 16;
 
 /// What would be the key if the line were a row of a table or JSON: its cells for each delimiter, and its strings.
 [[nodiscard]] std::set<std::string> cells_of(const std::string& line);
+
+/// Finds the keys of a file that begin or end with white space. Nobody sees it there, and it makes them other keys.
+class PaddedKeys {
+ public:
+  void add(const Record& record);
+  /// Names the first such key and counts the others. `consequence` is about the key without its white space.
+  [[nodiscard]] std::optional<InputError> note(std::string_view consequence) const;
+
+ private:
+  Record first_;
+  std::uint64_t count_ = 0;
+};
 
 }  // namespace norikv::cli
