@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "util/address.hpp"
+#include "util/given_text.hpp"
 #include "util/text.hpp"
 
 // The text of `ClientOptions`. A service logs it, so it never has a field that can hold a secret, even by mistake.
@@ -20,12 +22,14 @@ std::string backoff_text(const Backoff& backoff) {
   return fmt::format("{} to {}", to_text(backoff.base), to_text(backoff.cap));
 }
 
-/// What stands before an "@" is a user's name and password, and what follows a "?" are the parameters of a URL.
+constexpr const char* hidden = "(hidden)";
+
+/// What is no address may be a URL with a password, or any part of one.
 std::string nodes_text(const std::vector<std::string>& nodes) {
   std::string list;
   for (const std::string& node : nodes) {
-    const bool may_have_secret = node.find_first_of("@?") != std::string::npos;
-    list.append(list.empty() ? "" : ", ").append(may_have_secret ? "(hidden)" : util::one_line(node));
+    const bool is_address = util::parse_address(util::trimmed(node)).has_value();
+    list.append(list.empty() ? "" : ", ").append(is_address ? util::one_line(node) : hidden);
   }
   return "[" + list + "]";
 }
@@ -37,14 +41,17 @@ std::string_view pem_text(const Pem& pem) {
 }
 
 std::string tls_text(const TlsOptions& tls) {
+  const bool has_valid_name = tls.server_name.empty() || util::is_host(tls.server_name);
   return fmt::format("{{ca={}, certificate={}, key={}, server_name={}}}", pem_text(tls.ca), pem_text(tls.certificate),
-                     pem_text(tls.key), util::in_quotes(tls.server_name));
+                     pem_text(tls.key), has_valid_name ? util::in_quotes(tls.server_name) : hidden);
 }
 
 std::string tokens_text(const TokenOptions& tokens) {
+  // An API key that was put in place of its header's name can be a valid name.
+  const bool has_default_key = tokens.metadata_key == TokenOptions{}.metadata_key;
   return fmt::format("{{allow_plaintext={}, metadata_key={}, refresh_before={}, answer_timeout={}}}",
-                     tokens.allow_plaintext, util::in_quotes(tokens.metadata_key), to_text(tokens.refresh_before),
-                     to_text(tokens.answer_timeout));
+                     tokens.allow_plaintext, has_default_key ? util::in_quotes(tokens.metadata_key) : hidden,
+                     to_text(tokens.refresh_before), to_text(tokens.answer_timeout));
 }
 
 std::string writes_text(const WriteOptions& writes) {

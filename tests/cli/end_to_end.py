@@ -235,12 +235,13 @@ class Usage(Case):
                 self.assert_failure(2, text, *arguments)
 
     def test_bad_nodes(self):
-        """an invalid list of nodes exits with 2, and the error names its source and the text"""
+        """an invalid list of nodes exits with 2, and the error names its source"""
         for nodes in ("", "host", "host:", "host:0", "host:65536", "host:x", ":7447", ",", "a:1,a:1", "[::1]", "[::1:7447",
                       "[::1]:x", "unix:"):
             with self.subTest(nodes=nodes):
-                line = self.assert_failure(2, "--nodes", "get", "k", "--nodes", nodes)
-                self.assertIn(nodes.split(",")[-1], line)
+                self.assert_failure(2, "--nodes", "get", "k", "--nodes", nodes)
+        for command in (["get", "k"], ["status"]):
+            self.assert_failure(2, "--nodes has an invalid address in entry 2: no port", *command, "--nodes", "127.0.0.1:1,host")
 
     def test_bad_variables(self):
         """a bad environment variable ends with 2, and is named with what is wrong in it"""
@@ -681,7 +682,7 @@ class Status(Case):
         """status ends with 3 if no node can be reached, and with 2 if a node is named twice"""
         nodes = f"127.0.0.1:{free_port()}"
         self.assert_failure(3, f"nothing listens at {nodes}", "status", "--nodes", nodes, *scaled_timeout(1000))
-        self.assert_failure(2, '--nodes: "a:1" is named twice', "status", "--nodes", "a:1,b:1,a:1")
+        self.assert_failure(2, '--nodes has "a:1": named twice', "status", "--nodes", "a:1,b:1,a:1")
 
     def test_watch_on_terminal(self):
         """status --watch repeats its output in place, and ends with 0 on SIGINT and on SIGTERM"""
@@ -952,7 +953,7 @@ class Tokens(Case):
             file.write_text("ses\name\n")
             line = self.assert_failure(4, "the first line of", "get", *server.options, "--token-in-plaintext", "--token-file",
                                        str(file), "k")
-            self.assertIn(str(file), line)
+            self.assertIn("--token-file", line)
 
     def test_silent_pipe(self):
         """a pipe that nobody writes to is waited for no longer than --timeout says"""
@@ -960,7 +961,7 @@ class Tokens(Case):
             pipe = Path(folder, "pipe")
             os.mkfifo(pipe)
             start = time.monotonic()
-            self.assert_failure(3, str(pipe), "get", "k", "--token-in-plaintext", "--token-file", str(pipe), *scaled_timeout(500))
+            self.assert_failure(3, "--token-file: no token was written", "get", "k", "--token-in-plaintext", "--token-file", str(pipe), *scaled_timeout(500))
             self.assertLess(time.monotonic() - start, LIMIT / 2)
 
     def test_nodes(self):
@@ -1019,6 +1020,27 @@ class Security(unittest.TestCase):
             code, _, err = run("get", *quick, "--tls-ca", self.file("missing.pem"))
             self.assertEqual(code, 2)
             self.assertIn("--tls-ca can't read the file", err)
+
+    def test_misplaced_secrets(self) -> None:
+        """no message repeats a key, a token or a password that stands where something else belongs"""
+        key, token = Path(self.file("node.key")).read_text(), "eyJhbGciOiJIUzI1NiJ9.c2VjcmV0"
+        line, cert = key.splitlines()[1], ["--tls-cert", self.file("node.pem")]
+        nowhere = ["--nodes", f"127.0.0.1:{free_port()}", "--timeout", "100ms"]
+        cases = [(line, [*command, *cert, "--tls-key=" + text])
+                 for command in ([*nowhere, "get", "k"], ["serve", "--port", "0"]) for text in (key, line)]
+        cases += [(line, [*nowhere, "get", "k", "--tls-ca=" + key]), (line, [*nowhere, "put", *cert, "--tls-key", *key.split()])]
+        cases += [("hunter2", [*command, "--nodes", nodes]) for command in (["get", "k"], ["status"])
+                  for nodes in ("norikv://user:hunter2@127.0.0.1:1", "user:hunter2,x@127.0.0.1:1", "u:hunter2@a,u:hunter2@a")]
+        cases += [(token, [*nowhere, "get", "k", "--tls", option, token])
+                  for option in ("--token-file", "--timeout", "--shards", "--consistency")]
+        cases += [(token, [*nowhere, *words]) for words in ([token], ["status", "--token", "Bearer", token], ["status", "-p" + token],
+                                                            ["get", "k", "--timeout", "--token=" + token])]
+        for secret, arguments in cases:
+            for form in ([], ["--json"]):
+                with self.subTest(arguments=arguments, form=form):
+                    code, _, stderr = run(*form, *arguments)
+                    self.assertEqual(code, 2, stderr)
+                    self.assertNotIn(secret[:16], stderr)
 
     def test_serve(self):
         """serve exits with an error message if its certificates are invalid"""

@@ -34,7 +34,7 @@ std::vector<BadTls> bad_tls() {
       {"no authority", {.ca = {.text = "nonsense"}}, {"TlsOptions::ca", "no certificate"}},
       {"a key for an authority", {.ca = {.text = client().key}}, {"TlsOptions::ca", "no certificate"}},
       {"a text and a file", {.ca = {.text = certificates().ca, .file = missing}}, {"TlsOptions::ca", "give one"}},
-      {"no such file", {.ca = {.file = missing}}, {"TlsOptions::ca", "\"" + missing + "\"", "No such file"}},
+      {"no such file", {.ca = {.file = missing}}, {"TlsOptions::ca", "No such file"}},
       {"a folder", {.ca = {.file = "/"}}, {"TlsOptions::ca", "can't read the file", "directory"}},
       {"a file without an end", {.ca = {.file = "/dev/zero"}}, {"TlsOptions::ca", "4 MiB"}},
       {"no key",
@@ -55,7 +55,13 @@ std::vector<BadTls> bad_tls() {
        {"TlsOptions::certificate", "no certificate"}},
       {"a missing key file",
        {.certificate = {.text = client().certificate}, .key = {.file = missing}},
-       {"TlsOptions::key", "\"" + missing + "\""}},
+       {"TlsOptions::key", "No such file"}},
+      {"a key in place of its file",
+       {.certificate = {.text = client().certificate}, .key = {.file = client().key}},
+       {"TlsOptions::key", "not its content"}},
+      {"a key without its first line in place of a file",
+       {.ca = {.file = client().key.substr(client().key.find('\n'))}},
+       {"TlsOptions::ca", "can't read the file"}},
       {"a name with a space", {.server_name = "a b"}, {"TlsOptions::server_name"}},
       {"a name with a port", {.server_name = "a:7447"}, {"TlsOptions::server_name", "without a port"}},
       {"a name with a newline", {.server_name = "a\nb"}, {"TlsOptions::server_name"}},
@@ -156,6 +162,21 @@ TEST_CASE("Tokens over plain text are refused at create unless they are allowed"
   allowed.close();
   secured.close();
   CHECK(loop.run_until_idle());
+}
+
+TEST_CASE("An error does not repeat a secret that was given as a node or as the name of a header") {
+  LoopFixture loop;
+  for (const ClientOptions& options :
+       std::vector<ClientOptions>{{.nodes = {"norikv://user:SECRET@db:7447"}},
+                                  {.nodes = {"127.0.0.1:1", "user:SECRET"}},
+                                  {.nodes = {"SECRET", "SECRET"}},
+                                  {.nodes = {"127.0.0.1:1"}, .tokens = {.metadata_key = "x-api-key: SECRET"}}}) {
+    const Result<Client> made = Client::create(loop.loop(), options);
+    REQUIRE_FALSE(made.has_value());
+    const std::string said = made.error().message + made.error().problem;
+    CAPTURE(said);
+    CHECK(said.find("SECRET") == std::string::npos);
+  }
 }
 
 TEST_CASE("Token options that are invalid are refused, naming the field") {

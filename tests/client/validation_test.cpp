@@ -13,12 +13,11 @@ namespace {
 
 struct BadOptions {
   std::function<void(ClientOptions&)> change;
-  std::vector<std::string> words;  // what the message has to name: the field, and the text that is wrong
+  std::vector<std::string> words;  // what the message has to name: the field, and what is wrong
 };
 
 BadOptions bad_node(const std::string& text, const std::string& why) {
-  return {[text](ClientOptions& options) { options.nodes.push_back(text); },
-          {"ClientOptions::nodes", "\"" + text + "\"", why}};
+  return {[text](ClientOptions& options) { options.nodes.push_back(text); }, {"ClientOptions::nodes", "entry 2", why}};
 }
 
 const std::vector<BadOptions>& bad_options() {
@@ -31,7 +30,7 @@ const std::vector<BadOptions>& bad_options() {
       bad_node("127.0.0.1:", "the port"),
       bad_node("127.0.0.1:http", "the port"),
       bad_node(":7447", "no host"),
-      bad_node("127.0.0.1:7447", "named twice"),
+      {[](ClientOptions& o) { o.nodes.push_back(o.nodes.front()); }, {"\"127.0.0.1:7447\": named twice"}},
       bad_node("[::1]", "no port"),
       bad_node("[::1", "]"),
       bad_node("[nonsense]:7447", "IPv6"),

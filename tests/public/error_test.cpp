@@ -268,9 +268,9 @@ TEST_CASE("Formatters print the same as streams, with the specifications of a st
 }
 
 TEST_CASE("Printed options show the settings, and no secret, even one in the wrong field") {
-  ClientOptions options{.nodes = {"a:1", "user:SECRET@b:1", "c?token=SECRET"}, .total_shards = 4, .key_prefix = "\n"};
-  options.tls = TlsOptions{.ca = {.file = "SECRET"}, .key = {.text = "SECRET"}};
-  options.tokens = {.source = [](TokenReason, const TokenReply&) {}, .prefix = "SECRET"};
+  ClientOptions options{.nodes = {"a:1", "user:SECRET@b:1", "user:SECRET"}, .total_shards = 4, .key_prefix = "\n"};
+  options.tls = TlsOptions{.ca = {.file = "SECRET"}, .key = {.text = "SECRET"}, .server_name = "Bearer SECRET"};
+  options.tokens = {.source = [](TokenReason, const TokenReply&) {}, .metadata_key = "SECRET", .prefix = "SECRET"};
   const std::string text = streamed(options);
   CHECK(text.starts_with(R"(nodes=[a:1, (hidden), (hidden)], total_shards=4, pin_shards=false, key_prefix="\x0a")"));
   CHECK(text.find("tls={ca=file, certificate=none, key=text,") != std::string::npos);

@@ -69,7 +69,7 @@ struct FileOptions {
       input.skip_lines = checked("--skip-lines", parse_number(*text, 0, std::numeric_limits<std::uint32_t>::max()));
     const std::string ends = given(line_end).value_or("any");
     if (ends != "any" && ends != "lf")
-      throw UsageError{fmt::format("--line-end: {} is neither any nor lf", in_quotes(ends))};
+      throw UsageError{fmt::format("--line-end: {} is neither any nor lf", shown_argument(ends))};
     input.only_lf = ends == "lf";
     input.key_field = given(key_field);
     input.value_field = given(value_field);

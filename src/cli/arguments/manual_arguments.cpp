@@ -46,7 +46,7 @@ std::string help_of(const CLI::App& program, const std::string& name) {
 std::string shown_word(const std::string& word) {
   const std::string name = word.substr(0, word.find('='));
   if (name.find("://") != std::string::npos) return "a URL";
-  return in_quotes(name.size() == word.size() || name.starts_with('-') ? name : name + "=...");
+  return name.starts_with('-') ? shown_argument(name, "an option") : shown_argument(word, "an argument");
 }
 
 std::string no_command(const CLI::App& program, const std::string& word) {
@@ -65,7 +65,7 @@ Subcommand completion_entry(CLI::App& program) {
             if (name == "bash") return Show{bash_completion(description_of(program))};
             if (name == "zsh") return Show{zsh_completion(description_of(program))};
             if (name == "fish") return Show{fish_completion(description_of(program))};
-            throw UsageError{fmt::format("{} is not a known shell: use one of bash, zsh, fish", in_quotes(name))};
+            throw UsageError{fmt::format("{} is not a known shell: use one of bash, zsh, fish", shown_argument(name))};
           }};
 }
 

@@ -57,6 +57,9 @@ using util::trimmed;
 [[nodiscard]] std::string to_text(Duration duration);
 /// The text in quotes, shortened, and safe to show in one line.
 [[nodiscard]] std::string in_quotes(std::string_view text);
+/// `in_quotes` for a part of the command line that looks like a mistyped name or number. Any other text may be a secret
+/// in the wrong place, and gives `otherwise`.
+[[nodiscard]] std::string shown_argument(std::string_view text, std::string_view otherwise = "the value");
 /// Replaces line breaks and tabs with spaces, and escapes other control characters and bytes that are not UTF-8.
 [[nodiscard]] std::string one_line(std::string_view text);
 /// The whole text, with \xNN for each byte of a control character, of a backslash, or that is not UTF-8.

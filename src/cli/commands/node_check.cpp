@@ -6,11 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include <norikv/observer.hpp>
 
-#include "cli/arguments/parse.hpp"
 #include "cli/commands/connect.hpp"
 
 namespace norikv::cli {
@@ -98,14 +95,18 @@ NodeReport NodeCheck::report() const {
 }
 
 Outcome<Checks> start_checks(const Target& target) {
-  Outcome<Target> one_node = with_reusable_token(target);
-  if (!one_node) return tl::unexpected(std::move(one_node.error()));
+  const Outcome<Target> all_nodes = with_reusable_token(target);
+  if (!all_nodes) return tl::unexpected(all_nodes.error());
+  // Only a client for the whole list can say which entry is wrong.
+  const auto refusal_of_list = [&all_nodes] { return tl::unexpected(connect(*all_nodes).error()); };
+  Target one_node = *all_nodes;
   Checks checks;
   for (const std::string& node : target.nodes) {
-    if (std::ranges::count(target.nodes, node) > 1)
-      return tl::unexpected(usage_failure(fmt::format("{}: {} is named twice", target.nodes_source, in_quotes(node))));
-    one_node->nodes = {node};
-    Outcome<NodeCheck> check = NodeCheck::start(*one_node);
+    if (std::ranges::count(target.nodes, node) > 1) return refusal_of_list();
+    one_node.nodes = {node};
+    Outcome<NodeCheck> check = NodeCheck::start(one_node);
+    if (!check && check.error().error && check.error().error->option == "ClientOptions::nodes")
+      return refusal_of_list();
     if (!check) return tl::unexpected(std::move(check.error()));
     checks.push_back(std::move(*check));
   }

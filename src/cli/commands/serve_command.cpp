@@ -13,7 +13,6 @@
 
 #include <norikv/testing/cluster.hpp>
 
-#include "cli/arguments/parse.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/stop.hpp"
 #include "cli/output/json.hpp"
@@ -35,7 +34,8 @@ Outcome<std::string> read_file(const char* option, const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string text{std::istreambuf_iterator<char>(file), {}};
   if (file && !text.empty()) return text;
-  return tl::unexpected(usage_failure(fmt::format("{}: can't read {}", option, in_quotes(path))));
+  // The path is not repeated, because it may be the key itself.
+  return tl::unexpected(usage_failure(fmt::format("{} must be the path of a readable file that is not empty", option)));
 }
 
 /// Returns the cluster's configuration with the TLS files loaded.

@@ -63,13 +63,14 @@ void check_nodes(const std::vector<std::string>& nodes, Checker& checker) {
   if (nodes.empty()) checker.fail("ClientOptions::nodes", "is empty; name at least one node as host:port");
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const std::string_view node = util::trimmed(nodes[i]);
-    const auto refuse = [&](const std::string& why) {
-      checker.fail("ClientOptions::nodes",
-                   std::string{"has \""}.append(util::one_line(node)).append("\": ").append(why));
-    };
-    if (const auto address = util::parse_address(node); !address) refuse(address.error());
+    if (const auto address = util::parse_address(node); !address) {
+      // The text is not repeated, because it may be a URL with a password, or any part of one.
+      const std::string position = nodes.size() == 1 ? "" : " in entry " + std::to_string(i + 1);
+      return checker.fail("ClientOptions::nodes", "has an invalid address" + position + ": " + address.error());
+    }
     const auto here = nodes.begin() + static_cast<std::ptrdiff_t>(i);
-    if (std::ranges::find(nodes.begin(), here, node, util::trimmed) != here) refuse("named twice");
+    if (std::ranges::find(nodes.begin(), here, node, util::trimmed) != here)
+      checker.fail("ClientOptions::nodes", "has " + util::in_quotes(node) + ": named twice");
   }
 }
 
@@ -99,10 +100,8 @@ void check_tokens(const ClientOptions& options, Checker& checker) {
   checker.positive("TokenOptions::answer_timeout", tokens.answer_timeout);
   const std::string& key = tokens.metadata_key;
   if (!core::is_metadata_key(key) || key.ends_with("-bin")) {
-    checker.fail(
-        "TokenOptions::metadata_key",
-        "\"" + util::one_line(key) +
-            "\" is not valid: use lower-case letters, digits, -, _ and ., without grpc- in front or -bin at the end");
+    checker.fail("TokenOptions::metadata_key",
+                 "is not valid: use lower-case letters, digits, -, _ and ., without grpc- in front or -bin at the end");
   }
   if (!core::is_metadata_text(tokens.prefix)) checker.fail("TokenOptions::prefix", "is not printable ASCII");
   if (tokens.source && !options.tls && !tokens.allow_plaintext) {

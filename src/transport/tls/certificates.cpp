@@ -14,7 +14,6 @@
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
 #include "transport/tls/pem.hpp"
-#include "util/text.hpp"
 
 namespace norikv::transport {
 namespace {
@@ -52,19 +51,18 @@ Checked<std::chrono::system_clock::time_point> end_of(X509* certificate) {
 }  // namespace
 
 Checked<std::string> read_pem_file(const std::string& path) {
-  // For a string literal plus a temporary string, g++ 12 gives a false -Wrestrict at -O3.
-  const auto named = [&] { return std::string{"\""}.append(util::one_line(path)).append("\""); };
+  if (path.find("-----BEGIN") != std::string::npos)
+    return tl::unexpected<std::string>("takes the path of a file, not its content");
   const platform::InputFile file{path, platform::InputFile::Opening::waits};
   std::string bytes;
   std::array<char, 4096> block{};
   while (bytes.size() <= largest_pem) {
     const std::ptrdiff_t got = file.read(block).value_or(0);
     if (got == 0) break;
-    if (got < 0)
-      return tl::unexpected("can't read the file " + named() + ": " + platform::error_text(static_cast<int>(got)));
+    if (got < 0) return tl::unexpected("can't read the file: " + platform::error_text(static_cast<int>(got)));
     bytes.append(block.data(), static_cast<std::size_t>(got));
   }
-  if (bytes.size() > largest_pem) return tl::unexpected("takes a file of at most 4 MiB; " + named() + " is larger");
+  if (bytes.size() > largest_pem) return tl::unexpected<std::string>("takes a file of at most 4 MiB");
   return bytes;
 }
 

@@ -13,6 +13,7 @@ namespace norikv::transport {
 template <class T>
 using Checked = tl::expected<T, std::string>;
 
+/// The error does not have the path, because users put a key there by mistake.
 [[nodiscard]] Checked<std::string> read_pem_file(const std::string& path);
 
 /// Checks that there is at least one certificate, and that none is malformed.

@@ -110,7 +110,7 @@ TEST_CASE("after refusals, a file that can't be renewed gives its error and the 
   check_turns("No such file");
 }
 
-TEST_CASE("the error for a file without a valid token names the file and the reason, but not the content") {
+TEST_CASE("the error for a file without a valid token names the option and the reason, but not the content") {
   const Scratch file;
   for (const auto& [text, why] : {std::pair{"", "white space"}, std::pair{"\r\n \n", "white space"},
                                   std::pair{"ses\x01me\n", "character 4 of the token is 0x01"},
@@ -119,7 +119,7 @@ TEST_CASE("the error for a file without a valid token names the file and the rea
     file.write(text);
     const Failure failure = failure_of(file.path);
     CHECK(failure.exit_code == ExitCode::usage);
-    CHECK(failure.message.find(file.path) != std::string::npos);
+    CHECK(failure.message.starts_with("--token-file: "));
     CHECK(failure.message.find(why) != std::string::npos);
     CHECK(failure.message.find("same") == std::string::npos);
   }
