@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-import { type BulkEntry, type Convert, convertNow, keyToEntry, pairToEntry } from './bulk_entry';
+import { type BulkEntry, type Convert, convertNow, keyToEntry, pairConversion } from './bulk_entry';
 import type { Calls } from './calls';
 import type { Codec } from './codec';
 import { bound } from './context';
@@ -38,7 +38,7 @@ export class Bulk {
   constructor(private readonly method: 'putMany' | 'removeMany', source: Source<unknown>,
               codec: Codec, private readonly options: Omit<PutManyOptions, 'encoding'>) {
     const name = method === 'putMany' ? 'entries' : 'keys';
-    const toEntry: Convert = method === 'putMany' ? (pair) => pairToEntry(codec, pair) : keyToEntry;
+    const toEntry = method === 'putMany' ? pairConversion(codec, isCollection(source)) : keyToEntry;
     if (isCollection(source)) {
       this.#source = open(name, convertNow(Array.from(source), toEntry, options.maxFailures ?? defaultMaxFailures));
       this.#toEntry = (entry) => entry as BulkEntry;

@@ -10,6 +10,12 @@ export type BulkEntry = { key: Bytes; value: Bytes; error?: undefined } | { key:
 /** Checks, encodes and copies an item of a source. Never throws. */
 export type Convert = (item: unknown) => BulkEntry;
 
+/** Encodes and copies a value. Throws if it is invalid. */
+type Store = (value: unknown) => Bytes;
+
+// Remembering the copy of a shorter value would cost more than copying it again.
+const minSharedBytes = 1024;
+
 /** The conversion for `removeMany`. */
 export function keyToEntry(key: unknown): BulkEntry {
   try {
@@ -19,13 +25,19 @@ export function keyToEntry(key: unknown): BulkEntry {
   }
 }
 
-/** The conversion for `putMany`. */
-export function pairToEntry(codec: Codec, pair: unknown): BulkEntry {
+/** The conversion for `putMany`. A generator may refill an object, so only entries of a collection share their copy. */
+export function pairConversion(codec: Codec, isCollection: boolean): Convert {
+  const store: Store = (value) => storedValue(codec, value);
+  const chosen = isCollection ? oncePerObject(store) : store;
+  return (pair) => pairToEntry(pair, chosen);
+}
+
+function pairToEntry(pair: unknown, store: Store): BulkEntry {
   const key: unknown = Array.isArray(pair) ? pair[0] : pair;
   try {
     if (!Array.isArray(pair)) throw wrongType('an entry', 'an array of key and value', pair);
     if (pair.length > 2) throw typeError('an entry must have only a key and a value; options apply to the whole call');
-    return { key: copyKey(key), value: storedValue(codec, pair[1]) };
+    return { key: copyKey(key), value: store(pair[1]) };
   } catch (cause) {
     return invalidEntry(key, cause);
   }
@@ -35,6 +47,16 @@ function storedValue(codec: Codec, value: unknown): Bytes {
   const bytes = codec.encode('value', value);
   // The JSON of a whole collection may not fit in the heap, and a Buffer is outside of it.
   return codec.encoding === 'json' ? Buffer.from(bytes) : copy(bytes);
+}
+
+function oncePerObject(store: Store): Store {
+  const copies = new Map<unknown, Bytes>();
+  return (value) => {
+    if (typeof value !== 'object') return store(value);
+    const bytes = copies.get(value) ?? store(value);
+    if (bytes.length >= minSharedBytes) copies.set(value, bytes);
+    return bytes;
+  };
 }
 
 function invalidEntry(key: unknown, cause: unknown): BulkEntry {

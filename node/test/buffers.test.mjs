@@ -99,6 +99,13 @@ test('putMany stores the values that a collection had at the call', async (t) =>
   assert.deepEqual(await client.getMany(['bytes', 'pair', 'json']), ['given', 'given', '{"count":5}']);
 });
 
+test('putMany copies a large value once, however many entries of a collection have it', async (t) => {
+  let converted = 0;
+  const shared = { toJSON: () => `${++converted}`.repeat(2000) };
+  await prefixed(t, 'shared:').putMany([['a', shared], ['b', 0], ['c', shared]], { encoding: 'json' });
+  assert.equal(converted, 1);
+});
+
 test('putMany makes no error for the entries of a collection that lie far beyond maxFailures', async (t) => {
   let converted = 0;
   const invalid = { toJSON: () => void ++converted };
