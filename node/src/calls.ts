@@ -6,9 +6,10 @@ import { Call, Gate, type Host, type Start } from './gate';
 import { addon } from './load';
 import type { NativeClient, NativeOptions } from './native';
 import type { Bytes, CallOptions } from './options';
+import { QueueRoom } from './queue_room';
 import { withWeakToken } from './settings';
 import { onAbort } from './signals';
-import { QueueRoom, Waiting } from './waiting';
+import { Waiting } from './waiting';
 
 // addon/options.cpp sets the limits of the C++ client above these.
 const bytes = 64 * 1024 * 1024;

@@ -129,8 +129,10 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkTtl(options);
     checkCondition(options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
-    const bytes = copy(this.#codec.forCall(options).encode('value', value));
     const calls = this.#calls;
+    const encoded = this.#codec.forCall(options).encode('value', value);
+    // A loop of puts keeps all its copies until it ends, so a put that is going to be refused makes none.
+    const bytes = calls.writes.burstRefusal() === undefined ? copy(encoded) : encoded;
     return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
       calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
   }

@@ -26,6 +26,8 @@ export interface Host {
 
 /** Decides whether a call may wait, and is told what becomes of the calls. */
 export interface Account {
+  /** The error for a call that would have to wait behind this many bytes, if they can never fit. */
+  refusalAfter(bytes: number): NativeError | undefined;
   /** A call has to wait. Returns the error with which it ends instead, if any. */
   tryEnter(call: Call): NativeError | undefined;
   /** A call has stopped waiting. */
@@ -83,6 +85,7 @@ export class Gate {
   /** Calls that have ended in the queue, or could not start. */
   failedUnsent = 0;
   readonly #arrived = new Queue<Call>();
+  #arrivedBytes = 0;
   readonly #waiting = new Queue<Call>();
   readonly #keys = new Map<string, KeyCalls>();
   /** The current limit of `#calls`; see `#adapt`. */
@@ -106,9 +109,21 @@ export class Gate {
    * would run while a program is still submitting a long series.
    */
   add(call: Call): void {
+    const refusal = this.burstRefusal();
+    if (refusal !== undefined) {
+      this.failedUnsent += 1;
+      call.reject(refusal);
+      return;
+    }
     this.queued += 1;
+    this.#arrivedBytes += call.size;
     this.#arrived.push(call);
     this.#schedule();
+  }
+
+  /** The error that `add` gives at once, because the calls that have just arrived exceed the bytes of gate and queue. */
+  burstRefusal(): NativeError | undefined {
+    return this.account?.refusalAfter(this.#arrivedBytes - this.limits.bytes);
   }
 
   /** Fails a call that is queued. */
@@ -159,6 +174,7 @@ export class Gate {
 
   readonly #advance = (): void => {
     this.#scheduled = false;
+    this.#arrivedBytes = 0;
     const now = this.host.clock.now();
     while (this.#waiting.first !== undefined && this.#hasRoom()) this.#admit(this.#waiting.first, now);
     while (this.#arrived.first !== undefined) {

@@ -1,34 +1,8 @@
-import { type NativeError, unsent } from './errors';
+import type { NativeError } from './errors';
 import type { Account, Call } from './gate';
 import type { NativeClient } from './native';
-import type { ClientOptions } from './options';
+import type { QueueRoom } from './queue_room';
 import { microtask, now } from './timers';
-
-function full(option: keyof ClientOptions, limit: number): NativeError {
-  return { ...unsent('OVERLOADED', `the client's queue is full (${option} is ${limit}), so the call was not sent`), advice: 'retry_later' };
-}
-
-/** The room for the waiting calls of one client, reads and writes together. */
-export class QueueRoom {
-  #calls = 0;
-  #bytes = 0;
-
-  constructor(private readonly maxCalls = Number.POSITIVE_INFINITY, private readonly maxBytes = Number.POSITIVE_INFINITY) {}
-
-  /** Takes the room for a call, or returns why there is none. */
-  tryTake(size: number): NativeError | undefined {
-    if (this.#calls >= this.maxCalls) return full('maxQueuedCalls', this.maxCalls);
-    if (this.#bytes + size > this.maxBytes) return full('maxQueuedBytes', this.maxBytes);
-    this.#calls += 1;
-    this.#bytes += size;
-    return undefined;
-  }
-
-  release(size: number): void {
-    this.#calls -= 1;
-    this.#bytes -= size;
-  }
-}
 
 /**
  * Accounts for the room and the time of the calls that wait in one gate. The library's latencies lack that time. So
@@ -40,6 +14,10 @@ export class Waiting implements Account {
   #measures = false;
 
   constructor(private readonly room: QueueRoom, private readonly native: NativeClient, private readonly kind: 'reads' | 'writes') {}
+
+  refusalAfter(bytes: number): NativeError | undefined {
+    return this.room.refusalAfter(bytes);
+  }
 
   tryEnter(call: Call): NativeError | undefined {
     const refusal = this.room.tryTake(call.size);

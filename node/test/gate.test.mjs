@@ -177,7 +177,7 @@ test('a gate asks the library only while calls wait, and one question at a time'
 });
 
 test('a call that finds the queue full gets the error of the outage, if there is one', async () => {
-  const account = { tryEnter: () => ({ code: 'OVERLOADED' }), onLeave() {}, onEnd() {} };
+  const account = { refusalAfter() {}, tryEnter: () => ({ code: 'OVERLOADED' }), onLeave() {}, onEnd() {} };
   const it = fixture({ calls: 1 }, { failFast: true, account });
   await it.add('a b');
   await it.answer();

@@ -69,6 +69,41 @@ test('calls that need not wait, and bulk writes, pass any limit', async (t) => {
   assert.equal((await client.putMany(times(300, (key) => [key, '']))).succeeded, 300);
 });
 
+test('by default the queues of all clients together fit the heap', async (t) => {
+  const nodes = await support.silentNode(t);
+  for (const [padding, rounds, option] of [[0, 200, 'maxQueuedCalls'], [10_000, 20, 'maxQueuedBytes']]) {
+    const ended = await support.run(`
+      import { Client } from 'norikv';
+      const { nodes, padding, rounds } = JSON.parse(process.argv[2]);
+      const clients = Array.from({ length: 4 }, () => new Client({ nodes, timeout: 600_000 }));
+      let last;
+      for (let round = 0; round < rounds; round += 1) {
+        for (let call = 0; call < 500; call += 1) {
+          const value = '\\u20ac'.padEnd(padding);  // two bytes of heap for each character
+          clients[call % 4].put(round + '/' + call, value, { encoding: 'json' }).catch((error) => { last = error; });
+        }
+        await new Promise(setImmediate);
+      }
+      console.log(last.code, last.message.match(/maxQueued\\w+/)[0]);
+      process.exit();`, { nodes, padding, rounds }, ['--max-old-space-size=128', '--max-semi-space-size=4'], 600_000);
+    assert.deepEqual(ended, { code: 0, signal: null, output: `OVERLOADED ${option}\n` });
+  }
+});
+
+test('a loop of puts does not copy more values than the client has room for', async (t) => {
+  const client = support.client(t, { nodes: await support.silentNode(t), maxQueuedBytes: 1_000_000 });
+  const value = Buffer.alloc(100_000);
+  const refused = [];
+  const before = process.memoryUsage().arrayBuffers;
+  times(3000, (key) => client.put(key, value).catch(({ code }) => refused.push(code)));
+  const copied = process.memoryUsage().arrayBuffers - before;
+  assert.ok(copied < 2 ** 26 + 2_000_000, `${copied} bytes`);  // up to 64 MiB may be in flight
+  await settled();
+  const { queued, failed } = client.stats();
+  assert.deepEqual([queued, failed, refused], [9, refused.length, Array(3000 - writesInFlight - 9).fill('OVERLOADED')]);
+  await assert.rejects(client.put('later', '', { timeout: 1 }), { name: 'TimeoutError' });
+});
+
 test('a limit must be a whole number or Infinity', (t) => {
   for (const name of ['maxQueuedCalls', 'maxQueuedBytes']) {
     for (const wrong of [-1, 1.5, '5', Number.NaN]) assert.throws(() => new Client({ ...options, [name]: wrong }), { code: 'INVALID_ARGUMENT' });

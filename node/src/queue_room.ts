@@ -1,0 +1,51 @@
+import { getHeapStatistics } from 'node:v8';
+
+import { type NativeError, unsent } from './errors';
+
+/** One limit of the queue, and how much of it is taken. */
+class Limit {
+  taken = 0;
+
+  constructor(private readonly option: 'maxQueuedCalls' | 'maxQueuedBytes', readonly max: number) {}
+
+  refusal(): NativeError {
+    const message = `the client's queue is full (${this.option} is ${this.max}), so the call was not sent`;
+    return { ...unsent('OVERLOADED', message), advice: 'retry_later' };
+  }
+}
+
+// The clients of a thread share its heap, so they share the default limits too. A waiting call takes about 2 KiB of the
+// heap, and a string up to twice its size in UTF-8. So the calls get 40 % of the heap, and their data at most 25 %.
+const heap = getHeapStatistics().heap_size_limit;
+const defaultCalls = new Limit('maxQueuedCalls', Math.floor(heap / 5120));
+const defaultBytes = new Limit('maxQueuedBytes', Math.floor(heap / 8));
+
+/** The room for the waiting calls of one client, reads and writes together. */
+export class QueueRoom {
+  readonly #calls: Limit;
+  readonly #bytes: Limit;
+
+  constructor(maxCalls: number | undefined, maxBytes: number | undefined) {
+    this.#calls = maxCalls === undefined ? defaultCalls : new Limit('maxQueuedCalls', maxCalls);
+    this.#bytes = maxBytes === undefined ? defaultBytes : new Limit('maxQueuedBytes', maxBytes);
+  }
+
+  /** Takes the room for a call, or returns why there is none. */
+  tryTake(size: number): NativeError | undefined {
+    if (this.#calls.taken >= this.#calls.max) return this.#calls.refusal();
+    if (this.#bytes.taken + size > this.#bytes.max) return this.#bytes.refusal();
+    this.#calls.taken += 1;
+    this.#bytes.taken += size;
+    return undefined;
+  }
+
+  /** The error for a call that comes after so many bytes that even an empty queue has no room for them. */
+  refusalAfter(bytes: number): NativeError | undefined {
+    return bytes > this.#bytes.max ? this.#bytes.refusal() : undefined;
+  }
+
+  release(size: number): void {
+    this.#calls.taken -= 1;
+    this.#bytes.taken -= size;
+  }
+}
