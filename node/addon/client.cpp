@@ -145,7 +145,8 @@ void NativeClient::around_callbacks(const std::function<void()>& run) {
 }
 
 void NativeClient::close(Task callback) {
-  client_->close({}, [this, callback = std::move(callback)]() mutable {
+  // src/client.ts has already waited for the grace period, and an exiting thread must not wait at all.
+  client_->close({.grace = Duration::zero()}, [this, callback = std::move(callback)]() mutable {
     closed_ = true;
     if (callback) callback();
   });

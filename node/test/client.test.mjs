@@ -278,6 +278,20 @@ test('close waits for calls, may be repeated, and refuses later ones', async (t)
   assert.equal(client.stats().pending, 0);
 });
 
+test('a write that is not awaited before close is stored', async (t) => {
+  const writes = {
+    put: (client) => client.put('put', 'stored'),
+    putMany: (client) => client.putMany([['putMany', 'stored']]),
+    update: (client) => client.update('update', () => 'stored'),
+  };
+  for (const [key, write] of Object.entries(writes)) {
+    const client = support.client(t, options);
+    write(client);
+    await client.close();
+    assert.equal(await support.client(t, options).get(key, { encoding: 'utf8' }), 'stored');
+  }
+});
+
 test('close ends what is left after the grace', async (t) => {
   const client = new Client({ nodes: await support.silentNode(t), timeout: 60_000 });
   const calls = Promise.allSettled(Array.from({ length: 5000 }, () => client.get('key')));

@@ -32,7 +32,8 @@ test('a worker has a client of its own, and ends by itself', async () => {
 });
 
 test('a program with an idle client ends by itself', async () => {
-  await succeeds(`const client = new Client(options); await client.put('a', 'b'); client.on('topology', () => {});
+  await succeeds(`const client = new Client(options); await client.put('a', 'b');
+    for (const name of ['topology', 'member', 'connection', 'warning']) client.on(name, () => {});
     for await (const _ of client.members()) break;`, options);
 });
 
