@@ -133,7 +133,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     const encoded = this.#codec.forCall(options).encode('value', value);
     // A loop of puts keeps all its copies until it ends, so a put that is going to be refused makes none.
     const bytes = calls.writes.burstRefusal() === undefined ? copy(encoded) : encoded;
-    return await traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
+    // With `await`, a queued put would also keep `value`, which can be much larger than the bytes that the queue counts.
+    return traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
       calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
   }
 
