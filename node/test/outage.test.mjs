@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,7 +31,12 @@ async function freezable(t) {
   const child = spawn('norikv', ['serve', '--port', '0', '--shards', '4', '--profile', 'replicated', '--until-stdin-closes']);
   t.after(() => child.kill('SIGKILL'));
   const [line] = await once(createInterface(child.stdout), 'line');
-  return { node: line.replace('listening ', ''), freeze: () => child.kill('SIGSTOP'), thaw: () => child.kill('SIGCONT') };
+  const freeze = async () => {
+    child.kill('SIGSTOP');
+    // The other threads keep answering until the main thread gets a processor and takes the signal.
+    await until(() => /^State:\s+T/m.test(readFileSync(`/proc/${child.pid}/status`, 'utf8')));
+  };
+  return { node: line.replace('listening ', ''), freeze, thaw: () => child.kill('SIGCONT') };
 }
 
 /** The address of a unix socket that leads to `node`. */
@@ -60,7 +65,7 @@ async function warmClient(t, node, options) {
 test('with failFast queued and new calls end while a frozen server has those in flight', support.onHost, async (t) => {
   const server = await freezable(t);
   const client = await warmClient(t, server.node, { failFast: true });
-  server.freeze();
+  await server.freeze();
   // The last write of the key 0 is beyond the limit for followers, so it waits behind its key.
   const writes = [...times(writesInFlight + 2, (value) => client.put('0', value)),
     ...times(writesInFlight + 100, (key) => client.put(`${Number(key) + 1}`, 'new'))].map(outcome);
@@ -85,7 +90,7 @@ test('queued calls wait without failFast, and for a node that is down only by it
   const server = await freezable(t);
   // A unix socket has no check of its connection, so its node never counts as unreachable.
   const clients = [await warmClient(t, server.node), await warmClient(t, await unixRelay(t, server.node), { failFast: true })];
-  server.freeze();
+  await server.freeze();
   const writes = clients.flatMap((client, index) => times(writesInFlight + 10, (key) => outcome(client.put(`${index}/${key}`, ''))));
   await until(() => clients.every(isDown));
   writes.push(...clients.map((client, index) => outcome(client.put(`${index}/new`, ''))));
