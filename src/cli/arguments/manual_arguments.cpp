@@ -54,7 +54,7 @@ std::string no_command(const CLI::App& program, const std::string& word) {
   if (word.empty()) return fmt::format("name a command: {} (see norikv --help)", joined(names, ", "));
   if (const std::optional<std::string> likely = likely_name(word, names))
     return fmt::format("{} is not a command: did you mean {}? (see norikv --help)", shown_word(word), *likely);
-  return fmt::format("{} is not a command: use one of {}", shown_word(word), joined(names, ", "));
+  return fmt::format("{} is not a command: use one of {}", shown_argument(word, "the given word"), joined(names, ", "));
 }
 
 Subcommand completion_entry(CLI::App& program) {

@@ -167,7 +167,7 @@ void refuse_tab_as_text(const Readings& readings, const std::string& delimiters)
   for (const auto& [delimiter, row] : readings) {
     if (row.cells.size() == 1 || std::ranges::none_of(row.cells, has_tab)) continue;
     throw InputError{row.line,
-                     fmt::format("the delimiter could be '{0}' or tab: pass --delimiter '{0}', or for a tab {1}",
+                     fmt::format("the delimiter could be '{0}' or tab: for '{0}' use --delimiter; otherwise {1}",
                                  delimiter, format_choices('\t'))};
   }
 }
