@@ -114,6 +114,7 @@ napi_value NativeClient::construct(napi_env env, napi_callback_info info) {
   Result<Client> client = Client::create(self->environment_.loop(), std::move(*options));
   if (!client) return throw_error(env, client.error());
   self->client_.emplace(std::move(*client));
+  self->client_->unref();  // Subscriptions must not keep the process alive, unless `hold` says so.
   NativeClient* const created = self.release();
   if (check(env, napi_wrap(env, arguments.self(), created, on_collected, nullptr, nullptr))) return arguments.self();
   on_collected(env, created, nullptr);

@@ -32,9 +32,14 @@ test('a worker has a client of its own, and ends by itself', async () => {
 });
 
 test('a program with an idle client ends by itself', async () => {
-  await succeeds(`const client = new Client(options); await client.put('a', 'b');
-    for (const name of ['topology', 'member', 'connection', 'warning']) client.on(name, () => {});
+  await succeeds(`const client = new Client(options); await client.put('a', 'b'); client.on('topology', () => {});
     for await (const _ of client.members()) break;`, options);
+});
+
+test('listeners do not keep a program running', async () => {
+  await succeeds(`const client = new Client(options);
+    for (const name of ['topology', 'member', 'connection', 'warning']) client.on(name, () => {});
+    await client.ready();`, options);
 });
 
 test('a program that does not close its cluster ends by itself', support.onHost, async () => {
