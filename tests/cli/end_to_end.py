@@ -209,6 +209,8 @@ class Usage(Case):
             "name a command": [],
             '"frob" is not a command': ["frob"],
             "KEY is required": ["get"],
+            "--token-in-plaintext: this option takes no value": ["--token-in-plaintext=false", "shard", "k", "--shards=4"],
+            "--hex: this option takes no value": ["shard", "--shards=4", "--hex=no", "ab"],
             "VALUE is required": ["put", "k"],
             '"w" is not expected': ["put", "k", "v", "w"],
             '"--bogus" is not expected': ["get", "k", "--bogus"],

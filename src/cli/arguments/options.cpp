@@ -22,7 +22,10 @@ CLI::Option* add_text(CLI::App& app, const std::string& name, const char* type, 
 }
 
 CLI::Option* add_flag(CLI::App& app, const std::string& name, const std::string& help) {
-  return app.add_flag(name, help);
+  // A flag counts as given whatever its value, so --token-in-plaintext=false would send the token.
+  return app.add_flag(name, help)->check([](const std::string& value) -> std::string {
+    return unshield(value) == "true" ? "" : "this option takes no value, and is off if you leave it out";
+  });
 }
 
 bool is_given(const CLI::Option* option) { return option != nullptr && option->count() > 0; }
