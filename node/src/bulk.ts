@@ -40,7 +40,7 @@ export class Bulk {
     const name = method === 'putMany' ? 'entries' : 'keys';
     const toEntry = method === 'putMany' ? pairConversion(codec, isCollection(source)) : keyToEntry;
     if (isCollection(source)) {
-      this.#source = open(name, convertNow(Array.from(source), toEntry, options.maxFailures ?? defaultMaxFailures));
+      this.#source = open(name, convertNow(source, toEntry, options.maxFailures ?? defaultMaxFailures));
       this.#toEntry = (entry) => entry as BulkEntry;
     } else {
       this.#source = open(name, source);

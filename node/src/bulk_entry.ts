@@ -67,14 +67,20 @@ function invalidEntry(key: unknown, cause: unknown): BulkEntry {
  * Converts all items at once, and returns the entries. It leaves the items after `maxFailures` invalid ones until they
  * are asked for, because the call stops there and each error is large.
  */
-export function convertNow(items: unknown[], convert: Convert, maxFailures: number): Generator<BulkEntry> {
+export function convertNow(items: Iterable<unknown>, convert: Convert, maxFailures: number): Generator<BulkEntry> {
   const entries: BulkEntry[] = [];
-  for (let failures = 0; entries.length < items.length && failures < maxFailures;) {
-    const entry = convert(items[entries.length]);
+  const rest: unknown[] = [];
+  let failures = 0;
+  for (const item of items) {
+    if (failures === maxFailures) {
+      rest.push(item);
+      continue;
+    }
+    const entry = convert(item);
     entries.push(entry);
     if (entry.error !== undefined) failures += 1;
   }
-  return followedBy(entries, items.slice(entries.length), convert);
+  return followedBy(entries, rest, convert);
 }
 
 function* followedBy(entries: BulkEntry[], rest: unknown[], convert: Convert): Generator<BulkEntry> {
