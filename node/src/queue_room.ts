@@ -14,10 +14,18 @@ class Limit {
   }
 }
 
+/** The bytes of the heap that can hold long-lived objects. V8 reports only their sum with the young generation. */
+function oldGenerationLimit(): number {
+  const total = getHeapStatistics().heap_size_limit;
+  const largestYoung = (Number.parseInt(process.versions.node, 10) > 22 ? 192 : 48) * 2 ** 20;
+  // On a small machine, the young generation is smaller too.
+  return Math.max(total - largestYoung, total / 4);
+}
+
 // The clients of a thread share its heap, so they share the default limits too. A waiting call takes about 2 KiB of the
-// heap, and a string up to twice its size in UTF-8. So the calls get 40 % of the heap, and their data at most 25 %.
-const heap = getHeapStatistics().heap_size_limit;
-const defaultCalls = new Limit('maxQueuedCalls', Math.floor(heap / 5120));
+// heap, and a string up to twice its size in UTF-8. So the calls get 45 % of the heap, and their data at most 25 %.
+const heap = oldGenerationLimit();
+const defaultCalls = new Limit('maxQueuedCalls', Math.floor(heap / 4608));
 const defaultBytes = new Limit('maxQueuedBytes', Math.floor(heap / 8));
 
 /** The room for the waiting calls of one client, reads and writes together. */

@@ -85,7 +85,7 @@ test('by default the queues of all clients together fit the heap', async (t) => 
         await new Promise(setImmediate);
       }
       console.log(last.code, last.message.match(/maxQueued\\w+/)[0]);
-      process.exit();`, { nodes, padding, rounds }, ['--max-old-space-size=128', '--max-semi-space-size=4'], 600_000);
+      process.exit();`, { nodes, padding, rounds }, ['--max-old-space-size=128'], 600_000);
     assert.deepEqual(ended, { code: 0, signal: null, output: `OVERLOADED ${option}\n` });
   }
 });
