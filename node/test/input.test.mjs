@@ -33,7 +33,7 @@ test('a message about options does not quote a short secret that is in the wrong
 
 test('an error does not show the content of an object that the token function has thrown', async (t) => {
   const token = () => Promise.reject({ refreshToken: 'hunter2' });
-  const error = await support.failure(support.client(t, { ...options, allowPlaintextToken: true, token }).get('a', { timeout: 1000 }));
+  const error = await support.failure(support.client(t, { ...options, allowPlaintextToken: true, token }).get('a'));
   assert.doesNotMatch(inspect(error), /hunter2/);
   assert.match(error.message, /it has thrown Object/);
 });
