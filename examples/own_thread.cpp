@@ -40,7 +40,7 @@ int main() {
   }
   std::cout << "stopping with " << keys - stored - failed << " results outstanding\n";
 
-  client.close({.grace = 5s}, [&results] { results.end(); });
+  client.close([&results] { results.end(); });
   uv_run(loop, UV_RUN_DEFAULT);  // returns when the last result has arrived and `keep_alive` is closed
   std::cout << stored << " stored, " << failed << " failed\n";
   return uv_loop_close(loop) == 0 ? 0 : 1;

@@ -300,10 +300,11 @@ class Client {
   NORIKV_EXPORT void drain(ScopeOptions options, Task callback);
   NORIKV_EXPORT void drain(Task callback);
 
-  /// Closes the client. New operations are rejected; pending ones have `grace` to finish and then fail with `closed`.
-  /// Then every handle, connection and stream is released. After the callback the library no longer touches the loop or
-  /// its memory. May be called repeatedly: each callback runs once, and the shortest grace period applies (capped at
-  /// `max_duration`). Do not resubmit from a callback that received `closed`: that would loop forever.
+  /// Closes the client. New operations are rejected. Pending ones have `grace` to finish, by default the client's
+  /// timeout, and then fail with `closed`. As soon as none is left, every handle, connection and stream is released.
+  /// After the callback the library no longer touches the loop or its memory. May be called repeatedly: each callback
+  /// runs once, and the shortest grace period applies (capped at `max_duration`). Do not resubmit from a callback that
+  /// received `closed`: that would loop forever.
   NORIKV_EXPORT void close(CloseOptions options, Task callback);
   NORIKV_EXPORT void close(Task callback = {});
   void close(CloseOptions options) { close(options, Task{}); }

@@ -332,8 +332,9 @@ struct ConnectOptions {
 };
 
 struct CloseOptions {
-  /// Time that pending operations get to finish. 0 = they fail with `closed` immediately.
-  Duration grace{0};
+  /// Time that pending operations get to finish. Unset = `ClientOptions::timeout`; 0 = they fail with `closed`
+  /// immediately.
+  std::optional<Duration> grace{};
 };
 
 namespace detail {

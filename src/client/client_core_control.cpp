@@ -82,12 +82,12 @@ Result<void> ClientCore::set_nodes(std::vector<std::string> nodes) {
   return {};
 }
 
-void ClientCore::close(Duration grace, Task callback) {
-  grace = std::clamp(grace, Duration{0}, max_duration);
-  enter([this, grace, callback = std::move(callback)](Context context) mutable {
+void ClientCore::close(std::optional<Duration> grace, Task callback) {
+  const Duration period = std::clamp(grace.value_or(options_.timeout), Duration{0}, max_duration);
+  enter([this, period, callback = std::move(callback)](Context context) mutable {
     if (context == Context::after_close) return run_after_close(callback);
     shutdown_.add_callback(std::move(callback));
-    begin_close(grace);
+    begin_close(period);
   });
 }
 

@@ -132,7 +132,8 @@ class ShardFinder {
     if (result_) return;
     result_ = std::move(result);
     uv_timer_stop(&timer_);
-    if (client_) return client_->close([this] { close_timer(); });
+    // Nobody needs the result of a read that is still pending.
+    if (client_) return client_->close({.grace = Duration{0}}, [this] { close_timer(); });
     close_timer();
   }
 

@@ -36,7 +36,7 @@ TEST_CASE("Closing inside a callback works") {
   const GetOutcome pending;
   guest->put("key", "value", [&](Result<Written>) {
     guest->get(key_of(1), pending.callback());
-    guest->close([&] { closed = true; });
+    guest->close({.grace = 0s}, [&] { closed = true; });
   });
   REQUIRE(guest.loop().run_until_idle());
   CHECK(closed);
@@ -158,6 +158,48 @@ TEST_CASE("Assigning over a client closes the one that was there") {
   CHECK(ended(of_the_old) == "closed");
 }
 
+TEST_CASE("By default a close lets pending operations finish, also before the loop's first turn") {
+  const Cluster cluster = start({.election = 50ms});
+  Guest guest{{.nodes = cluster.addresses(), .timeout = 30s}};
+  if (GENERATE(false, true)) REQUIRE(guest.ready());
+  const PutOutcome written;
+  const Outcome<Updated> updated;
+  guest->put("put", "1", written.callback());
+  guest->update(
+      "updated", [](const auto&) { return Change::store("2"); }, updated.callback());
+  guest->put_many({{"bulk", "3"}}, {});
+  guest->close();
+  REQUIRE(guest.loop().run_until_idle(30s));
+  CHECK(ended(written) == "ok");
+  CHECK(ended(updated) == "ok");
+  CHECK(cluster.stored("put") == "1");
+  CHECK(cluster.stored("updated") == "2");
+  CHECK(cluster.stored("bulk") == "3");
+}
+
+TEST_CASE("The default grace period is the client's timeout") {
+  // Real time: the grace is what is tested.
+  const Cluster cluster = start({.election = 60s});
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 100ms}};
+  const GetOutcome read;
+  guest->get(key_of(1), {.timeout = 60s}, read.callback());
+  const auto begin = std::chrono::steady_clock::now();
+  REQUIRE(guest.close(CloseOptions{}));
+  CHECK(std::chrono::steady_clock::now() - begin >= 100ms);
+  CHECK(ended(read) == "closed");
+}
+
+TEST_CASE("Destroying a client cuts the default grace period short") {
+  const Cluster cluster = start({.election = 60s});
+  Guest guest{{.nodes = cluster.addresses(), .total_shards = 4, .timeout = 60s}};
+  const GetOutcome read;
+  guest->get(key_of(1), read.callback());
+  guest->close();
+  { const Client gone = std::move(guest.client()); }
+  REQUIRE(guest.loop().run_until_idle());
+  CHECK(ended(read) == "closed");
+}
+
 TEST_CASE("With grace, pending operations may finish and new ones are refused") {
   const Cluster cluster = start({.election = 100ms});
   Guest guest{cluster};
@@ -254,7 +296,7 @@ TEST_CASE("A drain is kept when the client closes, after the operations before i
   std::vector<int> order;
   guest->get(key_of(1), [&](Result<std::optional<Entry>>) { order.push_back(1); });
   guest->drain([&] { order.push_back(2); });
-  guest->close([&] { order.push_back(3); });
+  guest->close({.grace = 0s}, [&] { order.push_back(3); });
   REQUIRE(guest.loop().run_until_idle());
   CHECK(order == std::vector{1, 2, 3});
 }

@@ -90,7 +90,7 @@ TEST_CASE("An update function may cancel its own update, and close the client") 
   Guest guest{cluster};
   UpdateOutcome outcome;
   guest->update(
-      "key", [&](const auto&) { return guest->close(), Change::store("v"); }, outcome.callback());
+      "key", [&](const auto&) { return guest->close({.grace = 0s}), Change::store("v"); }, outcome.callback());
   REQUIRE(guest.wait(outcome));
   CHECK(ended(outcome) == "closed");
   CHECK_FALSE(cluster.stored("key"));

@@ -79,7 +79,7 @@ TEST_CASE("Tasks that were started run side by side") {
   }(guest.client(), results, over));
   guest.loop().run_for(5ms);
   CHECK(guest->stats().operations == 2);
-  guest->close();
+  guest->close({.grace = 0s});
   REQUIRE(guest.loop().run_until([&] { return over; }));
   CHECK(results == std::vector<std::string>(2, "closed"));
 }

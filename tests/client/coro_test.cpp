@@ -246,7 +246,7 @@ TEST_CASE("A coroutine that waits goes on when its client closes, or is destroye
   if (destroyed) {
     client.reset();
   } else {
-    client->close();
+    client->close({.grace = 0s});
   }
   REQUIRE(loop.run_until_idle());
   CHECK(results == std::vector<std::string>{"closed"});

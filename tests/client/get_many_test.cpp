@@ -190,7 +190,7 @@ TEST_CASE("A get_many calls back with closed for what a close ends, also after t
   Many pending, late, later;
   guest->get_many({key_of(1), key_of(2)}, pending.callback());
   guest.loop().run_for(1ms);
-  guest->close();
+  guest->close({.grace = 0s});
   guest->get_many({"a", "b"}, late.callback());
   REQUIRE(guest.loop().run_until_idle());
   CHECK(pending.endings() == Words{"closed", "closed"});

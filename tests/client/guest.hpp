@@ -107,8 +107,8 @@ class Guest {
     REQUIRE(wait(outcome, 60s));
     return outcome.result();
   }
-  /// Closes, and turns the loop until the callback came.
-  [[nodiscard]] bool close(CloseOptions options = {}) {
+  /// Closes, and turns the loop until the callback came. Without an argument, pending operations end at once.
+  [[nodiscard]] bool close(CloseOptions options = {.grace = 0s}) {
     bool closed = false;
     client_.close(options, [&] { closed = true; });
     return loop_.run_until([&] { return closed; });

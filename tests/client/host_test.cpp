@@ -205,7 +205,7 @@ TEST_CASE("A host that closes every handle, the client's too, can still close th
   loop.run_for(20ms);
   loop.close_every_handle();
   bool closed = false;
-  client->close([&] { closed = true; });
+  client->close({.grace = 0s}, [&] { closed = true; });
   REQUIRE(loop.run_until_idle());
   CHECK(closed);
   CHECK(ended(read) == "closed");

@@ -187,7 +187,7 @@ TEST_CASE("An observer may submit, and may close the client, from inside") {
   const GetOutcome first, second;
   observer->then = [&] {
     guest->get("key", second.callback());
-    guest->close();
+    guest->close({.grace = 0s});
   };
   guest->get("key", first.callback());
   REQUIRE(guest.wait(first));

@@ -199,7 +199,7 @@ TEST_CASE("No callback runs inside a call, on the loop's thread either") {
   call([&] { operation.cancel(); });
   call([&] { guest->put(key_of(1), "value", count); });
   call([&] { guest->topology().subscribe(count, count).detach(); });
-  call([&] { guest->close(count); });
+  call([&] { guest->close({.grace = 0s}, count); });
   call([&] { guest->get("key", count); });
   REQUIRE(guest.loop().run_until_idle());
   CHECK(inline_calls == 0);
@@ -281,7 +281,7 @@ TEST_CASE("The hook is run around every batch of user code, and is never entered
     guest->drain([&] { drained = true; });
     REQUIRE(guest.loop().run_until([&] { return drained; }));
     guest->put(key_of(1), "value", seen);  // ends with the client
-    guest->close(seen);
+    guest->close({.grace = 0s}, seen);
     REQUIRE(guest.loop().run_until_idle());
   }
   CHECK(entered > 0);

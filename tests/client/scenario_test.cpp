@@ -81,7 +81,7 @@ class Run {
     for (; turns < limit && came() + 2 < calls_.size(); ++turns) uv_run(loop_.loop(), UV_RUN_ONCE);
     return turns;
   }
-  void close(CloseOptions options = {}) { client_->close(options, once("close")); }
+  void close(CloseOptions options) { client_->close(options, once("close")); }
   void destroy() { client_.reset(); }
 
   /// Lists the callbacks that did not run exactly once; empty on success.
@@ -148,7 +148,7 @@ void end_after_every_event(const std::function<void(Run&)>& end) {
 }  // namespace
 
 TEST_CASE("Closed after any event, every callback comes exactly once") {
-  end_after_every_event([](Run& run) { run.close(); });
+  end_after_every_event([](Run& run) { run.close({.grace = 0s}); });
 }
 
 TEST_CASE("Destroyed after any event, every callback comes exactly once") {

@@ -341,7 +341,7 @@ TEST_CASE("A client that closes while its scopes end calls none of their callbac
   for (int i = 0; i < 3; ++i) guest->get(key_of(1), {.scope = *scope}, callbacks.make());
   REQUIRE(guest.loop().run_until([&] { return guest->stats().submitted == 3; }));
   bool closed = false;
-  guest->close([&] { closed = true; });  // the callbacks are on their way with `closed`
+  guest->close({.grace = 0s}, [&] { closed = true; });  // the callbacks are on their way with `closed`
   scope.reset();
   REQUIRE(guest.loop().run_until([&] { return closed; }));
   CHECK(callbacks.called() == 0);
