@@ -27,7 +27,6 @@ int main() {
   auto cluster = norikv::testing::Cluster::start().value();
   cluster.stop(0);  // the program starts without a server
   auto client = norikv::Client::from_url(uv_default_loop(), cluster.url()).value();
-  client.ref();  // neither a subscription nor its timer keeps the loop alive
 
   const auto alerts = availability(client).subscribe([was_available = true](bool is_available) mutable {
     if (is_available != was_available) std::cout << (is_available ? "back" : "unavailable") << std::endl;

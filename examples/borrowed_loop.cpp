@@ -1,7 +1,7 @@
 // Runs the client on the program's own loop, next to the program's own handles.
 //
-// Everything happens on one thread, so the callbacks need no lock. The client keeps the loop alive only while an
-// operation is pending; `close` releases its handles, so that the loop can be closed cleanly.
+// Everything happens on one thread, so the callbacks need no lock. Without subscribers the client keeps the loop alive
+// only while an operation is pending. `close` releases its handles, so that the loop can be closed cleanly.
 #include <iostream>
 #include <string>
 

@@ -21,7 +21,6 @@ int main() {
   }
 
   std::string config;
-  client->ref();  // a subscription alone does not keep the loop alive
   const auto reloader = client->watch("config", {.interval = 200ms}).subscribe([&](const norikv::KeyEvent& event) {
     if (event.error) std::cerr << "can't read the configuration: " << event.error->describe() << '\n';
     if (!event.has_new_state()) return;

@@ -16,6 +16,5 @@ int main(int argc, char** argv) {
   client->get("user:alice", [](const norikv::Result<std::optional<norikv::Entry>>& found) {
     std::cout << "user:alice: " << found << std::endl;  // an entry, no entry, or an error
   });
-  client->ref();  // Keeps the loop running for further events, until Ctrl-C.
-  uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+  uv_run(uv_default_loop(), UV_RUN_DEFAULT);  // The subscription keeps it running, until Ctrl-C.
 }

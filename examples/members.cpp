@@ -21,7 +21,6 @@ int main() {
     return 1;
   }
 
-  client->ref();  // a subscription alone does not keep the loop alive
   const auto watching = client->members().subscribe([](const norikv::MemberEvent& event) {
     std::cout << event.member.id << ' ' << to_string(event.change) << std::endl;
   });

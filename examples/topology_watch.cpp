@@ -1,7 +1,7 @@
 // Watches a shard's leader. Each event carries the state before and after, so the subscriber needs no state of its own
 // and misses no change.
 //
-// The first event is a replay of the current state. A subscription alone does not keep the loop alive: `ref()` does.
+// The first event is a replay of the current state.
 #include <chrono>
 #include <iostream>
 #include <string>
@@ -38,7 +38,6 @@ int main() {
   auto client = norikv::Client::from_url(uv_default_loop(), cluster->plain_url());
   if (!client) return std::cerr << client.error().describe() << '\n', 1;
 
-  client->ref();
   const auto watching = client->topology().subscribe(show, [] { std::cout << "the client is closed\n"; });
 
   // Stands in for events outside the program: leaders move now and then, and in the end the client is closed.

@@ -85,7 +85,7 @@ class Client {
   /// Creates a client on the application's loop, which must not be running on another thread during this call. The
   /// thread that runs the first turn becomes the loop's thread. If the loop later moves to another thread, the old
   /// thread must not call the client until a task posted (`post`) by the new thread has run. The client keeps the loop
-  /// alive until the first turn and while operations are pending, but not while it is idle.
+  /// alive until the first turn, while operations are pending, and for most subscriptions: see `ref`.
   /// Errors: `invalid_argument`, naming the field and its value; `unavailable` if libuv can't create a handle, or gRPC
   /// lacks descriptors or threads.
   [[nodiscard]] static NORIKV_EXPORT Result<Client> create(uv_loop_s* loop, ClientOptions options);
@@ -269,10 +269,12 @@ class Client {
   /// nodes, and does not wait for running callbacks. A closed client returns its final values, a moved-from one zeros.
   [[nodiscard]] NORIKV_EXPORT Stats stats() const;
 
-  /// `ref` keeps the loop alive even while no operation is pending; `unref` undoes it. As in libuv, they set a flag and
-  /// are not counted. On your own loop, call `ref` if you use subscriptions, key watches or `cluster()`, even if you
-  /// run the loop with `UV_RUN_NOWAIT` or `UV_RUN_ONCE`. Unless something keeps the loop alive, libuv neither polls nor
-  /// runs timers, so these get no updates.
+  /// By default the client keeps your loop alive while an operation is pending, and while `watch`, `members`,
+  /// `topology` or `leadership` has a subscriber. After `ref` it always does. After `unref` only pending operations do,
+  /// also if you subscribe later. As in libuv, the last call applies, and calls are not counted.
+  ///
+  /// Unless something keeps a loop alive, libuv neither polls nor runs timers, even with `UV_RUN_NOWAIT`. So call `ref`
+  /// if an otherwise idle loop must update `cluster()`, `connections`, `load` or `warnings`.
   NORIKV_EXPORT void ref();
   NORIKV_EXPORT void unref();
 

@@ -57,7 +57,7 @@ enum class KeyChange : std::uint8_t {
 /// The state of a watched key, a change of it, or the start or end of an outage. In an event without `has_new_state`,
 /// `before` and `after` both repeat the subscription's last state; they are unset if it has had none.
 ///
-/// The observable of `Client::watch` also ends after `KeyChange::rejected`. Like the others it keeps no loop alive (see
+/// The observable of `Client::watch` also ends after `KeyChange::rejected`. A subscription keeps the loop alive (see
 /// `Client::ref`).
 ///
 /// The server can't push changes, so the client polls the key's leader, one read at a time for all subscriptions of the

@@ -34,7 +34,7 @@ test('client faults at length', client_fault_tests, args: '[slow]', suite: ['cli
 
 # The operators of observables, with a subject and with a client.
 operator_tests = executable('operator_tests', assertions,
-  files('operators_test.cpp', 'distinct_keys_test.cpp', 'subject_test.cpp', 'reactions_test.cpp'),
+  files('operators_test.cpp', 'distinct_keys_test.cpp', 'keep_alive_test.cpp', 'subject_test.cpp', 'reactions_test.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('operators', operator_tests, suite: ['client', 'library'], timeout: 180)

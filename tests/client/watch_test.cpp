@@ -72,6 +72,7 @@ TEST_CASE("A poll in flight holds up neither the loop, nor drain, nor close, and
   options.limits.operations = 1;
   options.timeout = options.retry.attempt_timeout = 1h;
   Guest guest{options};
+  guest->unref();  // The subscription itself would keep the loop alive.
   const auto hang = cluster.delay(1h, {.key = "k"});
   Watcher watcher{guest, "k", 10ms};
   REQUIRE(guest.loop().run_until([&] { return hang.hits() > 0; }));

@@ -29,7 +29,8 @@ class LoopRunner {
                                              Duration limit = std::chrono::seconds{10});
   /// Runs the loop for this long.
   NORIKV_EXPORT void run_for(Duration time);
-  /// Runs until nothing keeps the loop alive; false if `limit` came first.
+  /// Runs until nothing keeps the loop alive; false if `limit` came first. Most subscriptions keep it alive: see
+  /// `Client::ref`.
   [[nodiscard]] NORIKV_EXPORT bool run_until_idle(Duration limit = std::chrono::seconds{10});
 
   /// Runs the loop until it is idle, for at most 5 s, so that destroyed clients finish closing. Then closes the loop.

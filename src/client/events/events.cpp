@@ -47,6 +47,12 @@ std::vector<MemberEvent> Events::replay(std::type_identity<MemberEvent>, const S
   return events;
 }
 
+bool Events::has_cluster_subscribers() const {
+  return !std::get<Publisher<MemberEvent>>(publishers_).empty() ||
+         !std::get<Publisher<TopologyEvent>>(publishers_).empty() ||
+         !std::get<Publisher<LeadershipEvent>>(publishers_).empty();
+}
+
 void Events::end() {
   std::apply([](auto&... each) { (each.end(), ...); }, publishers_);
 }

@@ -30,6 +30,8 @@ class Events {
     for (const Event& event : replay(std::type_identity<Event>{}, state)) slot.deliver(event);
     publisher<Event>().add(slot);
   }
+  /// Whether someone subscribes to members, topology or leaders. The other events are about the client itself.
+  [[nodiscard]] bool has_cluster_subscribers() const;
   /// Ends all subscriptions.
   void end();
 

@@ -26,6 +26,7 @@ class KeyWatches final : private watch::Server {
              std::atomic<std::uint64_t>& next_operation);
 
   void add(const SlotOf<KeyEvent>& slot, const std::string& key, const WatchOptions& options, TimePoint now);
+  [[nodiscard]] bool has_subscribers() const { return !slots_.empty(); }
   void on_written(std::uint64_t hash, TimePoint now) { poller_.on_written(hash, now); }
 
   /// Starts the polls that are due. Call it after the deliveries of each turn.

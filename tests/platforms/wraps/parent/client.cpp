@@ -14,11 +14,8 @@ int main(int argc, char** argv) {
     return 1;
   }
   std::string member;
-  const auto subscription = client->members().subscribe([&](const norikv::MemberEvent& event) {
-    member = event.member.id;
-    client->unref();
-  });
-  client->ref();  // The loop runs until the event has arrived.
+  const auto subscription =
+      client->members().take(1).subscribe([&](const norikv::MemberEvent& event) { member = event.member.id; });
   client->put("key", "value", [&](const norikv::Result<norikv::Written>& written) {
     if (!written) std::cout << written.error() << '\n';
     client->get("key", [](const norikv::Result<std::optional<norikv::Entry>>& found) {
