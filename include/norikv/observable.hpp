@@ -84,8 +84,9 @@ class Observable {
   /// its own key, which requires `==`; the client's events have none.
   ///
   /// The last key is kept as a copy. So is what a string view or a reference (as in `std::tie`) refers to, also inside
-  /// a tuple, pair or optional. A reference to an uncopyable or polymorphic object does not compile. Pointers and other
-  /// views are never followed, so they must not refer to the event.
+  /// a tuple, pair or optional. These do not compile: a reference to an uncopyable or polymorphic object, a span, a
+  /// `std::reference_wrapper`, and views in a vector, array or variant. Pointers and all other types are copied as they
+  /// are, so they must not refer to the event.
   template <class KeyFunction = std::identity>
   [[nodiscard]] Observable distinct_until_changed(KeyFunction key_of = {}) const {
     constexpr bool fits = detail::operators::Key<ResultOf<KeyFunction>>;
@@ -102,10 +103,9 @@ class Observable {
   /// The last event of each burst, once no other has followed it for `quiet`. With `max_wait`, a burst also ends that
   /// long after its first event. Negative times count as zero.
   ///
-  /// The waiting event is a copy, so it must not refer to another event, as a `std::string_view` or a `std::tie` from
-  /// `map` does. If the observable ends, the waiting event is delivered at once, before `on_end`. Unsubscribing, and
-  /// the end of a scope, discard it. The timer runs on the loop of the client or subject, and does not keep that loop
-  /// alive (see `Client::ref`).
+  /// The waiting event is copied like a key of `distinct_until_changed`. If the observable ends, it is delivered at
+  /// once, before `on_end`. Unsubscribing, and the end of a scope, discard it. The timer runs on the loop of the client
+  /// or subject. It keeps that loop alive no longer than the subscription does (see `Client::ref`).
   [[nodiscard]] Observable debounce(Duration quiet, std::optional<Duration> max_wait = std::nullopt) const {
     constexpr bool fits = std::is_copy_constructible_v<Event>;
     static_assert(fits, "debounce needs events that can be copied");

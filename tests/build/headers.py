@@ -147,7 +147,25 @@ class Headers(unittest.TestCase):
         calls = "".join(f"(void)source.distinct_until_changed([](const Event& e) {{ return {key}; }});\n" for key in keys)
         for compiler in filter(shutil.which, ("c++", "clang++-14")):
             errors = re.findall(r"error: .*", compile_alone(compiler, start + calls + "}", "-Wno-error").stderr)
-            self.assertEqual(["put its address" in error for error in errors], [True] * len(keys), errors)
+            self.assertEqual(["use its address" in error for error in errors], [True] * len(keys), errors)
+
+    def test_views_of_events(self) -> None:
+        """debounce and coro::Events refuse the views that they can't copy, and say what to do"""
+        start = """#include <span>
+            #include <variant>
+            #include <norikv/coro_events.hpp>
+            using View = std::string_view;
+            void calls(const norikv::Observable<std::string>& source) {
+            """
+        mapped = "source.map([](const std::string& e) {{ return {}; }})".format
+        debounced = ["std::span{e}", "std::cref(e)", "std::vector<View>{e}", "std::pair{0, std::variant<int, View>{e}}"]
+        awaited = ["View{e}", "std::tie(e)", "std::optional<View>{e}"]
+        calls = [f"(void){mapped(view)}.debounce({{}});" for view in debounced]
+        calls += [f"norikv::coro::Events{{{mapped(view)}}};" for view in awaited + ["std::tuple{e, 0}"]]
+        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+            errors = re.findall(r"error: .*", compile_alone(compiler, start + "\n".join(calls) + "}", "-Wno-error").stderr)
+            self.assertEqual([bool(re.search("owns? (its|their) data", error)) for error in errors],
+                             [True] * len(debounced + awaited), errors)
 
     def test_operators(self):
         """the operators and the subject compile without exceptions, and beside the macros of Qt and Windows"""

@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <tuple>
 #include <vector>
 
 #include <norikv/coro.hpp>
@@ -183,6 +185,25 @@ TEST_CASE("A waiting event keeps no loop alive, and is delivered before the end"
   CHECK(calls.empty());
   source.end();
   CHECK(calls == std::vector<std::string>{"2", "end"});
+}
+
+TEST_CASE("debounce keeps what the views and references of an event refer to") {
+  NumberSource source;
+  std::string text;
+  const auto texts = source.all.map(
+      [&text](int number) -> const std::string& { return text.assign(40, static_cast<char>('0' + number)); });
+  std::vector<std::string> seen;
+  const Subscription viewed = texts.map([](const std::string& it) { return std::string_view{it}; })
+                                  .debounce(1h)
+                                  .subscribe([&](std::string_view view) { seen.emplace_back(view); });
+  const Subscription tied =
+      texts.map([](const std::string& it) { return std::tie(it); }).debounce(1h).subscribe([&](const auto& parts) {
+        seen.push_back(std::get<0>(parts));
+      });
+  source.feed({1, 2});
+  text.assign(40, 'x');
+  source.end();
+  CHECK(seen == std::vector(2, std::string(40, '2')));
 }
 
 TEST_CASE("debounce and take work in either order") {

@@ -9,7 +9,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <norikv/detail/kept_key.hpp>
+#include <norikv/detail/kept.hpp>
 #include <norikv/detail/subscriber.hpp>
 
 // Each operator takes the subscriber of its result, and returns a subscriber for its source.
@@ -79,7 +79,7 @@ class HasNewKey {
 
   bool operator()(const Event& event) {
     const Value& key = std::invoke(key_of_, event);
-    if (last_ && last_->equals(key)) return false;
+    if (last_ && static_cast<bool>(last_->value() == key)) return false;
     last_.emplace(key);
     return true;
   }
@@ -87,7 +87,7 @@ class HasNewKey {
  private:
   using Value = typename ResultFor<KeyFunction, Event>::Type;
   KeyFunction key_of_;
-  std::optional<KeptKey<Value>> last_;
+  std::optional<Kept<Value>> last_;
 };
 
 /// Decides when a burst of events is over. Pure.
@@ -134,15 +134,15 @@ class Debouncer {
   }
   void deliver() {
     if (!waiting_) return;
-    const Event event = std::move(*waiting_);
+    const Kept<Event> event = std::move(*waiting_);
     waiting_.reset();
-    next_.on_event(event);
+    next_.on_event(event.value());
   }
 
   Slot& slot_;
   Burst burst_;
   Subscriber<Event> next_;
-  std::optional<Event> waiting_;
+  std::optional<Kept<Event>> waiting_;
 };
 
 template <class Event>
