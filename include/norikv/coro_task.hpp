@@ -229,14 +229,42 @@ struct Detached {
 };
 inline Detached run(Task<void> task) { co_await std::move(task); }
 
+template <class T>
+inline constexpr bool is_task = false;
+template <class T>
+inline constexpr bool is_task<Task<T>> = true;
+
+template <class Function>
+concept TaskFunction = is_task<std::invoke_result_t<Function&>>;
+
 }  // namespace detail
+
+// In a unity build g++ warns of the frame of this coroutine if it holds a lambda of a static function, which is valid.
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
+/// A task that calls `function` when it starts, and has the result of the task that this returns. It owns `function`,
+/// so a lambda's captures live as long as the coroutine. A task from a direct call of a lambda only refers to them.
+template <detail::TaskFunction Function>
+std::invoke_result_t<Function&> make_task(Function function) {
+  co_return co_await function();
+}
+
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
 
 /// Starts a detached task from outside a coroutine. It runs on the calling thread until it first suspends. An uncaught
 /// exception terminates the process.
-///
-/// Do not pass the call of a lambda with captures, as in `spawn([&]() -> Task<> { ... }())`. The captures are destroyed
-/// with the lambda at the end of that statement, and the coroutine then uses freed memory. The same holds for `start`.
-/// Use parameters instead: the coroutine keeps those that it takes by value.
 inline void spawn(Task<void> task) { detail::run(std::move(task)); }
+
+/// The form for a lambda with captures: `spawn([&]() -> Task<> { ... })`. It calls the lambda, and keeps it alive until
+/// the coroutine ends.
+template <detail::TaskFunction Function>
+void spawn(Function function) {
+  spawn(make_task(std::move(function)));
+}
 
 }  // namespace norikv::coro

@@ -1,5 +1,6 @@
 #include <norikv/coro.hpp>
 
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -62,6 +63,37 @@ TEST_CASE("A loop of a million awaits needs no more stack") {
     }
   }(guest.client(), closed));
   CHECK(closed == 100'000);
+}
+
+TEST_CASE("spawn keeps a lambda and its captures until the coroutine ends") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  auto key = std::make_shared<std::string>("key");
+  const std::weak_ptr<std::string> captured = key;
+  std::string result;
+  coro::spawn([&, key = std::move(key), rounds = std::make_unique<int>(2)]() mutable -> coro::Task<> {
+    for (; *rounds > 0; --*rounds) result += ended(co_await coro::get(guest.client(), *key));
+  });
+  REQUIRE_FALSE(captured.expired());
+  REQUIRE(guest.loop().run_until_idle());
+  CHECK(result == "okok");
+  CHECK(captured.expired());
+}
+
+TEST_CASE("make_task keeps a lambda until the task is destroyed, and passes on its result or exception") {
+  auto number = std::make_shared<int>(2);
+  const std::weak_ptr<int> captured = number;
+  coro::Task<int> sum = coro::make_task([number = std::move(number)]() -> coro::Task<int> {
+    const int first = co_await one();
+    co_return first + *number;
+  });
+  REQUIRE_FALSE(captured.expired());
+  sum.start();
+  CHECK(sum.take_result() == 3);
+  sum = coro::make_task(thrown);
+  CHECK(captured.expired());
+  sum.start();
+  CHECK_THROWS_AS(sum.take_result(), std::runtime_error);
 }
 
 TEST_CASE("Tasks that were started run side by side") {
