@@ -14,6 +14,7 @@
 #include <optional>
 #include <utility>
 
+#include <norikv/detail/kept.hpp>
 #include <norikv/observable.hpp>
 #include <norikv/watch.hpp>
 
@@ -96,20 +97,25 @@ class NextEvent {
 
 }  // namespace detail
 
-/// A subscription for a coroutine: `while (const auto event = co_await events.next()) ...`. Move-only. Like any
-/// subscription it does not keep a borrowed loop alive. Destroying it unsubscribes, and resumes no coroutine.
+/// A subscription for a coroutine: `while (const auto event = co_await events.next()) ...`. Move-only. It keeps
+/// the loop alive if a plain subscription does (see `Client::ref`). Destroying it unsubscribes, and resumes no
+/// coroutine. The events must own their data: a string view or the result of `std::tie` does not compile.
 template <class Event>
 class Events {
+  static_assert(!norikv::detail::operators::borrows<Event>,
+                "coro::Events needs events that own their data: map to a std::string or a tuple of values, not a view");
+
  public:
-  /// Buffers up to `capacity` events (at least 1). When the buffer is full, a new event replaces the oldest.
-  explicit Events(const Observable<Event>& source, std::size_t capacity = 256) {
+  /// Buffers the events until they are taken. With a `capacity` (at least 1), a new event replaces the oldest when the
+  /// buffer is full.
+  explicit Events(const Observable<Event>& source, std::size_t capacity = SIZE_MAX) {
     buffer_->capacity = std::max<std::size_t>(capacity, 1);
     subscription_ = source.subscribe([buffer = buffer_](const Event& event) { buffer->push(&event); },
                                      [buffer = buffer_] { buffer->push(nullptr); });
   }
 
   /// The same, but the events also end when the scope does, as if the client had closed.
-  Events(const Observable<Event>& source, ScopeOptions options, std::size_t capacity = 256)
+  Events(const Observable<Event>& source, ScopeOptions options, std::size_t capacity = SIZE_MAX)
       : owner_mark_(std::make_shared<bool>()) {
     buffer_->capacity = std::max<std::size_t>(capacity, 1);
     subscription_ = source.subscribe(std::move(options), detail::ScopedFeed<Event>{buffer_, owner_mark_});

@@ -251,6 +251,24 @@ static coro::Task<> collect(Observable<int> source, const Scope& scope, Numbers&
   numbers.push_back(-1);
 }
 
+TEST_CASE("Without a capacity a coroutine gets every event of a burst") {
+  NumberSource source;
+  coro::Events plain{source.all};
+  const Scope scope;
+  coro::Events scoped{source.all, {.scope = scope}};
+  Numbers published;
+  for (int number = 0; number < 1000; ++number) source.subject.publish(published.emplace_back(number));
+  source.end();
+  for (coro::Events<int>* events : {&plain, &scoped}) {
+    Numbers taken;
+    coro::spawn([&]() -> coro::Task<> {
+      while (const auto number = co_await events->next()) taken.push_back(*number);
+    });
+    CHECK(taken == published);
+    CHECK(events->dropped() == 0);
+  }
+}
+
 TEST_CASE("A coroutine awaits the result of operators until take or its scope ends it") {
   NumberSource source;
   Scope scope;
