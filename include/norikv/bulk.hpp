@@ -98,6 +98,9 @@ struct BulkOptions {
 /// Each entry has succeeded, has failed, or was not tried. An index is a position in the source, from 0; both lists are
 /// sorted by it. To complete the call, write the `failed` entries again and then those `not_tried`: a valid entry
 /// counts as succeeded once a later one of its key has, so that this reverts no key.
+///
+/// It takes the place of a `Result`, and `Result<BulkResult>` does not compile. A function that fails before its bulk
+/// call can return `BulkResult{.stopped = error}`.
 struct BulkResult {
   struct Failed {
     std::uint64_t index = 0;
@@ -110,14 +113,14 @@ struct BulkResult {
   };
 
   std::uint64_t succeeded = 0;
-  std::vector<Failed> failed;
+  std::vector<Failed> failed{};
   /// Entries below `taken` that were skipped, without effect: the call stopped, or their shard was not answering.
-  std::vector<NotTried> not_tried;
+  std::vector<NotTried> not_tried{};
   /// The sum of the three above. If the call has stopped, the entries from this index on were not tried either.
   std::uint64_t taken = 0;
   /// Why the call ended early: `cancelled`, `closed`, invalid options, the source's error, or that of the entry at
   /// which it gave up. A future or coroutine whose scope has ended gets only this field, with `maybe_applied`.
-  std::optional<Error> stopped;
+  std::optional<Error> stopped{};
 
   /// Whether all entries have succeeded.
   [[nodiscard]] explicit operator bool() const noexcept { return !stopped && failed.empty(); }
@@ -156,3 +159,13 @@ inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> = wraps_pa
 }  // namespace detail
 
 }  // namespace norikv
+
+/// @cond
+// The type is refused as a whole, because a conversion to a failure would miss assignments, `co_return` and `map`.
+template <std::same_as<norikv::Error> E>
+class tl::expected<norikv::BulkResult, E> {
+  static_assert(!std::same_as<E, norikv::Error>,
+                "Result<BulkResult> would be a success even if every entry has failed: use BulkResult itself, and "
+                "BulkResult{.stopped = error} for an earlier error");
+};
+/// @endcond

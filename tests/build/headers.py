@@ -186,18 +186,26 @@ class Headers(unittest.TestCase):
         for compiler in filter(shutil.which, ("c++", "clang++-14")):
             self.assertEqual(compile_alone(compiler, source).stderr, "")
 
-    def test_wrapped_bulk_result(self):
+    def test_wrapped_bulk_result(self) -> None:
+        """Result<BulkResult> does not compile, however it is made, and the first error names the remedy"""
+        start = "#include <norikv/blocking.hpp>\n#include <norikv/coro.hpp>\nusing namespace norikv;\n"
+        for wrong in ["Result<BulkResult> f(blocking::Client& c) { return c.put_many({}); }",
+                      "void f(Client& c) { Result<BulkResult> later{future::put_many(c, {}).get()}; }",
+                      "coro::Task<Result<BulkResult>> f(Client& c, KeySource& keys) { co_return co_await coro::remove_many(c, std::move(keys)); }",
+                      "void f(Result<blocking::Client>& c) { (void)c.map([](auto& it) { return it.put_many({}); }); }",
+                      "void f(Client& c) { c.put_many({}, [](Result<BulkResult>) {}); }"]:
+            errors = re.findall(r"error: .*", compile_alone("c++", start + wrong, "-Wno-error").stderr)
+            self.assertIn("use BulkResult itself", "".join(errors[:1]), wrong)
+
+    def test_bulk_callbacks(self) -> None:
         """a callback to which a failed bulk call would look like a success does not compile, and every other does"""
-        wrong = ["c.put_many({}, [](Result<BulkResult>) {});", "c.remove_many({}, {}, [](const Result<BulkResult>&) mutable {});",
-                 "c.put_many({}, function);", "c.put_many({}, std::function<void(Result<BulkResult>)>{});",
-                 "c.put_many({}, [](std::optional<BulkResult>) {});", "c.get_many({}, [](Result<Found>) {});"]
+        wrong = ["c.put_many({}, [](std::optional<BulkResult>) {});", "c.get_many({}, [](Result<Found>) {});",
+                 "c.remove_many({}, {}, [](const std::optional<BulkResult>&) mutable {});",
+                 "c.get_many({}, function);", "c.get_many({}, std::function<void(Result<Found>)>{});"]
         right = ["c.put_many({}, [](auto result) { return result.succeeded; });", "c.put_many({}, [](const BulkResult&) {});",
-                 "c.get_many({}, [](const auto& found) { return found.size(); });", "c.put_many({}, nullptr);",
-                 "Result<BulkResult> meant{BulkResult{}};",
-                 "Result<BulkResult> waited = blocking::Client{c}.put_many({});",
-                 "Result<BulkResult> later = future::put_many(c, {}).get();"]
-        start = ("#include <norikv/blocking.hpp>\nusing namespace norikv; using Found = std::vector<Result<std::optional<Entry>>>;\n"
-                 "void function(Result<BulkResult>); void calls(Client& c) {\n")
+                 "c.get_many({}, [](const auto& found) { return found.size(); });", "c.put_many({}, nullptr);"]
+        start = ("#include <norikv/client.hpp>\nusing namespace norikv; using Found = std::vector<Result<std::optional<Entry>>>;\n"
+                 "void function(Result<Found>); void calls(Client& c) {\n")
         errors = re.findall(r"error: .*", compile_alone("c++", start + "\n".join(wrong + right) + "}", "-Wno-error").stderr)
         self.assertEqual(["take BulkResult" in error for error in errors], [True] * len(wrong), errors)
 

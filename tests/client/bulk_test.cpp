@@ -28,15 +28,20 @@ std::string stopped(const BulkResult& result) {
   return result.stopped ? std::string{to_string(result.stopped->code)} : "no";
 }
 
-BulkCallback callback_of(const Outcome<BulkResult>& outcome) {
-  return [record = outcome.callback()](BulkResult result) { record(Result<BulkResult>{std::move(result)}); };
+/// `Outcome` holds a `Result`, which can't hold a `BulkResult` directly.
+struct Recorded {
+  BulkResult bulk;
+};
+
+BulkCallback callback_of(const Outcome<Recorded>& outcome) {
+  return [record = outcome.callback()](BulkResult result) { record(Recorded{std::move(result)}); };
 }
 
 /// A client that admits far fewer operations than the tests have entries.
 struct Loading {
   const WriteOptions writes = each_write_mode();
   Cluster cluster = start({.profile = Profile::replicated, .election = 5ms});
-  Outcome<BulkResult> outcome;
+  Outcome<Recorded> outcome;
   Supply<KeyValue> supply;
   Guest guest{{.nodes = cluster.addresses(),
                .total_shards = 4,
@@ -48,7 +53,7 @@ struct Loading {
     REQUIRE(guest.wait(outcome, 60s));
     CHECK(outcome.calls() == 1);
     CHECK(outcome.thread() == std::this_thread::get_id());
-    return *std::exchange(outcome, {}).result();
+    return std::exchange(outcome, {}).result()->bulk;
   }
   /// Starts a call, and returns when its source has been asked.
   Operation start_waiting(BulkOptions options = {}) {
@@ -191,15 +196,15 @@ TEST_CASE_METHOD(Loading, "A source may answer later and from another thread, an
 }
 
 TEST_CASE_METHOD(Loading, "A put_many goes on during the grace period of a close, and a later one is rejected") {
-  const Outcome<BulkResult> late;
+  const Outcome<Recorded> late;
   guest->put_many(numbered(100), callback_of(outcome));
   guest->close({.grace = 60s}, {});
   guest->put_many(numbered(1), callback_of(late));
   CHECK(result().succeeded == 100);
-  CHECK(stopped(*late.result()) == "closed");
+  CHECK(stopped(late.result()->bulk) == "closed");
   REQUIRE(guest.loop().run_until_idle());
   guest->remove_many({"a", "b"}, callback_of(outcome));
-  CHECK(stopped(*outcome.result()) == "closed");
+  CHECK(stopped(outcome.result()->bulk) == "closed");
 }
 
 TEST_CASE_METHOD(Loading, "A close ends a call that waits for its source") {
@@ -235,11 +240,11 @@ TEST_CASE_METHOD(Loading, "Invalid options and too many calls stop a bulk call b
 
 TEST_CASE_METHOD(Loading, "Containers of any size are taken, but not any number of them") {
   Guest small{{.nodes = cluster.addresses(), .total_shards = 4, .writes = writes, .limits = {.bytes = 100}}};
-  const std::vector<Outcome<BulkResult>> calls(3);
+  const std::vector<Outcome<Recorded>> calls(3);
   for (const auto& call : calls) small->put_many(numbered(20), callback_of(call));
   REQUIRE(small.wait(calls));
-  CHECK(calls[1].result()->succeeded == 20);
-  CHECK(stopped(*calls[2].result()) == "overloaded");
+  CHECK(calls[1].result()->bulk.succeeded == 20);
+  CHECK(stopped(calls[2].result()->bulk) == "overloaded");
   CHECK(small->put_many(numbered(20), {}).id() != 0);
 }
 

@@ -285,9 +285,12 @@ TEST_CASE("A program's own operators and formatters take precedence") {
   CHECK(fmt::format("{}", Removed{}) == "7");
 }
 
-TEST_CASE("A function can return a BulkResult as a Result, without a warning of the compiler") {
-  const auto load = []() -> Result<BulkResult> { return BulkResult{}; };
-  CHECK(load().has_value());
+TEST_CASE("A function can return an earlier error as a BulkResult") {
+  Error error;
+  error.code = ErrorCode::unavailable;
+  const BulkResult result{.stopped = error};
+  CHECK_FALSE(result);
+  CHECK(result.error().code == ErrorCode::unavailable);
 }
 
 }  // namespace norikv::error_test
