@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -14,14 +15,12 @@
 #include <norikv/coro_task.hpp>
 #include <norikv/detail/awaiter.hpp>
 #include <norikv/detail/given.hpp>
-#include <norikv/detail/held.hpp>
 #include <norikv/vectors.hpp>
 
 /// Coroutine API: `Result<Written> written = co_await coro::put(client, "key", "value");`. Arguments, results and
 /// errors are the same as in the callback API.
 ///
-/// - An operation starts when it is awaited. It owns temporary keys, values and vectors. Variables, and what views and
-///   pointers refer to, are borrowed and must live until then.
+/// - An operation starts when it is awaited. The call that creates it has already copied its keys, values and vectors.
 /// - It can be awaited once: a second `co_await` of a variable does not compile, and ends with `invalid_argument` if
 ///   `std::move` makes it compile.
 /// - The coroutine resumes on the loop's thread. If the client has closed, it resumes immediately with `closed`.
@@ -76,35 +75,33 @@ template <class Outcome, class Submit>
   });
 }
 
-[[nodiscard]] inline auto put(Client& client, detail::Text key, detail::Text value,
+[[nodiscard]] inline auto put(Client& client, std::string_view key, std::string_view value,
                               detail::Given<PutOptions> options = {}) {
-  return detail::operation<Result<Written>>([&client, key = std::move(key), value = std::move(value),
+  return detail::operation<Result<Written>>([&client, key = std::string{key}, value = std::string{value},
                                              options = PutOptions(std::move(options))](auto callback) mutable {
-    return client.put(key.view(), value.view(), std::move(options), std::move(callback));
+    return client.put(key, value, std::move(options), std::move(callback));
   });
 }
 
-[[nodiscard]] inline auto get(Client& client, detail::Text key, detail::Given<GetOptions> options = {}) {
+[[nodiscard]] inline auto get(Client& client, std::string_view key, detail::Given<GetOptions> options = {}) {
   return detail::operation<Result<std::optional<Entry>>>(
-      [&client, key = std::move(key), options = GetOptions(std::move(options))](auto callback) mutable {
-        return client.get(key.view(), std::move(options), std::move(callback));
+      [&client, key = std::string{key}, options = GetOptions(std::move(options))](auto callback) mutable {
+        return client.get(key, std::move(options), std::move(callback));
       });
 }
 
 /// Yields one result per key.
-[[nodiscard]] inline auto get_many(Client& client, detail::HeldKeys keys, detail::Given<GetOptions> options = {}) {
-  const std::size_t size = keys.view().size();
+[[nodiscard]] inline auto get_many(Client& client, const Keys& keys, detail::Given<GetOptions> options = {}) {
   return detail::operation<std::vector<Result<std::optional<Entry>>>>(
-      [&client, keys = std::move(keys), options = GetOptions(std::move(options))](auto callback) mutable {
-        return client.get_many(keys.view(), std::move(options), std::move(callback));
-      },
-      size);
+      [&client, keys = std::vector<std::string>(keys.begin(), keys.end()), options = GetOptions(std::move(options))](
+          auto callback) mutable { return client.get_many(keys, std::move(options), std::move(callback)); },
+      keys.size());
 }
 
-[[nodiscard]] inline auto remove(Client& client, detail::Text key, detail::Given<RemoveOptions> options = {}) {
+[[nodiscard]] inline auto remove(Client& client, std::string_view key, detail::Given<RemoveOptions> options = {}) {
   return detail::operation<Result<Removed>>(
-      [&client, key = std::move(key), options = RemoveOptions(std::move(options))](auto callback) mutable {
-        return client.remove(key.view(), std::move(options), std::move(callback));
+      [&client, key = std::string{key}, options = RemoveOptions(std::move(options))](auto callback) mutable {
+        return client.remove(key, std::move(options), std::move(callback));
       });
 }
 
@@ -124,15 +121,16 @@ template <class Outcome, class Submit>
       });
 }
 
-[[nodiscard]] inline auto update(Client& client, detail::Text key, detail::Given<UpdateOptions> options,
+[[nodiscard]] inline auto update(Client& client, std::string_view key, detail::Given<UpdateOptions> options,
                                  detail::GivenFunction function) {
-  return detail::operation<Result<Updated>>([&client, key = std::move(key), options = UpdateOptions(std::move(options)),
+  return detail::operation<Result<Updated>>([&client, key = std::string{key},
+                                             options = UpdateOptions(std::move(options)),
                                              function = UpdateFunction(std::move(function))](auto callback) mutable {
-    return client.update(key.view(), std::move(options), std::move(function), std::move(callback));
+    return client.update(key, std::move(options), std::move(function), std::move(callback));
   });
 }
-[[nodiscard]] inline auto update(Client& client, detail::Text key, detail::GivenFunction function) {
-  return update(client, std::move(key), {}, std::move(function));
+[[nodiscard]] inline auto update(Client& client, std::string_view key, detail::GivenFunction function) {
+  return update(client, key, {}, std::move(function));
 }
 
 /// Destroying the coroutine cancels the wait, unless the options name a scope: then only ending that scope does. It
@@ -176,55 +174,54 @@ template <class Outcome, class Submit>
 
 // --- `Client::vectors()` ---
 
-[[nodiscard]] inline auto create_index(Vectors vectors, detail::Text name, VectorIndex index,
+[[nodiscard]] inline auto create_index(Vectors vectors, std::string_view name, VectorIndex index,
                                        detail::Given<VectorWriteOptions> options = {}) {
   return detail::operation<Result<IndexCreated>>(
-      [vectors = std::move(vectors), name = std::move(name), index,
+      [vectors = std::move(vectors), name = std::string{name}, index,
        options = VectorWriteOptions(std::move(options))](auto callback) mutable {
-        return vectors.create_index(name.view(), index, std::move(options), std::move(callback));
+        return vectors.create_index(name, index, std::move(options), std::move(callback));
       });
 }
 
-[[nodiscard]] inline auto drop_index(Vectors vectors, detail::Text name,
+[[nodiscard]] inline auto drop_index(Vectors vectors, std::string_view name,
                                      detail::Given<VectorWriteOptions> options = {}) {
   return detail::operation<Result<IndexDropped>>(
-      [vectors = std::move(vectors), name = std::move(name), options = VectorWriteOptions(std::move(options))](
-          auto callback) mutable { return vectors.drop_index(name.view(), std::move(options), std::move(callback)); });
+      [vectors = std::move(vectors), name = std::string{name}, options = VectorWriteOptions(std::move(options))](
+          auto callback) mutable { return vectors.drop_index(name, std::move(options), std::move(callback)); });
 }
 
-[[nodiscard]] inline auto insert(Vectors vectors, detail::Text name, detail::Text id, detail::Floats vector,
-                                 detail::Given<VectorWriteOptions> options = {}) {
+[[nodiscard]] inline auto insert(Vectors vectors, std::string_view name, std::string_view id,
+                                 std::span<const float> vector, detail::Given<VectorWriteOptions> options = {}) {
   return detail::operation<Result<VectorInserted>>(
-      [vectors = std::move(vectors), name = std::move(name), id = std::move(id), vector = std::move(vector),
-       options = VectorWriteOptions(std::move(options))](auto callback) mutable {
-        return vectors.insert(name.view(), id.view(), vector.view(), std::move(options), std::move(callback));
-      });
+      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id},
+       vector = std::vector<float>(vector.begin(), vector.end()), options = VectorWriteOptions(std::move(options))](
+          auto callback) mutable { return vectors.insert(name, id, vector, std::move(options), std::move(callback)); });
 }
 
-[[nodiscard]] inline auto remove(Vectors vectors, detail::Text name, detail::Text id,
+[[nodiscard]] inline auto remove(Vectors vectors, std::string_view name, std::string_view id,
                                  detail::Given<VectorWriteOptions> options = {}) {
   return detail::operation<Result<VectorRemoved>>(
-      [vectors = std::move(vectors), name = std::move(name), id = std::move(id),
+      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id},
        options = VectorWriteOptions(std::move(options))](auto callback) mutable {
-        return vectors.remove(name.view(), id.view(), std::move(options), std::move(callback));
+        return vectors.remove(name, id, std::move(options), std::move(callback));
       });
 }
 
-[[nodiscard]] inline auto search(Vectors vectors, detail::Text name, detail::Floats query, std::uint32_t k,
+[[nodiscard]] inline auto search(Vectors vectors, std::string_view name, std::span<const float> query, std::uint32_t k,
                                  detail::Given<VectorSearchOptions> options = {}) {
   return detail::operation<Result<VectorMatches>>(
-      [vectors = std::move(vectors), name = std::move(name), query = std::move(query), k,
-       options = VectorSearchOptions(std::move(options))](auto callback) mutable {
-        return vectors.search(name.view(), query.view(), k, std::move(options), std::move(callback));
+      [vectors = std::move(vectors), name = std::string{name}, query = std::vector<float>(query.begin(), query.end()),
+       k, options = VectorSearchOptions(std::move(options))](auto callback) mutable {
+        return vectors.search(name, query, k, std::move(options), std::move(callback));
       });
 }
 
-[[nodiscard]] inline auto get(Vectors vectors, detail::Text name, detail::Text id,
+[[nodiscard]] inline auto get(Vectors vectors, std::string_view name, std::string_view id,
                               detail::Given<VectorGetOptions> options = {}) {
   return detail::operation<Result<std::optional<std::vector<float>>>>(
-      [vectors = std::move(vectors), name = std::move(name), id = std::move(id),
+      [vectors = std::move(vectors), name = std::string{name}, id = std::string{id},
        options = VectorGetOptions(std::move(options))](auto callback) mutable {
-        return vectors.get(name.view(), id.view(), std::move(options), std::move(callback));
+        return vectors.get(name, id, std::move(options), std::move(callback));
       });
 }
 
@@ -237,11 +234,11 @@ template <class Outcome, class Submit>
       });
 }
 
-[[nodiscard]] inline auto transfer_shard(Admin admin, std::uint32_t shard, detail::Text node_id,
+[[nodiscard]] inline auto transfer_shard(Admin admin, std::uint32_t shard, std::string_view node_id,
                                          detail::Given<AdminOptions> options = {}) {
-  return detail::operation<Result<ShardInfo>>([admin = std::move(admin), shard, node_id = std::move(node_id),
+  return detail::operation<Result<ShardInfo>>([admin = std::move(admin), shard, node_id = std::string{node_id},
                                                options = AdminOptions(std::move(options))](auto callback) mutable {
-    return admin.transfer_shard(shard, node_id.view(), std::move(options), std::move(callback));
+    return admin.transfer_shard(shard, node_id, std::move(options), std::move(callback));
   });
 }
 

@@ -43,7 +43,7 @@ coro::Task<> read_twice(Client& client, bool& ended) {
 
 }  // namespace
 
-TEST_CASE("An awaited operation allocates nothing beside the coroutine's frame") {
+TEST_CASE("An awaited operation with a short key allocates nothing beside the coroutine's frame") {
   // What gRPC 1.83 allocates on the loop's thread depends on how far its own threads are.
   if (chosen_transport() != TransportKind::h2) return skip("only h2 allocates the same in each call");
   const Cluster cluster = start();

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "client/guest.hpp"
-#include "support/allocations.hpp"
 
 namespace norikv::coro_lifetime_test {
 
@@ -46,14 +45,18 @@ TEST_CASE("An operation that is awaited later owns its temporaries") {
   }
 }
 
-TEST_CASE("Variables and views are borrowed, temporary vectors are not") {
-  const std::string text(100, 'k');
-  CHECK(allocations_of([&] { const coro::detail::Text variable = text, view = std::string_view{text}; }) == 0);
-  std::array numbers{1.F, 2.F};
-  const coro::detail::Floats borrowed = numbers, owned = static_cast<decltype(numbers)&&>(numbers);
-  numbers[0] = 3;
-  CHECK(borrowed.view()[0] == 3);
-  CHECK(owned.view()[0] == 1);
+TEST_CASE("An operation that is awaited later uses what its variables held at the call") {
+  const Cluster cluster = start();
+  Guest guest{cluster};
+  std::string key = "key";
+  std::string value = "old";
+  std::vector keys{key};
+  auto put = coro::put(guest.client(), key, std::string_view{value});
+  auto read = coro::get_many(guest.client(), keys);
+  key = value = keys[0] = "new";
+  REQUIRE(result_of<Result<Written>>(guest, std::move(put)));
+  CHECK(cluster.stored("key") == "old");
+  CHECK(value_of(result_of<std::vector<Result<std::optional<Entry>>>>(guest, std::move(read)).at(0)) == "old");
 }
 
 TEST_CASE("A coroutine gets events in order, the newest if its buffer overflows, and then the end") {
