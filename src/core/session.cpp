@@ -70,6 +70,8 @@ void Session::run(TimePoint now) {
       advance(*op, now);
     } else if (const std::optional<OpId> admitted = openings_.take_admitted()) {
       resume_opening_waiter(*admitted);
+    } else if (is_grace_needless()) {
+      end_grace(now);
     } else {
       break;
     }

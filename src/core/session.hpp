@@ -73,7 +73,7 @@ class Session {
   void drain(Task callback) { operations_.drain(std::move(callback)); }
   /// Until it is released, `drain`, `busy` and `closed` treat a hold like a pending operation.
   [[nodiscard]] Operations::Hold hold() { return operations_.hold(); }
-  void release(Operations::Hold hold) { operations_.release(hold); }
+  void release(Operations::Hold hold);
   /// Delivers the error of an operation that was rejected before `submit`.
   void refuse(Callback callback, Error error, OperationKind kind, TimePoint now);
   /// Delivers the result of an operation or a wait that has ended outside the session.
@@ -159,7 +159,7 @@ class Session {
   [[nodiscard]] bool awaits(AskId id) const { return tokens_.asking(id) && !(closing_.begun && operations_.idle()); }
   [[nodiscard]] bool is_closing() const { return closing_.begun; }
   /// Whether `close` was called and no operation or waiter is left, so that the transport can be closed.
-  [[nodiscard]] bool closed() const { return closing_.begun && operations_.idle() && readiness_.empty(); }
+  [[nodiscard]] bool closed() const { return closing_.has_grace_ended && operations_.idle() && readiness_.empty(); }
 
   /// Table sizes, for leak checks. Without topology streams all are 0 once every request has completed.
   struct Held {
@@ -207,7 +207,11 @@ class Session {
 
   // session_control.cpp: start, timers and close
   void on_timer(const TimerToken& token, TimePoint now);
-  void fail_all(TimePoint now);
+  [[nodiscard]] bool is_grace_needless() const {
+    return closing_.begun && !closing_.has_grace_ended && operations_.has_only_background_reads();
+  }
+  void schedule_end_of_grace(TimePoint at);
+  void end_grace(TimePoint now);
 
   // session_requests.cpp: what happens beside a request that is slow
   void schedule_second(Operation& op, TimePoint now);
@@ -321,6 +325,7 @@ class Session {
 
   struct Closing {
     bool begun = false;
+    bool has_grace_ended = false;
     TimePoint grace_ends = TimePoint::max();
     TimerId timer;
   };

@@ -108,31 +108,43 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       if (tokens_.use(now) != nullptr) resume_token_waiters(now);
       return;
     case TimerKind::close_grace:
-      return fail_all(now);
+      return end_grace(now);
   }
 }
 
 void Session::close(Duration grace, TimePoint now) {
   const TimePoint ends = now + grace;
   if (!std::exchange(closing_.begun, true)) {
-    streams_.close();
-    lockouts_.close();
-    topology_.close();
-    fail(search_read_, ErrorCode::closed, "the client was closed", now);
     readiness_.fail_all(ErrorCode::closed, "the client was closed");
   } else if (ends >= closing_.grace_ends) {
     return;  // the earliest end applies
   }
   closing_.grace_ends = ends;
-  env_.timers.cancel(closing_.timer);
   if (grace <= Duration{0})
-    fail_all(now);
+    end_grace(now);
   else
-    closing_.timer = env_.timers.schedule(ends, {TimerKind::close_grace, 0});
+    schedule_end_of_grace(ends);
   run(now);
 }
 
-void Session::fail_all(TimePoint now) {
+void Session::release(Operations::Hold hold) {
+  operations_.release(hold);
+  if (is_grace_needless()) schedule_end_of_grace({});  // at once, since no further input may come
+}
+
+void Session::schedule_end_of_grace(TimePoint at) {
+  env_.timers.cancel(closing_.timer);
+  if (!closing_.has_grace_ended) closing_.timer = env_.timers.schedule(at, {TimerKind::close_grace, 0});
+}
+
+/// The streams and the search for the number of shards go on until here, because writes are slow without them.
+void Session::end_grace(TimePoint now) {
+  env_.timers.cancel(closing_.timer);
+  if (!std::exchange(closing_.has_grace_ended, true)) {
+    streams_.close();
+    lockouts_.close();
+    topology_.close();
+  }
   for (const OpId id : operations_.ids()) fail(id, ErrorCode::closed, "the client was closed", now);
 }
 

@@ -22,7 +22,7 @@ bool Session::has_uncertain_shard(const Operation& op) const {
 
 void Session::search_shard_count(TimePoint now) {
   const std::optional<std::string> key =
-      closing_.begun ? std::nullopt : topology_.shard_knowledge().take_search_key(now);
+      closing_.has_grace_ended ? std::nullopt : topology_.shard_knowledge().take_search_key(now);
   if (!key) return;
   // In a cluster without leaders the previous read is still retrying, although its refusal has shown its shard.
   if (const Operation* const previous = operations_.find(search_read_)) {

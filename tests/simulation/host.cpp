@@ -63,7 +63,7 @@ void Host::on_view(core::WatchId id, wire::View view) {
     if (streams_with_view_.insert(id).second) guarantees_.connection_changed();
     wire::LeaderView told = view;
     mutant_.change(told);
-    if (session_closing_ || !judges_policy_) return session_.on_view(id, std::move(told), agenda_.now());
+    if (session_.closed() || !judges_policy_) return session_.on_view(id, std::move(told), agenda_.now());
     const std::shared_ptr<const ClusterView> before = session_.cluster();
     session_.on_view(id, std::move(told), agenda_.now());
     if (replaced_.count(id) != 0) {

@@ -182,8 +182,7 @@ class Host final : private NetworkSink, private test::Driver::Host {
   std::deque<Called> called_;
   test::Story story_;
   std::optional<Violation> caught_;
-  bool closing_ = false;          // the user has called `close`
-  bool session_closing_ = false;  // the session has received that `close`
+  bool closing_ = false;  // the user has called `close`
   std::uint64_t next_id_ = 1;
   std::uint64_t keys_drawn_ = 0;  // idempotency keys generated for updates
 };

@@ -359,7 +359,6 @@ void Host::close(Duration grace) {
   closing_ = true;
   const TimePoint ends = agenda_.now() + grace;
   enter([this, grace, ends] {
-    session_closing_ = true;
     const TimePoint at = std::max(ends, agenda_.now() + grace);
     guarantees_.closing(at);
     policy_.closing(at);

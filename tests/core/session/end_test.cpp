@@ -275,6 +275,24 @@ TEST_CASE("In the grace of a close pending operations still finish") {
   CHECK(script.session().closed());
 }
 
+TEST_CASE("The topology streams stay open during the grace, until no work is left") {
+  Led script{watched_nodes(1)};
+  if (GENERATE(false, true)) {
+    const auto hold = script.session().hold();
+    script.close(1s);
+    CHECK(script.streaming(0));
+    script.session().release(hold);
+    script.wait(1ms);
+  } else {
+    script.get(0);
+    script.close(1s);
+    CHECK(script.streaming(0));
+    script.answer(script.expect(a_get), missing());
+  }
+  CHECK_FALSE(script.streaming(0));
+  CHECK(script.session().closed());
+}
+
 TEST_CASE("When the grace is over pending operations end") {
   Led script;
   const auto write = script.put(0);
