@@ -1,6 +1,7 @@
 norikv_core_sources = files(
     'cluster/cluster_state.cpp',
     'cluster/cluster_state_views.cpp',
+    'cluster/extra_connections.cpp',
     'cluster/lockouts.cpp',
     'cluster/members.cpp',
     'cluster/outages.cpp',

@@ -1,5 +1,5 @@
 transport_tests = executable('transport_tests',
-  files('certificates_test.cpp', 'close_test.cpp', 'connect_failure_test.cpp', 'connection_test.cpp',
+  files('certificates_test.cpp', 'close_test.cpp', 'connect_failure_test.cpp', 'connection_test.cpp', 'extra_connection_test.cpp',
         'grpc/call_batch_test.cpp', 'grpc/interceptor_test.cpp', 'grpc/keeper_test.cpp', 'grpc/kept_calls_test.cpp',
         'grpc/sockets_test.cpp', 'grpc/target_test.cpp',
         'incident_test.cpp', 'openssl_server.cpp', 'outdated_test.cpp', 'proxy_answer_test.cpp', 'raw_peer.cpp', 'resets_test.cpp',

@@ -39,6 +39,7 @@ unit_test_files = files(
   '../core/routing/leader_search_test.cpp',
   '../core/operations/operation_test.cpp',
   '../core/operations/operations_test.cpp',
+  '../core/cluster/extra_connections_test.cpp',
   '../core/cluster/members_test.cpp',
   '../core/cluster/readiness_test.cpp',
   '../core/operations/retry_policy_test.cpp',

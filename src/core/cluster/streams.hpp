@@ -71,8 +71,8 @@ class Streams {
   /// before a new stream has been tried. Once the stream is silent, pauses of the loop do not count, so the silence is
   /// added up in short steps.
   ///
-  /// Only complete messages count, although large replies on a slow link can then make a healthy node down. Excusing
-  /// slow transfers hides real failures: puts can fill the link to a proxy whose server is frozen. So does counting
+  /// Only complete messages count, and `ExtraConnections` lets views pass large replies on a slow link. Excusing slow
+  /// transfers would hide real failures: puts can fill the link to a proxy whose server is frozen. So would counting
   /// received bytes, because a proxy can keep sending error pages.
   [[nodiscard]] std::optional<Report> on_silence_timer(std::size_t node, TimePoint now);
   /// `health`: the node's current one. `back_off` follows once the report has been published.

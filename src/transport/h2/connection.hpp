@@ -74,7 +74,7 @@ class Connection final : private SocketOwner, private SessionListener {
 
   /// Starts connecting to the node or its proxy; call once. Returns an error text on immediate failure. Otherwise
   /// returns an empty string, and reports the result to the owner.
-  [[nodiscard]] std::string start(const Endpoint& endpoint, TimePoint now);
+  [[nodiscard]] std::string start(const Endpoint& endpoint, Duration connect_timeout, TimePoint now);
 
   [[nodiscard]] bool has_room() const noexcept {
     return state_ == State::open && session_.has_room() && opened_while_blocked_ < max_while_blocked;
@@ -85,6 +85,8 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] Dialled dialled() const noexcept { return dialled_; }
   /// Whether no request or stream is in flight.
   [[nodiscard]] bool unused() const noexcept { return exchanges_.empty(); }
+  /// The number of calls in flight.
+  [[nodiscard]] std::size_t calls() const noexcept { return exchanges_.calls(); }
   /// Whether it has older TLS material than new connections get, including material that is still being loaded.
   [[nodiscard]] bool is_outdated() const noexcept { return shared_.awaits_security || security_ != shared_.security; }
   /// Whether at least one request was started on it.
@@ -184,6 +186,7 @@ class Connection final : private SocketOwner, private SessionListener {
   // The connect timeout is counted in parts, one after the other. The handshake needs the loop, so a loop that is
   // blocked must not use up more than one of them.
   static constexpr int connect_timeout_parts = 4;
+  Duration connect_timeout_{};
   int parts_left_ = connect_timeout_parts;
   TimePoint part_ends_{};
   tcp::SilenceDetector silence_;

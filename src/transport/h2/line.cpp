@@ -23,12 +23,13 @@ util::Address parsed(const std::string& name) {
 
 }  // namespace
 
-Line::Line(Shared& shared, LineOwner& owner, std::string name)
+Line::Line(Shared& shared, LineOwner& owner, std::string name, Duration connect_timeout)
     : shared_(shared),
       owner_(owner),
       name_(std::move(name)),
       address_(parsed(name_)),
       proxy_(shared.options.use_http_proxy ? proxy_of_environment(address_) : std::nullopt),
+      connect_timeout_(connect_timeout),
       // The grpc transport also rounds up. With a tiny interval, the loop would do nothing but exchange PINGs.
       keepalive_(std::chrono::ceil<std::chrono::milliseconds>(shared.options.keepalive)),
       random_(util::system_seed()) {}
@@ -144,7 +145,7 @@ void Line::dial_next() {
   const TimePoint at = now();
   auto attempt =
       std::make_unique<Connection>(shared_, self, name_, address_, *proxy_ ? &**proxy_ : nullptr, keepalive_);
-  const std::string error = attempt->start(plan_.take(at), at);
+  const std::string error = attempt->start(plan_.take(at), connect_timeout_, at);
   if (error.empty()) {
     trying_.push_back(std::move(attempt));
     return owner_.on_output(*trying_.back());  // no output yet, but this schedules its deadlines

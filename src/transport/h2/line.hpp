@@ -40,7 +40,7 @@ class LineOwner {
 /// when to dial a replacement for a silent connection, and when to switch to it.
 class Line final : private ConnectionOwner, private LookupOwner {
  public:
-  Line(Shared& shared, LineOwner& owner, std::string name);
+  Line(Shared& shared, LineOwner& owner, std::string name, Duration connect_timeout);
 
   void submit(Exchange& exchange, TimePoint now);
   /// Removes an exchange that has not ended.
@@ -63,6 +63,8 @@ class Line final : private ConnectionOwner, private LookupOwner {
 
   /// Whether it has a connection whose peer responds.
   [[nodiscard]] bool works() const noexcept { return current_ != nullptr && !current_->is_unresponsive(); }
+  /// Whether it works, and calls await their replies.
+  [[nodiscard]] bool is_busy() const noexcept { return works() && current_->calls() + waiting_.calls() > 0; }
   /// Why it does not work; none if it has not failed to connect since its last connection.
   [[nodiscard]] std::optional<core::Outage> outage() const;
   /// Another line has reached the node, so the failure of this one is outdated.
@@ -122,6 +124,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   const std::string name_;
   const util::Address address_;
   const ProxyChoice proxy_;
+  const Duration connect_timeout_;
   bool retired_ = false;
   bool has_failed_ = false;   // the last attempts to connect have all failed
   bool starts_over_ = false;  // until the attempt after `start_over` has ended

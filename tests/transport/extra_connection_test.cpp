@@ -1,0 +1,127 @@
+#include <atomic>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "support/catch.hpp"
+#include "transport/raw_peer.hpp"
+#include "transport/test_client.hpp"
+
+// The extra connection for the replacement of a silent topology stream, with every transport.
+namespace norikv::test::extra_connection_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int data = 0;
+constexpr int headers = 1;
+constexpr int settings = 4;
+constexpr int ping = 6;
+constexpr int ack = 1;
+constexpr int end_headers = 4;
+
+constexpr Duration silence = 100ms;
+
+void send_view(RawConnection& connection) {
+  connection.write_frame(headers, end_headers, connection.stream(),
+                         header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
+  connection.write_frame(data, 0, connection.stream(), std::string(5, '\0'));
+}
+
+void serve_stream(RawConnection& connection) {
+  if (!take_request(connection)) return;
+  send_view(connection);
+  connection.read_to_end();
+}
+
+/// A client whose first connection has a silent stream and a call without an answer. `later` serves all others.
+struct BusyClient {
+  explicit BusyClient(RawPeer::Script later)
+      : peer(Form::ipv4,
+             [this, later = std::move(later)](RawConnection& connection) {
+               if (connections++ > 0) return later(connection);
+               serve_usual(connection);
+             }),
+        client(each_kind(), {peer.address()}, {.silence = silence}) {
+    stream = client.watch(peer.address());
+    call = client.start(peer.address(), {.timeout = 60s});
+    REQUIRE(client.run_until([this] { return usual_requests >= 2; }));
+  }
+
+  /// It keeps sending, so that the transport does not suspect the connection.
+  void serve_usual(RawConnection& connection) {
+    connection.write_frame(settings, 0, 0);
+    while (const std::optional<int> type = connection.read_frame()) {
+      if (type == headers) ++usual_requests;
+      if (type == headers && sends_views) send_view(connection);
+      if (type == ping && connection.flags() != ack) connection.write_frame(ping, ack, 0, connection.payload());
+      if (type == headers) connection.write_frame(settings, 0, 0);
+    }
+  }
+
+  /// As the session does. That takes real time, because the transport measures the silence.
+  void replace_silent_stream() {
+    (void)client.run_until([] { return false; }, silence);
+    client.transport().cancel(stream);
+    stream = client.watch(peer.address());
+  }
+
+  [[nodiscard]] bool gets_view() {
+    return client.run_until([this] { return !client.views.at(stream).empty(); });
+  }
+
+  std::atomic<int> connections{0};
+  std::atomic<int> usual_requests{0};
+  std::atomic<bool> sends_views{false};
+  RawPeer peer;
+  TestClient client;
+  core::WatchId stream{};
+  core::CallId call{};
+};
+
+TEST_CASE("a silent stream behind a call is replaced on an extra connection, which is closed with that stream") {
+  BusyClient busy(serve_stream);
+  busy.replace_silent_stream();
+  REQUIRE(busy.gets_view());
+  CHECK(busy.peer.accepted() == 2);
+  CHECK(busy.client.transport().is_draining(busy.stream));
+  busy.client.transport().cancel(busy.stream);
+  CHECK(busy.client.run_until([&] { return busy.peer.finished() == 1; }));
+  CHECK_FALSE(busy.client.replied(busy.call));
+}
+
+TEST_CASE("a stream whose extra connections fail gets its views on the usual one, and does not end") {
+  BusyClient busy([](RawConnection& connection) { connection.reset(); });
+  busy.sends_views = true;
+  busy.replace_silent_stream();
+  REQUIRE(busy.gets_view());
+  CHECK(busy.peer.accepted() >= 3);
+  CHECK_FALSE(busy.client.ended(busy.stream));
+  CHECK_FALSE(busy.client.transport().is_draining(busy.stream));
+}
+
+TEST_CASE("an extra connection that falls silent is checked, reset and replaced") {
+  std::atomic<int> extras{0};
+  std::atomic<bool> reset{false};
+  BusyClient busy([&](RawConnection& connection) {
+    const int number = ++extras;
+    if (number == 2) return answer_all(connection);  // shows that the peer is not frozen
+    if (number > 2) return serve_stream(connection);
+    if (take_request(connection)) reset = connection.wait_for_reset(15s);
+  });
+  busy.replace_silent_stream();
+  CHECK(busy.gets_view());
+  CHECK(busy.client.run_until([&] { return reset.load(); }));
+  CHECK_FALSE(busy.client.ended(busy.stream));
+}
+
+TEST_CASE("a transport closes while a stream waits for its extra connection") {
+  BusyClient busy([](RawConnection& connection) { connection.read_to_end(); });
+  busy.replace_silent_stream();
+  REQUIRE(busy.client.run_until([&] { return busy.peer.accepted() > 1; }));
+  busy.client.close();
+  CHECK(busy.client.ended(busy.stream));
+}
+
+}  // namespace
+}  // namespace norikv::test::extra_connection_test
