@@ -35,9 +35,9 @@ struct BehindProxy {
   }
 
   /// Returns when the large replies have held up the usual connection for longer than a node may be silent.
-  [[nodiscard]] testing::Fault begin_transfer() {
+  [[nodiscard]] testing::Fault begin_transfer(Duration timeout = 60s) {
     testing::Fault slow_link = proxy.throttle(20'000);
-    for (const GetOutcome& read : reads) guest->get("large", read.callback());
+    for (const GetOutcome& read : reads) guest->get("large", {.timeout = timeout}, read.callback());
     REQUIRE(guest.loop().run_until([this] { return count(NodeHealth::suspect) > 0; }));
     // This also outlasts the tries of a `StreamMover`.
     guest.loop().run_for(4 * silence);
@@ -73,6 +73,13 @@ TEST_CASE_METHOD(BehindProxy, "Large replies on a slow link make no node down, a
   for (const GetOutcome& read : reads) CHECK(ended(read.result()) == "ok");
   CHECK(guest.loop().run_until([this] { return proxy.counters().open == 1; }));
   CHECK(proxy.counters().connections == 2);
+  CHECK(count(NodeHealth::suspect) == 1);
+  CHECK(count(NodeHealth::down) == 0);
+}
+
+TEST_CASE_METHOD(BehindProxy, "The large replies to reads that have timed out make no node down", "[slow]") {
+  const testing::Fault slow_link = begin_transfer(silence + silence / 2);
+  CHECK(all_came(reads));
   CHECK(count(NodeHealth::suspect) == 1);
   CHECK(count(NodeHealth::down) == 0);
 }

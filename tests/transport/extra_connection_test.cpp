@@ -2,6 +2,7 @@
 #include <chrono>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "support/catch.hpp"
 #include "transport/raw_peer.hpp"
@@ -44,7 +45,7 @@ struct BusyClient {
              }),
         client(each_kind(), {peer.address()}, {.silence = silence}) {
     stream = client.watch(peer.address());
-    call = client.start(peer.address(), {.timeout = 60s});
+    call = client.start(peer.address(), {.timeout = 60s, .method = wire::Method::get});
     REQUIRE(client.run_until([this] { return usual_requests >= 2; }));
   }
 
@@ -88,6 +89,18 @@ TEST_CASE("a silent stream behind a call is replaced on an extra connection, whi
   busy.client.transport().cancel(busy.stream);
   CHECK(busy.client.run_until([&] { return busy.peer.finished() == 1; }));
   CHECK_FALSE(busy.client.replied(busy.call));
+}
+
+TEST_CASE("a stream gets an extra connection also behind cancelled calls, whose replies may still be sent") {
+  BusyClient busy(serve_stream);
+  // Their resets are sent one at a time, so some are still postponed on a busy machine too.
+  std::vector calls{busy.call};
+  while (calls.size() < 10) calls.push_back(busy.client.start(busy.peer.address(), {.method = wire::Method::get}));
+  REQUIRE(busy.client.run_until([&] { return busy.usual_requests > std::ssize(calls); }));
+  for (const core::CallId call : calls) busy.client.transport().cancel(call);
+  for (const core::CallId call : calls) busy.client.reply_of(call);
+  busy.replace_silent_stream();
+  CHECK(busy.gets_view());
 }
 
 TEST_CASE("a stream whose extra connections fail gets its views on the usual one, and does not end") {

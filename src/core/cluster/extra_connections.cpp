@@ -61,7 +61,10 @@ bool ExtraConnections::carries(WatchId id) const {
 bool ExtraConnections::is_draining(WatchId id) const {
   const std::string& address = streams_.at(id).stream.address;
   const auto is_successor = [&](const auto& open) { return open.first != id && open.second.stream.address == address; };
-  return std::ranges::none_of(streams_, is_successor) || !is_busy_(address);
+  const auto successor = std::ranges::find_if(streams_, is_successor);
+  if (successor == streams_.end()) return true;
+  // Even after all calls were reset, buffers on the way can hold their replies.
+  return successor->second.has_sent_view && !is_busy_(address);
 }
 
 bool ExtraConnections::try_extra(const std::string& address) {

@@ -85,8 +85,10 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] Dialled dialled() const noexcept { return dialled_; }
   /// Whether no request or stream is in flight.
   [[nodiscard]] bool unused() const noexcept { return exchanges_.empty(); }
-  /// The number of calls in flight.
-  [[nodiscard]] std::size_t calls() const noexcept { return exchanges_.calls(); }
+  /// Whether calls are in flight, including those that were abandoned but not reset yet.
+  [[nodiscard]] bool expects_replies() const noexcept {
+    return exchanges_.calls() > 0 || session_.has_postponed_resets();
+  }
   /// Whether it has older TLS material than new connections get, including material that is still being loaded.
   [[nodiscard]] bool is_outdated() const noexcept { return shared_.awaits_security || security_ != shared_.security; }
   /// Whether at least one request was started on it.

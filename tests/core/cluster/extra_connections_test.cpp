@@ -95,9 +95,10 @@ TEST_CASE_METHOD(BusyNode, "A stream on an extra connection is draining, unless 
   extra.on_view(replacement, now);
   CHECK(extra.is_draining(replacement));
   CHECK_FALSE(open());
+  is_busy = GENERATE(false, true);
   CHECK_FALSE(extra.is_draining(replacement));
-  is_busy = false;
-  CHECK(extra.is_draining(replacement));
+  extra.on_view(stream, now);
+  CHECK(extra.is_draining(replacement) == !is_busy);
 }
 
 }  // namespace norikv::core_extra_connections_test
