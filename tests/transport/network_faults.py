@@ -72,6 +72,9 @@ class Relay:
     def forget(self):
         self.forgotten.update(self.open)
 
+    def still_open(self) -> list[tuple[socket.socket, socket.socket]]:
+        return [pair for pair in self.open if pair not in self.ended]
+
     def vanish(self):
         """Simulates a dead machine: the sockets drop every packet, so that nothing is acknowledged or refused."""
         self.forget()
@@ -220,7 +223,7 @@ class NetworkFaults(unittest.TestCase):
         first, second = (self.relay(address, 7000) for address in self.names.addresses)
         clients = {transport: self.client(transport, f"{NAME}:7000", 7) for transport in TRANSPORTS}
         time.sleep(2)
-        self.assertEqual((first.connections, second.connections), (len(TRANSPORTS), 0))
+        self.assertEqual((len(first.still_open()), second.connections), (len(TRANSPORTS), 0))
         first.vanish()
         for gap in self.longest_gaps("lost machine at the first of two addresses", clients).values():
             self.assertLess(gap, 3)
@@ -320,12 +323,14 @@ class NetworkFaults(unittest.TestCase):
         }
         time.sleep(2)
         before = {transport: relay.connections for transport, relay in relays.items()}
+        in_use = {transport: relay.still_open() for transport, relay in relays.items()}
         self.server.send_signal(signal.SIGSTOP)
         time.sleep(10)
         self.server.send_signal(signal.SIGCONT)
         time.sleep(1)
-        for relay in relays.values():
-            self.assertEqual([pair for pair in relay.open if pair not in relay.ended], relay.open[:1], "only the first one is open")
+        for transport, relay in relays.items():
+            self.assertEqual(len(in_use[transport]), 1)
+            self.assertEqual(relay.still_open(), in_use[transport], "only the former connection is open")
         self.longest_gaps("server frozen for 10 s", clients)
         for transport, relay in relays.items():
             print(f"new connections over {transport}: {relay.connections - before[transport]}", flush=True)
