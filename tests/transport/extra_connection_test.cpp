@@ -128,6 +128,23 @@ TEST_CASE("an extra connection that falls silent is checked, reset and replaced"
   CHECK_FALSE(busy.client.ended(busy.stream));
 }
 
+TEST_CASE("a stream gets no extra connection to a peer that has not answered the check of the usual one") {
+  std::atomic<int> connections{0};
+  RawPeer frozen(Form::ipv4, [&](RawConnection& connection) {
+    if (connections++ == 0) connection.write_frame(settings, 0, 0);
+    connection.read_to_end();
+  });
+  // The long timeout keeps the transport waiting for its first replacement of the connection.
+  TestClient client(each_kind(), {frozen.address()}, {.connect_timeout = 3s, .silence = silence});
+  const core::WatchId stream = client.watch(frozen.address());
+  client.start(frozen.address(), {.timeout = 60s});
+  REQUIRE(client.run_until([&] { return frozen.accepted() == 2; }));
+  client.transport().cancel(stream);
+  client.watch(frozen.address());
+  // This takes real time, because only waiting shows that no connection comes.
+  CHECK_FALSE(client.run_until([&] { return frozen.accepted() > 2 && frozen.finished() == 0; }, 300ms));
+}
+
 TEST_CASE("a transport closes while a stream waits for its extra connection") {
   BusyClient busy([](RawConnection& connection) { connection.read_to_end(); });
   busy.replace_silent_stream();

@@ -23,8 +23,8 @@ namespace norikv::core {
 /// session would otherwise count the silence of a frozen node from the beginning.
 class ExtraConnections {
  public:
-  /// Whether the usual connection of this node's stream works, and replies may be on their way. That includes the
-  /// replies to calls that have ended, but whose resets are postponed.
+  /// Whether replies may be on their way on the usual connection of this node's stream. That includes the replies to
+  /// calls that have ended, but whose resets are postponed. A connection on which nothing at all arrives is not busy.
   using IsBusy = std::function<bool(const std::string& address)>;
 
   ExtraConnections(const ConnectionOptions& options, IsBusy is_busy);

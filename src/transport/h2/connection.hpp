@@ -106,6 +106,7 @@ class Connection final : private SocketOwner, private SessionListener {
   void release_window(Exchange& exchange);
 
   [[nodiscard]] bool is_unresponsive() const noexcept { return silence_.is_unresponsive(); }
+  [[nodiscard]] bool has_missed_ping() const noexcept { return silence_.has_missed_ping(); }
   /// Whether the peer ended it because of our PINGs.
   [[nodiscard]] bool pinged_too_often() const noexcept;
   /// The replacement for this silent connection has received the peer's SETTINGS.

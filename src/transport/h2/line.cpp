@@ -57,6 +57,11 @@ void Line::take_back(Exchange& exchange) {
   exchange.line = nullptr;
 }
 
+bool Line::is_busy() const noexcept {
+  if (current_ == nullptr || current_->has_missed_ping()) return false;
+  return current_->expects_replies() || waiting_.calls() > 0;
+}
+
 void Line::fail(Exchange& exchange) {
   exchange.line = nullptr;
   owner_.on_end(exchange, Outcome{last_failure_});

@@ -64,9 +64,7 @@ class Line final : private ConnectionOwner, private LookupOwner {
   /// Whether it has a connection whose peer responds.
   [[nodiscard]] bool works() const noexcept { return current_ != nullptr && !current_->is_unresponsive(); }
   /// See `core::ExtraConnections::IsBusy`.
-  [[nodiscard]] bool is_busy() const noexcept {
-    return works() && (current_->expects_replies() || waiting_.calls() > 0);
-  }
+  [[nodiscard]] bool is_busy() const noexcept;
   /// Why it does not work; none if it has not failed to connect since its last connection.
   [[nodiscard]] std::optional<core::Outage> outage() const;
   /// Another line has reached the node, so the failure of this one is outdated.

@@ -47,6 +47,8 @@ class SilenceDetector {
 
   /// Whether the connection is suspect. If so, call `advance_to` whenever data arrives, not only at the deadline.
   [[nodiscard]] bool suspects() const noexcept { return stage_ != Stage::listening; }
+  /// Whether the peer has not answered the ping in time, and has sent nothing since.
+  [[nodiscard]] bool has_missed_ping() const noexcept { return suspects() && stage_ != Stage::asked; }
   /// Whether the peer has answered neither the ping nor a replacement, and has sent nothing since.
   [[nodiscard]] bool is_unresponsive() const noexcept { return is_unresponsive_; }
   /// When to call `advance_to`; nullopt = never.
