@@ -1,21 +1,19 @@
 import { isUtf8 } from 'node:buffer';
 
-import { type BulkEntry, type Convert, convertNow, keyToEntry, pairConversion } from './bulk_entry';
+import { copy } from './buffers';
 import type { Calls } from './calls';
+import { copyKey, typeError, wrongType } from './checks';
 import type { Codec } from './codec';
 import { bound } from './context';
 import { BulkError, type BulkResult, messageOf, NorikvError, toError, unsent } from './errors';
 import type { NativeBulkResult, Supply } from './native';
 import type { BulkProgress, Bytes, PutManyOptions, Source } from './options';
-import { isCollection, type OpenSource, open } from './source';
+import { type OpenSource, open } from './source';
 import { setImmediate } from './timers';
 
 // One answer to the add-on: enough to make its cost per entry small, and little against what the add-on reads ahead.
 const batchEntries = 256;
 const batchBytes = 1024 * 1024;
-
-// As in the library's `BulkOptions`.
-const defaultMaxFailures = 10_000;
 
 // Passed in place of an invalid entry. It exceeds the limit of 1,024 bytes, so the add-on fails it unsent and
 // keeps the indexes, the progress and `maxFailures` right.
@@ -24,7 +22,6 @@ const invalidKey = ' '.repeat(1025);
 /** One `putMany` or `removeMany`: feeds the add-on, which does the pacing, and converts its result. */
 export class Bulk {
   readonly #source: OpenSource;
-  readonly #toEntry: Convert;
   #first: Promise<Bytes[]> | undefined;
   #exhausted = false;
   #ended = false;
@@ -36,16 +33,8 @@ export class Bulk {
   #thrown: { cause: unknown } | undefined;
 
   constructor(private readonly method: 'putMany' | 'removeMany', source: Source<unknown>,
-              codec: Codec, private readonly options: Omit<PutManyOptions, 'encoding'>) {
-    const name = method === 'putMany' ? 'entries' : 'keys';
-    const toEntry = method === 'putMany' ? pairConversion(codec, isCollection(source)) : keyToEntry;
-    if (isCollection(source)) {
-      this.#source = open(name, convertNow(source, toEntry, options.maxFailures ?? defaultMaxFailures));
-      this.#toEntry = (entry) => entry as BulkEntry;
-    } else {
-      this.#source = open(name, source);
-      this.#toEntry = toEntry;
-    }
+              private readonly codec: Codec, private readonly options: Omit<PutManyOptions, 'encoding'>) {
+    this.#source = open(method === 'putMany' ? 'entries' : 'keys', source);
     // Begun at once, as by `for await`: until then a stream's errors are uncaught, and readline drops its lines.
     if (this.#source.waits) this.#first = this.#read();
   }
@@ -93,7 +82,7 @@ export class Bulk {
         const next = this.#source.next();
         const { done, value } = waits ? await next : (next as IteratorResult<unknown>);
         if (done || this.#ended) this.#exhausted = true;
-        else bytes += this.#append(batch, this.#toEntry(value));
+        else bytes += this.#append(batch, value);
       }
     } catch (cause) {
       this.#exhausted = true;
@@ -103,15 +92,25 @@ export class Bulk {
   }
 
   /** Appends an entry's key and value, and returns their size. */
-  #append(batch: Bytes[], entry: BulkEntry): number {
+  #append(batch: Bytes[], entry: unknown): number {
     const index = this.#taken++;
-    if (entry.error !== undefined) {
-      this.#invalid.set(index, entry);
+    const puts = this.method === 'putMany';
+    const given: unknown = puts && Array.isArray(entry) ? entry[0] : entry;
+    try {
+      if (puts && !Array.isArray(entry)) throw wrongType('an entry', 'an array of key and value', entry);
+      if (puts && (entry as unknown[]).length > 2)
+        throw typeError('an entry must have only a key and a value; options apply to the whole call');
+      this.#source.check?.(index, entry);
+      // A generator may reuse its buffer for the next entry of the batch.
+      const key = copyKey(given);
+      const value = puts ? copy(this.codec.encode('value', (entry as unknown[])[1])) : '';
+      batch.push(key, value);
+      return key.length + value.length;
+    } catch (cause) {
+      this.#invalid.set(index, { key: given, error: new NorikvError(unsent('INVALID_ARGUMENT', messageOf(cause)), { cause }) });
       batch.push(invalidKey, '');
       return invalidKey.length;
     }
-    batch.push(entry.key, entry.value);
-    return entry.key.length + entry.value.length;
   }
 
   #report(numbers: BulkProgress): void {

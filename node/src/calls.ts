@@ -1,7 +1,8 @@
+import { copy } from './buffers';
 import { Clock } from './clock';
 import type { Stats } from './cluster';
 import { detached } from './context';
-import { cancelled, closed, type Outage, toError } from './errors';
+import { cancelled, closed, type NativeError, type Outage, toError } from './errors';
 import { Call, Gate, type Host, type Start } from './gate';
 import { addon } from './load';
 import type { NativeClient, NativeOptions } from './native';
@@ -9,6 +10,7 @@ import type { Bytes, CallOptions } from './options';
 import { QueueRoom } from './queue_room';
 import { withWeakToken } from './settings';
 import { onAbort } from './signals';
+import { setImmediate } from './timers';
 import { Waiting } from './waiting';
 
 // addon/options.cpp sets the limits of the C++ client above these.
@@ -21,6 +23,11 @@ const maxWrites = 256;
 const maxCombinedWrites = 4096;
 // With one write in flight per shard: as many as one shard of NoriKV 0.1.0 completes in half of the default timeout.
 const maxOrderedWrites = 16;
+
+/** Rejects in a later turn. The rest of a long loop then needs little heap, and its errors are freed one by one. */
+function refuse(refusal: NativeError, key: Bytes | undefined): Promise<never> {
+  return new Promise((_, reject) => setImmediate(() => reject(toError(refusal, undefined, key))));
+}
 
 /** Owns the add-on's client, and takes each call through its gate, its signal and the closing of the client. */
 export class Calls implements Host {
@@ -87,7 +94,21 @@ export class Calls implements Host {
   }
 
   /** As `run`, but also while the client closes. */
-  async runPart<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
+  runPart<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
+    const refusal = options.signal?.aborted ? undefined : gate.burstRefusal();
+    if (refusal === undefined) return this.#pass(gate, key, size, options, start, named);
+    gate.failedUnsent += 1;
+    return refuse(refusal, named);
+  }
+
+  /** The form in which the value of a put waits for its turn. */
+  hold(value: Bytes): Bytes {
+    // A loop of puts keeps all its copies until it ends, so a put that is going to be refused makes none.
+    if (this.writes.burstRefusal() !== undefined) return value;
+    return this.writes.fitsHeap() ? copy(value) : Buffer.from(value as string);
+  }
+
+  async #pass<T>(gate: Gate, key: Bytes, size: number, options: CallOptions, start: Start<T>, named?: Bytes): Promise<T> {
     const { signal, timeout = this.native.settings.timeout } = options;
     let forget: (() => void) | undefined;
     try {

@@ -130,9 +130,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
     checkCondition(options);
     const { ttl, ifAbsent, ifVersion, idempotencyKey, repeatable } = options;
     const calls = this.#calls;
-    const encoded = this.#codec.forCall(options).encode('value', value);
-    // A loop of puts keeps all its copies until it ends, so a put that is going to be refused makes none.
-    const bytes = calls.writes.burstRefusal() === undefined ? copy(encoded) : encoded;
+    const bytes = calls.hold(this.#codec.forCall(options).encode('value', value));
     // With `await`, a queued put would also keep `value`, which can be much larger than the bytes that the queue counts.
     return traced(this, 'put', key, () => calls.run(calls.writes, key, Buffer.byteLength(bytes), options, (timeout, id) =>
       calls.native.put(key, bytes, timeout, id, ttl, ifAbsent ? null : ifVersion, idempotencyKey, repeatable), key));
@@ -149,9 +147,9 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
   }
 
   /**
-   * Stores any number of entries. It copies an array, a Map or a Set at once, and reads a generator or a stream as it
-   * proceeds. Entries of one key keep their order. Unless all succeed, it rejects with a `BulkError`, whose `result`
-   * lists those that failed or were not tried.
+   * Stores any number of entries. It takes a shallow copy of an array, a Map or a Set at once. It reads their objects and
+   * bytes, and any other source, as it proceeds. Entries of one key keep their order. Unless all succeed, it rejects
+   * with a `BulkError`, whose `result` lists those that failed or were not tried.
    */
   putMany(entries: Source<readonly [Bytes, unknown]>, options: JsonOptions<PutManyOptions>): Promise<BulkResult>;
   putMany(entries: Source<readonly [Bytes, InputOf<Default>]>, options?: BufferOptions<PutManyOptions>): Promise<BulkResult>;

@@ -49,8 +49,14 @@ export class Codec {
   }
 }
 
+/** A key or a property for a message. `inspect` passes the characters that reorder text or separate lines. */
+function quoted(name: Bytes): string {
+  const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
+  return inspect(name, { breakLength: Number.POSITIVE_INFINITY }).replace(/[\p{Bidi_Control}\u2028\u2029]/gu, escaped);
+}
+
 function lossError(key: Bytes, problem: string): Error {
-  return Object.assign(invalid(`the update would lose data, because the value of the key ${inspect(key)} ${problem}`), { key });
+  return Object.assign(invalid(`the update would lose data, because the value of the key ${quoted(key)} ${problem}`), { key });
 }
 
 function jsonText(name: string, value: unknown): string {
@@ -58,7 +64,7 @@ function jsonText(name: string, value: unknown): string {
     // The `toJSON` of an invalid Date has already returned null.
     const isInvalidDate = part === null && isDate(this[property]);
     if (!isInvalidDate && !isLostInJson(part, Array.isArray(this))) return part;
-    const place = property === '' ? name : `the property ${inspect(property)} in ${name}`;
+    const place = property === '' ? name : `the property ${quoted(property)} in ${name}`;
     throw isInvalidDate ? typeError(`${place} must be ${representable}, not an invalid Date`) : wrongType(place, representable, part);
   });
   if (text === undefined) throw wrongType(name, representable, value);
@@ -86,6 +92,6 @@ export function parse(key: Bytes, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw Object.assign(new SyntaxError(`the value of the key ${inspect(key)} is not JSON`), { key });
+    throw Object.assign(new SyntaxError(`the value of the key ${quoted(key)} is not JSON`), { key });
   }
 }

@@ -26,8 +26,10 @@ export interface Host {
 
 /** Decides whether a call may wait, and is told what becomes of the calls. */
 export interface Account {
-  /** The error for a call that would have to wait behind this many bytes, if they can never fit. */
-  refusalAfter(bytes: number): NativeError | undefined;
+  /** The error for a call that would have to wait behind this many calls and bytes, if it can never fit. */
+  refusalAfter(calls: number, bytes: number): NativeError | undefined;
+  /** Whether the heap has room for a value that comes after this many bytes, besides those that wait already. */
+  fitsHeapAfter(bytes: number): boolean;
   /** A call has to wait. Returns the error with which it ends instead, if any. */
   tryEnter(call: Call): NativeError | undefined;
   /** A call has stopped waiting. */
@@ -85,6 +87,7 @@ export class Gate {
   /** Calls that have ended in the queue, or could not start. */
   failedUnsent = 0;
   readonly #arrived = new Queue<Call>();
+  #arrivedCalls = 0;
   #arrivedBytes = 0;
   readonly #waiting = new Queue<Call>();
   readonly #keys = new Map<string, KeyCalls>();
@@ -109,21 +112,23 @@ export class Gate {
    * would run while a program is still submitting a long series.
    */
   add(call: Call): void {
-    const refusal = this.burstRefusal();
-    if (refusal !== undefined) {
-      this.failedUnsent += 1;
-      call.reject(refusal);
-      return;
-    }
     this.queued += 1;
+    this.#arrivedCalls += 1;
     this.#arrivedBytes += call.size;
     this.#arrived.push(call);
     this.#schedule();
   }
 
-  /** The error that `add` gives at once, because the calls that have just arrived exceed the bytes of gate and queue. */
+  /** The error for a further call, if those that have just arrived are more than gate and queue can hold. */
   burstRefusal(): NativeError | undefined {
-    return this.account?.refusalAfter(this.#arrivedBytes - this.limits.bytes);
+    const { calls, followers = 0, bytes } = this.limits;
+    const mostInFlight = calls + 2 * followers;  // see `#mayStart`
+    return this.account?.refusalAfter(this.#arrivedCalls - mostInFlight, this.#arrivedBytes - bytes);
+  }
+
+  /** Whether the value of a further call may wait as a string. */
+  fitsHeap(): boolean {
+    return this.account?.fitsHeapAfter(this.#arrivedBytes) ?? true;
   }
 
   /** Fails a call that is queued. */
@@ -174,6 +179,7 @@ export class Gate {
 
   readonly #advance = (): void => {
     this.#scheduled = false;
+    this.#arrivedCalls = 0;
     this.#arrivedBytes = 0;
     const now = this.host.clock.now();
     while (this.#waiting.first !== undefined && this.#hasRoom()) this.#admit(this.#waiting.first, now);

@@ -96,7 +96,10 @@ export interface ClientOptions {
    * call for every 4.5 KiB of Node's heap limit, shared by the clients of a thread.
    */
   maxQueuedCalls?: number | undefined;
-  /** The same limit in bytes of the waiting calls' keys, values and vectors. The default is an eighth of the heap limit. */
+  /**
+   * The same limit in bytes of the waiting calls' keys, values and vectors. The default is a quarter of the memory of the
+   * machine or container, shared by the clients of a thread.
+   */
   maxQueuedBytes?: number | undefined;
 }
 

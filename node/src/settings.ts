@@ -2,7 +2,7 @@ import { defaultAuthorities } from './authorities';
 import { warnIfDetached } from './buffers';
 import { checkOptions, isBytes, kindOf, wrongType } from './checks';
 import type { WithEncoding } from './codec';
-import { invalid, isError, messageOf } from './errors';
+import { invalid, isError } from './errors';
 import type { NativeOptions } from './native';
 import type { ClientOptions, TlsOptions } from './options';
 
@@ -46,7 +46,7 @@ function namesNodes(options: unknown): options is ClientOptions {
   return nodes !== undefined && url === undefined;
 }
 
-/** Whether the text has a scheme, a password or parameters. The library's message would quote it as a wrong address. */
+/** Whether the text has a scheme, a password or parameters, so that the error can say where a URL belongs. */
 function looksLikeUrl(node: unknown): boolean {
   return typeof node === 'string' ? !node.trim().startsWith('unix:') && /:\/\/|[@?]/.test(node) : isUrl(node);
 }
@@ -111,8 +111,14 @@ function nativeToken(token: ClientOptions['token']): NativeOptions['token'] {
       else if (typeof given?.token === 'string') answer(given.token, given.expiresIn);
       else answer(undefined, 'it must return a string or { token, expiresIn }');
     } catch (error) {
-      // An object that is no error may be the response of a token service, so its content is not shown.
-      answer(undefined, typeof error === 'string' || isError(error) ? messageOf(error) : `it has thrown ${kindOf(error)}`);
+      answer(undefined, tokenFailure(error));
     }
   };
+}
+
+/** Omits what may hold a token: an object may be the response of a token service, and a parser's error quotes its input. */
+function tokenFailure(thrown: unknown): string {
+  if (typeof thrown === 'string') return thrown;
+  if (!isError(thrown)) return `it has thrown ${kindOf(thrown)}`;
+  return thrown.name === 'SyntaxError' ? 'it has thrown SyntaxError' : thrown.message;
 }

@@ -1,10 +1,11 @@
 import type { Interface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { ReadableStream } from 'node:stream/web';
-import { isUint8Array } from 'node:util/types';
+import { isMap, isSet, isUint8Array } from 'node:util/types';
 
 import { checkIterable, kindOf, typeError } from './checks';
 import type { Source } from './options';
+import { Snapshot } from './snapshot';
 
 /** The opened source of a bulk call. */
 export interface OpenSource {
@@ -13,21 +14,18 @@ export interface OpenSource {
   next(): IteratorResult<unknown> | Promise<IteratorResult<unknown>>;
   /** Ends a source that is not exhausted. A stream ends even while `next` is pending; a generator only after that. */
   release(): unknown;
+  /** Throws if the item with this index can no longer be written as it was given. */
+  check?(index: number, item: unknown): void;
 }
 
-const collections = ['Array', 'Map', 'Set', 'Array Iterator', 'Map Iterator', 'Set Iterator'];
-
-/** Whether all items of a source are in memory already, where the program may clear or change them after the call. */
-export function isCollection(source: unknown): source is Iterable<unknown> {
-  return collections.includes(kindOf(source)) && !(Symbol.asyncIterator in Object(source));
-}
+/** The iterators of what is in memory already, where the program may clear it after the call. */
+const collectionIterators = ['Array', 'Map', 'Set', 'URLSearchParams', 'Headers', 'FormData'].map((name) => `${name} Iterator`);
 
 /** Throws a TypeError that mentions `name` for what is no source of whole items. */
 export function open(name: 'keys' | 'entries', source: Source<unknown>): OpenSource {
   if (!(Symbol.asyncIterator in Object(source))) {
     checkIterable(name, source);
-    const iterator = (source as Iterable<unknown>)[Symbol.iterator]();
-    return { waits: false, next: () => iterator.next(), release: () => iterator.return?.() };
+    return openIterable(source as Iterable<unknown>);
   }
   if (isByteStream(source)) throw bytesError(name);
   if (isWebStream(source)) return openWebStream(name, source);
@@ -38,6 +36,18 @@ export function open(name: 'keys' | 'entries', source: Source<unknown>): OpenSou
     return iterator.return?.();
   };
   return { waits: true, next: () => iterator.next(), release };
+}
+
+function openIterable(source: Iterable<unknown>): OpenSource {
+  if (Array.isArray(source) || isMap(source) || isSet(source)) return openCollection(source);
+  const iterator = source[Symbol.iterator]();
+  if (collectionIterators.includes(kindOf(iterator))) return openCollection({ [Symbol.iterator]: () => iterator });
+  return { waits: false, next: () => iterator.next(), release: () => iterator.return?.() };
+}
+
+function openCollection(collection: Iterable<unknown>): OpenSource {
+  const snapshot = new Snapshot(collection);
+  return { waits: false, next: () => snapshot.items.next(), release: () => {}, check: (index, item) => snapshot.check(index, item) };
 }
 
 function openWebStream(name: string, source: ReadableStream<unknown>): OpenSource {

@@ -15,8 +15,12 @@ export class Waiting implements Account {
 
   constructor(private readonly room: QueueRoom, private readonly native: NativeClient, private readonly kind: 'reads' | 'writes') {}
 
-  refusalAfter(bytes: number): NativeError | undefined {
-    return this.room.refusalAfter(bytes);
+  refusalAfter(calls: number, bytes: number): NativeError | undefined {
+    return this.room.refusalAfter(calls, bytes);
+  }
+
+  fitsHeapAfter(bytes: number): boolean {
+    return this.room.fitsHeapAfter(bytes);
   }
 
   tryEnter(call: Call): NativeError | undefined {

@@ -36,7 +36,7 @@ test('queued puts from one refilled buffer store their own keys and values', asy
   assert.deepEqual(await client.getMany(names), names);
 });
 
-test('every method uses the key that it was given', async (t) => {
+test('every method but a bulk write uses the key that it was given', async (t) => {
   const client = prefixed(t, 'key:');
   const stored = (call) => call.then(() => client.get('key'));
   const calls = [
@@ -47,8 +47,6 @@ test('every method uses the key that it was given', async (t) => {
     [(key) => client.put(key, 'new', { ifAbsent: true }).catch((error) => `${error.key}`), 'key'],
     [(key) => stored(client.remove(key)), null],
     [(key) => stored(client.update(key, () => 'new')), 'new'],
-    [(key) => stored(client.putMany([[key, 'new']])), 'new'],
-    [(key) => stored(client.removeMany(new Set([key]))), null],
     [(key) => Promise.resolve(client.watchKey(key)).then((events) => events.next()).then(({ value }) => value.after?.value), 'old'],
   ];
   for (const [start, expected] of calls) {
@@ -88,30 +86,62 @@ test('a bulk call uses the entries that a collection had at the call', async (t)
   }
 });
 
-test('putMany stores the values that a collection had at the call', async (t) => {
-  const client = prefixed(t, 'values:');
-  const [bytes, pair, counter] = [bytesOf('given'), ['pair', 'given'], { count: 5 }];
-  const calls = [client.putMany([['bytes', bytes], pair]), client.putMany(new Map([['json', counter]]), { encoding: 'json' })];
-  wipe(bytes);
-  pair[1] = 'later';
-  counter.count = 0;
-  await Promise.all(calls);
-  assert.deepEqual(await client.getMany(['bytes', 'pair', 'json']), ['given', 'given', '{"count":5}']);
+test('a collection of any class may be cleared after a bulk call', async (t) => {
+  const client = prefixed(t, 'class:');
+  class Tagged extends Map {
+    get [Symbol.toStringTag]() {
+      return 'Cache';
+    }
+  }
+  class Generating extends Map {
+    *[Symbol.iterator]() {
+      yield* this.entries();
+    }
+  }
+  const wrapper = (map) => ({ [Symbol.iterator]: () => map.entries(), delete: (key) => map.delete(key) });
+  const pairs = [['key', 'value']];
+  const sources = [new Tagged(pairs), new Generating(pairs), wrapper(new Map(pairs)), new URLSearchParams(pairs), new Headers(pairs)];
+  const calls = sources.map((source) => client.putMany(source));
+  for (const source of sources) source.delete('key');
+  assert.deepEqual((await Promise.all(calls)).map(({ succeeded }) => succeeded), sources.map(() => 1));
 });
 
-test('putMany copies a large value once, however many entries of a collection have it', async (t) => {
-  let converted = 0;
-  const shared = { toJSON: () => `${++converted}`.repeat(2000) };
-  await prefixed(t, 'shared:').putMany([['a', shared], ['b', 0], ['c', shared]], { encoding: 'json' });
-  assert.equal(converted, 1);
+test('a bulk call opens a lazy iterable once, and does not read it at the call', async (t) => {
+  const steps = [];
+  const lazy = { [Symbol.iterator]: () => steps.push('open') && { next: () => ({ done: steps.push('next') > 2, value: 'key' }) } };
+  const call = prefixed(t, 'lazy:').removeMany(lazy);
+  assert.deepEqual(steps, ['open']);
+  assert.equal((await call).succeeded, 1);
 });
 
-test('putMany makes no error for the entries of a collection that lie far beyond maxFailures', async (t) => {
-  let converted = 0;
-  const invalid = { toJSON: () => void ++converted };
-  const call = prefixed(t, 'invalid:').putMany(Array(100_000).fill(['key', invalid]), { encoding: 'json', maxFailures: 10 });
-  assert.equal(converted, 10);
-  assert.equal((await support.failure(call)).stopped, true);
+test('an entry of a collection fails if its bytes are detached before they are read', async (t) => {
+  const client = prefixed(t, 'detached:');
+  for (const sourceOf of [(pairs) => pairs, (pairs) => new Map(pairs)]) {
+    const [key, value, removed] = ['key', 'value', 'removed'].map(bytesOf);
+    const calls = [client.putMany(sourceOf([['a', bytesOf('kept')], [key, ''], ['b', value]])), client.removeMany(new Set([removed]))];
+    for (const bytes of [key, value, removed]) detach(bytes);
+    const errors = await Promise.all(calls.map(support.failure));
+    assert.deepEqual(errors.map(({ result }) => result.failed.map(({ index }) => index)), [[1, 2], [0]]);
+    assert.match(errors[0].message, /detached/);
+    assert.deepEqual(await client.getMany(['a', 'b', '']), ['kept', null, null]);
+  }
+});
+
+test('putMany needs little heap besides its collection', async (t) => {
+  const { code, output } = await support.run(`
+    import { Client } from 'norikv';
+    const client = new Client(JSON.parse(process.argv[2]));
+    const heap = () => { gc(); return process.memoryUsage().heapUsed; };
+    const pairs = (value) => Array.from({ length: 100_000 }, (_, index) => ['key' + index, value()]);
+    const sources = [[pairs(() => 'text')], [new Map(pairs(() => 'text'))], [pairs(() => ({ id: 1 })), 'json'], [pairs(() => Buffer.from('bytes'))]];
+    console.log(JSON.stringify(sources.map(([source, encoding]) => {
+      const before = heap();
+      client.putMany(source, { encoding });
+      return (heap() - before) / 100_000;
+    })));
+    process.exit();`, { nodes: await support.silentNode(t) }, ['--expose-gc']);
+  assert.equal(code, 0, output);
+  assert.ok(JSON.parse(output).every((bytes) => bytes < 32), `bytes for each entry: ${output}`);
 });
 
 test('an update returns what it has stored, although that buffer is detached during the write', async (t) => {

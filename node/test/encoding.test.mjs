@@ -55,6 +55,16 @@ test('the error for a value that is not JSON shows nothing of that value', async
   }
 });
 
+test('a message escapes the control characters of a key or a property', async (t) => {
+  const client = support.client(t, plainUrl, { encoding: 'json' });
+  const key = 'caf\u00e9\u202e\u2028\u2066\x9b\x1b';
+  const escaped = { message: /'caf\u00e9\\u202E\\u2028\\u2066\\x9B\\x1B'/ };
+  await client.put(key, Buffer.from([0xff]), { encoding: 'buffer' });
+  await assert.rejects(client.get(key), { ...escaped, key });
+  await assert.rejects(client.update(key, () => '', { encoding: 'utf8' }), { ...escaped, key });
+  await assert.rejects(client.put('a', { [key]: Number.NaN }), escaped);
+});
+
 test('an update fails instead of storing what its decoding has damaged', async (t) => {
   const client = support.client(t, plainUrl);
   for (const [stored, encoding, remedy] of [
@@ -75,8 +85,9 @@ test('an update fails instead of storing what its decoding has damaged', async (
 test('a number of JSON is inexact only if writing it back would change its value', async () => {
   const { hasInexactNumber } = await import('./node_modules/norikv/dist/json_numbers.js');
   const exact = ['0', '-0', '-0.0', '1.0', '-1.50', '100', '1E2', '1e+21', '1000000000000000000000', '0.00000001', '0.1', '5e-324',
-    '0e999', '9007199254740992', '0.10000000000000001', '0.30000000000000004', '"9007199254740993"', '"\\"9007199254740993"'];
+    '0e999', '9007199254740992', '0.10000000000000001', '0.30000000000000004', '"9007199254740993"', '"\\"9007199254740993"',
+    '8.300000000000001', '1.000000000000000056e-01', '0.6666666666666666297', '3.725290298461914062e-09', '3.725290298461914063e-09'];
   const inexact = ['9007199254740993', '-9007199254740993', `${2n ** 60n}`, `${2n ** 55n}`, '0.12345678901234567890', '1e400', '1e-400',
-    '9007199254740993.0', '"\\\\",9007199254740993'];
+    '0.333333333333333333', '0.6666666666666666296', '3e-324', `0.${'1'.repeat(101)}`, '9007199254740993.0', '"\\\\",9007199254740993'];
   assert.deepEqual([...exact, ...inexact].filter((text) => hasInexactNumber(`{"a":[true,${text}]}`)), inexact);
 });

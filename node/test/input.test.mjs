@@ -38,6 +38,13 @@ test('an error does not show the content of an object that the token function ha
   assert.match(error.message, /it has thrown Object/);
 });
 
+test('an error does not show the text that the token function has failed to parse', async (t) => {
+  const token = () => JSON.parse('hunter2').token;
+  const error = await support.failure(support.client(t, { ...options, allowPlaintextToken: true, token }).get('a'));
+  assert.doesNotMatch(inspect(error), /hunter2/);
+  assert.match(error.message, /it has thrown SyntaxError/);
+});
+
 test('a stream of bytes is no source, and a stream of objects is one', async (t) => {
   const client = support.client(t, options);
   const bytes = [new PassThrough().end('a\nb\n'), new PassThrough().setEncoding('utf8').end('a'), new ReadableStream({ type: 'bytes' })];

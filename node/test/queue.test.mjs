@@ -69,11 +69,12 @@ test('calls that need not wait, and bulk writes, pass any limit', async (t) => {
   assert.equal((await client.putMany(times(300, (key) => [key, '']))).succeeded, 300);
 });
 
-test('by default the queues of all clients together fit the heap', async (t) => {
+test('by default the queues of all clients together fit the heap and the memory', async (t) => {
   const nodes = await support.silentNode(t);
-  for (const [padding, rounds, option] of [[0, 200, 'maxQueuedCalls'], [10_000, 20, 'maxQueuedBytes']]) {
-    const ended = await support.run(`
-      import { Client } from 'norikv';
+  for (const [padding, rounds, refusal] of [[0, 200, /^maxQueuedCalls is/], [10_000, 40, /^maxQueuedBytes is 150000000\n/]]) {
+    const { code, output } = await support.run(`
+      process.constrainedMemory = () => 600_000_000;
+      const { Client } = await import('norikv');
       const { nodes, padding, rounds } = JSON.parse(process.argv[2]);
       const clients = Array.from({ length: 4 }, () => new Client({ nodes, timeout: 600_000 }));
       let last;
@@ -84,10 +85,37 @@ test('by default the queues of all clients together fit the heap', async (t) => 
         }
         await new Promise(setImmediate);
       }
-      console.log(last.code, last.message.match(/maxQueued\\w+/)[0]);
+      console.log(last.message.match(/maxQueued\\w+ is \\d+/)[0]);
       process.exit();`, { nodes, padding, rounds }, ['--max-old-space-size=128'], 600_000);
-    assert.deepEqual(ended, { code: 0, signal: null, output: `OVERLOADED ${option}\n` });
+    assert.equal(code, 0, output);
+    assert.match(output, refusal);
   }
+});
+
+test('by default a burst of puts may have more bytes than the heap', async () => {
+  const ended = await support.run(`
+    process.constrainedMemory = () => 600_000_000;
+    const { Client } = await import('norikv');
+    const client = new Client({ ...JSON.parse(process.argv[2]), timeout: 60_000, encoding: 'utf8' });
+    const text = '\\u20ac'.padEnd(100_000);
+    for (const value of [text, Buffer.from(text)]) {
+      await client.remove('burst');
+      await Promise.all(Array.from({ length: 1400 }, () => client.put('burst', value)));
+      console.log(await client.get('burst') === text);
+    }`, options, ['--max-old-space-size=128'], 600_000);
+  assert.deepEqual(ended, { code: 0, signal: null, output: 'true\ntrue\n' });
+});
+
+test('a loop of three times as many puts as the queue holds fits the heap', async (t) => {
+  const ended = await support.run(`
+    import { Client } from 'norikv';
+    const client = new Client({ ...JSON.parse(process.argv[2]), timeout: 600_000 });
+    let last;
+    for (let call = 0; call < 200_000; call += 1) client.put('key' + call, '').catch((error) => { last = error; });
+    await new Promise(setImmediate);
+    console.log(last.code, last.key.startsWith('key'), client.stats().pending + client.stats().failed);
+    process.exit();`, { nodes: await support.silentNode(t) }, ['--max-old-space-size=256'], 600_000);
+  assert.deepEqual(ended, { code: 0, signal: null, output: 'OVERLOADED true 200000\n' });
 });
 
 test('a loop of puts does not copy more values than the client has room for', async (t) => {
