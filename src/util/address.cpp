@@ -15,13 +15,24 @@ using Parsed = tl::expected<Address, std::string>;
 constexpr std::string_view unix_prefix = "unix:";
 
 constexpr std::size_t max_host_name = 253;  // RFC 1035
+constexpr std::size_t max_label = 63;
 
 bool is_in_names(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
 }
 
+/// Such a name can't be looked up. It may be a token in the wrong place, which errors about the node would repeat.
+bool has_long_label(std::string_view host) {
+  std::size_t length = 0;
+  for (const char c : host) {
+    length = c == '.' ? 0 : length + 1;
+    if (length > max_label) return true;
+  }
+  return false;
+}
+
 bool is_host_name(std::string_view host) {
-  return host.size() <= max_host_name && std::ranges::all_of(host, is_in_names);
+  return host.size() <= max_host_name && !has_long_label(host) && std::ranges::all_of(host, is_in_names);
 }
 
 Parsed wrong(std::string why) { return tl::make_unexpected(std::move(why)); }
@@ -54,6 +65,9 @@ Parsed parse_address(std::string_view text) {
     const std::string_view path = text.substr(unix_prefix.size());
     if (path.empty()) return wrong("no path; write unix:/path");
     if (path.front() != '/') return wrong("the path is not absolute; write unix:/path");
+    // A parameter may hold a token, which errors about the node would repeat.
+    if (path.find('=', path.find('?')) != std::string_view::npos)
+      return wrong("the path has parameters, which only a URL takes; write unix:/path");
     if (path.size() > platform::max_unix_path())
       return wrong("the path is longer than " + std::to_string(platform::max_unix_path()) + " bytes");
     if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)

@@ -9,6 +9,7 @@ import json
 import os
 import pty
 import queue
+import re
 import select
 import signal
 import socket
@@ -184,8 +185,14 @@ class Shard(Case):
                 continue
             seen += 1
             with self.subTest(key=key_hex, shards=shards):
-                self.assert_run(key + f" {key_hash} {shard}\n".encode(), "shard", "--shards", shards, "--", key)
+                code, stdout, stderr = run("shard", "--shards", shards, "--", key)
+                line = re.sub(rb"\\x(..)", lambda escape: bytes([int(escape[1], 16)]), stdout)
+                self.assertEqual((code, line, stderr), (0, key + f" {key_hash} {shard}\n".encode(), ""))
         self.assertGreater(seen, 40)
+
+    def test_one_line_for_each_key(self) -> None:
+        """no key adds a row to the output of `shard`"""
+        self.assertRegex(run("shard", "--shards=4", "a\nb")[1], rb"\Aa\\x0ab \d+ \d\n\Z")
 
     def test_number(self):
         """`shard` needs the number of shards"""
@@ -207,34 +214,55 @@ class Usage(Case):
         """wrong usage ends with 2 and one line that names what is wrong"""
         cases = {
             "name a command": [],
-            '"frob" is not a command': ["frob"],
+            'the given word is not a command': ["frob"],
             "KEY is required": ["get"],
             "--token-in-plaintext: this option takes no value": ["--token-in-plaintext=false", "shard", "k", "--shards=4"],
             "--hex: this option takes no value": ["shard", "--shards=4", "--hex=no", "ab"],
             "VALUE is required": ["put", "k"],
-            '"w" is not expected': ["put", "k", "v", "w"],
-            '"--bogus" is not expected': ["get", "k", "--bogus"],
-            '--ttl: "30" has no unit: write a number and its unit, such as 500ms': ["put", "k", "v", "--ttl", "30"],
-            '--ttl: "0s"': ["put", "k", "v", "--ttl", "0s"],
-            '--ttl: "-1s"': ["put", "k", "v", "--ttl", "-1s"],
-            '--ttl: "99999999999999999999d"': ["put", "k", "v", "--ttl", "99999999999999999999d"],
-            '--if-version: "7" is not a version: write TERM:INDEX': ["put", "k", "v", "--if-version", "7"],
+            'argument 4 is not expected': ["put", "k", "v", "w"],
+            'argument 3 is not expected': ["get", "k", "--bogus"],
+            '--ttl: the value has no unit: write a number and its unit, such as 500ms': ["put", "k", "v", "--ttl", "30"],
+            '--if-version: the value is not a version: write TERM:INDEX': ["put", "k", "v", "--if-version", "7"],
             "--idempotency-key": ["put", "k", "v", "--idempotency-key", ""],
             "use one of lease, linearizable, stale, bounded": ["get", "k", "--consistency", "strong"],
-            '--timeout: "5" has no unit': ["get", "k", "--timeout", "5"],
+            '--timeout: the value has no unit': ["get", "k", "--timeout", "5"],
             "leave it out": ["get", "k", "--shards", "auto"],
-            '--shards: "0"': ["get", "k", "--shards", "0"],
+            '--shards: the value': ["get", "k", "--shards", "0"],
             '--hex: "abc" has an odd number of digits': ["shard", "--shards=4", "--hex", "abc"],
             '--hex: "zz" is not hex': ["shard", "--shards=4", "--hex", "zz"],
-            '--shards: "1048577"': ["serve", "--shards", "1048577"],
-            '--nodes: "0"': ["serve", "--nodes", "0"],
-            '--port: "65536"': ["serve", "--port", "65536"],
-            '--profile: "raft" is not a profile: use one of norikv, replicated': ["serve", "--profile", "raft"],
+            '--shards: the value is not a number from 1 to 1048576': ["serve", "--shards", "1048577"],
+            '--nodes: the value': ["serve", "--nodes", "0"],
+            '--port: the value': ["serve", "--port", "65536"],
+            '--profile: the value is not a profile: use one of norikv, replicated': ["serve", "--profile", "raft"],
             "write serve --nodes N": ["--nodes", "127.0.0.1:1", "serve"],
         }
         for text, arguments in cases.items():
             with self.subTest(arguments=arguments):
                 self.assert_failure(2, text, *arguments)
+
+    def test_bad_ttls(self) -> None:
+        """a time to live that is out of range ends with 2"""
+        for text in ("0s", "-1s", "99999999999999999999d"):
+            self.assert_failure(2, "--ttl: the value ", "put", "k", "v", "--ttl", text)
+
+    def test_values_are_not_repeated(self) -> None:
+        """no usage error repeats a value or a stray word, however plain it looks"""
+        for secret in ("changeme", "483920174655"):
+            for words in (["shard", "k", "--shards", secret], ["import", "--dry-run", "a.csv", secret], [secret],
+                          ["import", "--dry-run", "-", "--timeout", secret], ["man", "--" + secret], ["completion", secret],
+                          ["import", "--dry-run", "-", "--token", "Bearer", secret]):
+                with self.subTest(words=words):
+                    self.assertNotIn(secret, self.assert_failure(2, "", *words))
+            self.assertNotIn(secret, self.assert_failure(2, "NORIKV_SHARDS", "shard", "k", NORIKV_SHARDS=secret))
+        self.assert_failure(2, "argument 3 is not expected here", "import", "a.csv", "users.csv")
+
+    def test_token_as_node(self) -> None:
+        """a host name with a label of over 63 characters is refused, and so is a socket's path with parameters"""
+        self.assertEqual(run("shard", "k", "--shards=4", "--url", f"{'a' * 63}.{'b' * 63}")[0], 0)
+        self.assertNotIn("bbb", self.assert_failure(2, "not a host name", "shard", "k", "--shards=4", "--url", "a." + "b" * 64))
+        with tempfile.TemporaryDirectory() as folder:
+            node = f"unix:{folder}/x.sock?token=changeme"
+            self.assertNotIn("changeme", self.assert_failure(2, "parameters", "get", "k", "--nodes", node, "--timeout", "100ms"))
 
     def test_bad_nodes(self):
         """an invalid list of nodes exits with 2, and the error names its source"""
@@ -249,8 +277,8 @@ class Usage(Case):
         """a bad environment variable ends with 2, and is named with what is wrong in it"""
         self.assert_failure(2, "NORIKV_TOKEN: character 4 ", "get", "k", "--tls", NORIKV_TOKEN="sec\nret")
         self.assert_failure(2, "NORIKV_NODES", "get", "k", NORIKV_NODES="nonsense")
-        self.assert_failure(2, 'NORIKV_SHARDS: "many"', "get", "k", NORIKV_SHARDS="many")
-        self.assert_failure(2, 'NORIKV_SHARDS: "0"', "serve", NORIKV_SHARDS="0")
+        self.assert_failure(2, 'NORIKV_SHARDS: the value', "get", "k", NORIKV_SHARDS="many")
+        self.assert_failure(2, 'NORIKV_SHARDS: the value', "serve", NORIKV_SHARDS="0")
 
     def test_help(self):
         """help and version go to stdout and end with 0"""
@@ -1021,7 +1049,7 @@ class Security(unittest.TestCase):
             quick = [*server.options, "--timeout", "500ms", "k"]
             code, _, err = run("get", *quick, "--tls-ca", self.file("missing.pem"))
             self.assertEqual(code, 2)
-            self.assertIn("--tls-ca can't read the file", err)
+            self.assertIn("--tls-ca: can't read the file", err)
 
     def test_misplaced_secrets(self) -> None:
         """no message repeats a key, a token or a password that stands where something else belongs"""

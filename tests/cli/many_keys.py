@@ -73,6 +73,19 @@ class Import(WithServer):
             self.assertEqual((code, stdout), (0, b""))
             self.assertRegex(stderr, r"\Anorikv: compared 600 keys .*: 0 missing, 0 different\n\Z")
 
+    def test_misplaced_secrets(self) -> None:
+        """a secret in place of a file or a field is not repeated, but a mistyped path is"""
+        name = str(self.folder / "table.csv")
+        Path(name).write_bytes(table(1))
+        for secret in ("-----BEGIN KEY-----\nc2VjcmV0/x\n-----END KEY-----", "eyJhbGciOiJ9/x.c2VjcmV0.c2lnbmF0dXJl"):
+            cases = [["get", "--keys=" + secret], ["import", "--", secret], ["import", name, "--failed=" + secret]]
+            cases += [["import", *source, f"--{part}-field={secret}"] for part in ("key", "value")
+                      for source in ([name], [name, "--no-header"], [self.file(b'{"key":"k","value":"v"}')])]
+            for words in cases:
+                with self.subTest(words=words):
+                    self.assertNotIn("c2VjcmV0", self.assert_failure(2, "", *self.url, *words))
+        self.assert_failure(2, "can't read no/users.csv: ", *self.url, "import", "no/users.csv")
+
     def test_checked_first(self) -> None:
         """nothing of a file with a wrong line is stored, and nothing in a dry run"""
         self.assert_failure(2, "data:5002: the row has 3 columns", *self.url, "import", self.file(table(5000) + b"a,1,5\n"))
@@ -338,7 +351,8 @@ class Keys(WithServer):
         """del refuses a table below a title, one that psql has drawn, and one with spaces, also from a pipe"""
         run(*self.url, "put", "u1", "a")
         for content, advice in ((b"# users\nu1,a\nu2,b", "--format csv"), (b" key \n-----\n u1\n u2\n(2 rows)\n\n", "psql -At"),
-                                (b"u1 alice\n", "awk"), (b"Users\nu1 alice\nu2 bob\n", "awk"), (b" u1\n u2\n", "awk")):
+                                (b"u1 alice\n", "awk"), (b"Users\nu1 alice\nu2 bob\n", "awk"), (b" u1\n u2\n", "remove the white space"),
+                                (b"u1 \n", "remove the white space")):
             for name in (self.file(content), "-"):
                 self.assert_failure(2, advice, *self.url, "del", "--keys", name, stdin=content)
         run(*self.url, "put", "New York", "v")
@@ -362,6 +376,12 @@ class Keys(WithServer):
         run(*self.url, "put", "b ", "v")
         self.assertNotIn("white space", run(*self.url, "get", "--keys", "-", stdin=b"b \n")[2])
         self.assertEqual(run(*self.url, "del", "--keys", "-", stdin=b"a\nb c\nd\ne\n")[::2], (0, ""))
+
+    def test_white_space_in_arguments(self) -> None:
+        """white space around a key of the command line is named too"""
+        for words in (["del", "b ", "c"], ["del", "b\r"], ["del", "--json", "b "], ["get", "b ", "c"]):
+            with self.subTest(words=words):
+                self.assertIn("ends with white space", run(*self.url, *words)[2])
 
     def test_del_again(self) -> None:
         """keys that look like rows are removed with a note if the first or all of them are gone"""

@@ -212,6 +212,23 @@ Subcommand warm_entry(CLI::App& program) {
           }};
 }
 
+/// Says that `word` is not expected at a `place`. It may be a secret, so the message has its position instead, unless
+/// it is close to an option of `app`.
+std::string not_expected(const std::string& word, std::string_view place, const CLI::App& app,
+                         const Shielded& shielded) {
+  std::vector<std::string> options;
+  for (const CLI::Option* option : app.get_options()) options.push_back(option->get_name());
+  const std::string name = word.substr(0, word.find('='));
+  if (const auto likely = name.starts_with("--") ? likely_name(name, options) : std::nullopt)
+    return fmt::format("{} is not expected {}; did you mean {}?", in_quotes(name), place, *likely);
+  const auto index = static_cast<std::size_t>(std::ranges::find(shielded.words, word) - shielded.words.begin());
+  const std::string which =
+      index < shielded.words.size() ? fmt::format("argument {}", shielded.positions[index]) : "an argument";
+  const char* const hint =
+      word.starts_with('-') ? "; it is no option there, and a key or value with a dash goes after --" : "";
+  return fmt::format("{} is not expected {}{}", which, place, hint);
+}
+
 /// The CLI11 definition of the command line.
 class Grammar {
  public:
@@ -255,18 +272,13 @@ class Grammar {
     if (entry == entries_.end()) {
       if (extra.empty() || !extra.front().starts_with("--")) return no_command(app_, shielded.command);
       // What was taken for the command may be the secret value of this option.
-      return fmt::format("{} is not expected before the command (see norikv --help)", shown_word(extra.front()));
+      return fmt::format("{} (see norikv --help)", not_expected(extra.front(), "before the command", app_, shielded));
     }
     const CLI::App* const parsed = entry->app;
     const std::string where = fmt::format("see norikv {} --help", parsed->get_name());
     if (extra.empty()) return fmt::format("{}: {} ({})", parsed->get_name(), error.what(), where);
-    const std::string word = unshield(extra.front());
-    std::string hint = word.size() > 1 && word.front() == '-' ? "; a key or value with a dash goes after --" : "";
-    std::vector<std::string> options;
-    for (const CLI::Option* option : parsed->get_options()) options.push_back(option->get_name());
-    const auto likely = word.starts_with("--") ? likely_name(word.substr(0, word.find('=')), options) : std::nullopt;
-    if (likely) hint = fmt::format("; did you mean {}?", *likely);
-    return fmt::format("{}: {} is not expected here{} ({})", parsed->get_name(), shown_word(word), hint, where);
+    return fmt::format("{}: {} ({})", parsed->get_name(), not_expected(extra.front(), "here", *parsed, shielded),
+                       where);
   }
 
   CLI::App app_{help::program, "norikv"};

@@ -68,8 +68,7 @@ struct FileOptions {
     if (const auto text = given(skip_lines))
       input.skip_lines = checked("--skip-lines", parse_number(*text, 0, std::numeric_limits<std::uint32_t>::max()));
     const std::string ends = given(line_end).value_or("any");
-    if (ends != "any" && ends != "lf")
-      throw UsageError{fmt::format("--line-end: {} is neither any nor lf", shown_argument(ends))};
+    if (ends != "any" && ends != "lf") throw UsageError{"--line-end: the value is neither any nor lf"};
     input.only_lf = ends == "lf";
     input.key_field = given(key_field);
     input.value_field = given(value_field);

@@ -62,7 +62,7 @@ Examples:
 
 inline constexpr const char* get_more =
     R"(Writes the exact bytes of the value to a pipe or a file. A terminal gets a newline
-after it, and \xNN for control characters other than tabs and newlines.
+after it, and \xNN for bytes that are not UTF-8 and for control characters other than tabs and newlines.
 A missing key: exit code 1 and nothing on stdout.
 
 With several keys, or --keys, it prints key, tab and value in one line per key, in their order, and
@@ -91,8 +91,8 @@ Examples:
 
 inline constexpr const char* import_more =
     R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
---no-header. A column or field whose name ends in _base64 is decoded, and so is the value of an object
-with "base64":true. A JSON value that is no string is stored as its source text. With --base64 a
+--no-header. A column or field whose name ends in _base64 is decoded, and so is the value of an entry
+whose column or field base64 is true, unless you pass --base64 none. A JSON value that is no string is stored as its source text. With --base64 a
 null value is empty, and so is a missing one if no other field could be the value. Nothing is
 trimmed. Of equal keys the last wins. A table whose quotes or backslashes are ambiguous needs --format.
 
@@ -212,7 +212,8 @@ Examples:
   norikv serve --nodes 3 --shards 16 --profile replicated)";
 
 inline constexpr const char* shard_more =
-    R"(Prints `KEY HASH SHARD` per key. It contacts no server, so it needs the number of shards.
+    R"(Prints `KEY HASH SHARD` per key, with \xNN in the key as for `get` with several keys.
+It contacts no server, so it needs the number of shards.
 --json: {"key":"k","hash":"123","shard":4}, with --hex "key_hex"; the hash is a string because
 it does not fit into the numbers of many JSON readers.
 

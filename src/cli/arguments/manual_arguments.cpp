@@ -43,18 +43,12 @@ std::string help_of(const CLI::App& program, const std::string& name) {
   return program_help(description);
 }
 
-std::string shown_word(const std::string& word) {
-  const std::string name = word.substr(0, word.find('='));
-  if (name.find("://") != std::string::npos) return "a URL";
-  return name.starts_with('-') ? shown_argument(name, "an option") : shown_argument(word, "an argument");
-}
-
 std::string no_command(const CLI::App& program, const std::string& word) {
   const std::vector<std::string> names = command_names(program);
   if (word.empty()) return fmt::format("name a command: {} (see norikv --help)", joined(names, ", "));
   if (const std::optional<std::string> likely = likely_name(word, names))
-    return fmt::format("{} is not a command: did you mean {}? (see norikv --help)", shown_word(word), *likely);
-  return fmt::format("{} is not a command: use one of {}", shown_argument(word, "the given word"), joined(names, ", "));
+    return fmt::format("{} is not a command: did you mean {}? (see norikv --help)", in_quotes(word), *likely);
+  return fmt::format("the given word is not a command: use one of {}", joined(names, ", "));
 }
 
 Subcommand completion_entry(CLI::App& program) {
@@ -65,7 +59,7 @@ Subcommand completion_entry(CLI::App& program) {
             if (name == "bash") return Show{bash_completion(description_of(program))};
             if (name == "zsh") return Show{zsh_completion(description_of(program))};
             if (name == "fish") return Show{fish_completion(description_of(program))};
-            throw UsageError{fmt::format("{} is not a known shell: use one of bash, zsh, fish", shown_argument(name))};
+            throw UsageError{"the shell is not known: use one of bash, zsh, fish"};
           }};
 }
 

@@ -44,15 +44,14 @@ Parsed<Choice> parse_choice(std::string_view text, std::string_view what, const 
     if (text == to_string(choice)) return choice;
     names += fmt::format("{}{}", names.empty() ? "" : ", ", to_string(choice));
   }
-  return tl::unexpected(fmt::format("{} is not {}: use one of {}", shown_argument(text), what, names));
+  return tl::unexpected(fmt::format("the value is not {}: use one of {}", what, names));
 }
 
 }  // namespace
 
 Parsed<Duration> parse_duration(std::string_view text) {
-  return util::parse_duration(text).map_error([text](std::string_view why) {
-    return fmt::format("{} {}: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d", shown_argument(text),
-                       why);
+  return util::parse_duration(text).map_error([](std::string_view why) {
+    return fmt::format("the value {}: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d", why);
   });
 }
 
@@ -63,14 +62,13 @@ Parsed<Version> parse_version(std::string_view text) {
     const auto index = parse_digits<std::uint64_t>(text.substr(colon + 1));
     if (term && index) return Version{*term, *index};
   }
-  return tl::unexpected(
-      fmt::format("{} is not a version: write TERM:INDEX, two numbers such as 0:7", shown_argument(text)));
+  return tl::unexpected<std::string>("the value is not a version: write TERM:INDEX, two numbers such as 0:7");
 }
 
 Parsed<std::uint32_t> parse_number(std::string_view text, std::uint32_t least, std::uint32_t most) {
   const auto number = parse_digits<std::uint32_t>(text);
   if (number && *number >= least && *number <= most) return *number;
-  return tl::unexpected(fmt::format("{} is not a number from {} to {}", shown_argument(text), least, most));
+  return tl::unexpected(fmt::format("the value is not a number from {} to {}", least, most));
 }
 
 Parsed<std::string> parse_hex(std::string_view digits) {
@@ -126,8 +124,7 @@ Parsed<Base64> parse_base64_parts(std::string_view text) {
 Parsed<char> parse_delimiter(std::string_view text) {
   if (text == "tab" || text == "\\t") return '\t';
   if (text.size() == 1 && util::is_utf8(text) && text.find_first_of("\"\r\n") != 0) return text.front();
-  return tl::unexpected(
-      fmt::format("{} is not a delimiter: write one character, such as ';', or tab", shown_argument(text)));
+  return tl::unexpected<std::string>("the value is not a delimiter: write one character, such as ';', or tab");
 }
 
 Parsed<std::string> parse_token(std::string_view text) {
@@ -168,13 +165,14 @@ std::string in_quotes(std::string_view text) {
   return fmt::format("\"{}...\"", one_line(text.substr(0, shown)));
 }
 
-std::string shown_argument(std::string_view text, std::string_view otherwise) {
-  constexpr std::size_t shortest_secret = 6;
-  constexpr std::size_t longest_name = 24;  // the longest option has 20 characters
-  const auto consists_of = [text](std::string_view letters) { return text.find_first_not_of(letters) == text.npos; };
-  const bool is_plain = consists_of("abcdefghijklmnopqrstuvwxyz-_") || consists_of("0123456789+-.,: dhms");
-  const bool may_be_shown = text.size() < shortest_secret || (is_plain && text.size() <= longest_name);
-  return may_be_shown ? in_quotes(text) : std::string{otherwise};
+std::string shown_path(std::string_view path) {
+  constexpr std::size_t longest_path = 200;
+  constexpr std::size_t longest_extension = 6;  // ndjson
+  const std::size_t dot = path.rfind('.');
+  const bool has_extension = dot != path.npos && path.size() - dot - 1 <= longest_extension;
+  // The signs are those of a URL with a password or with parameters.
+  const bool is_plain = path.size() <= longest_path && path.find_first_of("\r\n@?=") == path.npos;
+  return std::string{has_extension && is_plain ? path : "the given file"};
 }
 
 std::string one_line(std::string_view text) {

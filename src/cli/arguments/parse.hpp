@@ -16,7 +16,8 @@
 // Parsing and formatting of command-line values. Pure functions.
 namespace norikv::cli {
 
-/// A value, or an error message that says what is wrong and which forms are accepted.
+/// A value, or an error message that says what is wrong and which forms are accepted. The message does not
+/// repeat an option's value, which may be a secret in the wrong place.
 template <class T>
 using Parsed = tl::expected<T, std::string>;
 
@@ -57,9 +58,9 @@ using util::trimmed;
 [[nodiscard]] std::string to_text(Duration duration);
 /// The text in quotes, shortened, and safe to show in one line.
 [[nodiscard]] std::string in_quotes(std::string_view text);
-/// `in_quotes` for a part of the command line that looks like a mistyped name or number. Any other text may be a secret
-/// in the wrong place, and gives `otherwise`.
-[[nodiscard]] std::string shown_argument(std::string_view text, std::string_view otherwise = "the value");
+/// The path of a file that can't be opened, if it is one short line that ends with an extension such as ".csv". Any
+/// other text may be a secret in the wrong place, and gives "the given file".
+[[nodiscard]] std::string shown_path(std::string_view path);
 /// Replaces line breaks and tabs with spaces, and escapes other control characters and bytes that are not UTF-8.
 [[nodiscard]] std::string one_line(std::string_view text);
 /// The whole text, with \xNN for each byte of a control character, of a backslash, or that is not UTF-8.

@@ -34,8 +34,6 @@ Subcommand man_entry(CLI::App& program);
 Subcommand help_entry(CLI::App& program);
 /// The help of the command with this name; that of the program if there is none.
 [[nodiscard]] std::string help_of(const CLI::App& program, const std::string& name);
-/// A word that is not understood, for a message. Leaves out what may be a secret, such as an option's value.
-[[nodiscard]] std::string shown_word(const std::string& word);
 /// The usage error for a word that is no command, or is empty.
 [[nodiscard]] std::string no_command(const CLI::App& program, const std::string& word);
 

@@ -7,6 +7,8 @@
 #include "cli/arguments/parse.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/commands/connect.hpp"
+#include "cli/commands/work.hpp"
+#include "cli/input/key_list.hpp"
 #include "cli/output/events.hpp"
 #include "cli/output/json.hpp"
 #include "cli/output/output.hpp"
@@ -75,6 +77,9 @@ Outcome<void> run(const Del& del, Format format) {
   if (!client) return tl::unexpected(std::move(client.error()));
   const auto removed = future::remove(*client, del.key, options).get();
   if (!removed) return tl::unexpected(client_failure(removed.error(), del.target));
+  PaddedKeys padded;
+  padded.add({del.key, {}});
+  if (const auto note = padded.note("was not removed")) write_note(note->message, format);
   return format == Format::json ? write_stdout(version_json(del.key, removed->version)) : Outcome<void>{};
 }
 

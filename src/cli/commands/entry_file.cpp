@@ -19,7 +19,8 @@ Outcome<File> EntryFile::open(const std::string& path) {
   struct stat status {};
   const int error = !file || ::fstat(::fileno(file.get()), &status) != 0 ? errno : S_ISDIR(status.st_mode) ? EISDIR : 0;
   if (error == 0) return file;
-  return tl::unexpected(usage_failure(system_failure("can't read " + (path == "-" ? "stdin" : path), error).message));
+  return tl::unexpected(
+      usage_failure(system_failure("can't read " + (path == "-" ? "stdin" : shown_path(path)), error).message));
 }
 
 EntryFile::EntryFile(File file, InputOptions options, Work& work)

@@ -13,6 +13,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/arguments/parse.hpp"
 #include "cli/input/left_entries.hpp"
 
 namespace norikv::cli {
@@ -121,6 +122,6 @@ void FailedFile::add(const Record& record) {
   ++entries_;
 }
 
-Failure FailedFile::unwritable() const { return system_failure("--failed: can't write " + path_, errno); }
+Failure FailedFile::unwritable() const { return system_failure("--failed: can't write " + shown_path(path_), errno); }
 
 }  // namespace norikv::cli

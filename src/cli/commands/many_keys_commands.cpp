@@ -71,8 +71,8 @@ void name_not_removed(const std::string& key, Work& work) {
 }
 
 void name_padded(const PaddedKeys& keys, std::string_view consequence, const EntryFile* input, Work& work) {
-  if (input == nullptr) return;
-  if (const auto note = keys.note(consequence)) work.tell(input->failure(*note).message);
+  if (const auto note = keys.note(consequence))
+    work.tell(input == nullptr ? note->message : input->failure(*note).message);
 }
 
 }  // namespace

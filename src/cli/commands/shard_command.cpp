@@ -26,7 +26,7 @@ Outcome<void> run(const Shard& shard, Format format) {
       json.text("hash", fmt::to_string(hash)).number("shard", number);
       lines += json.str() + '\n';
     } else {
-      lines += fmt::format("{} {} {}\n", stdout_is_terminal() ? printable(key.given) : key.given, hash, number);
+      lines += fmt::format("{} {} {}\n", printable(key.given), hash, number);
     }
   }
   return write_stdout(lines);

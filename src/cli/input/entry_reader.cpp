@@ -72,10 +72,13 @@ bool is_like_header(const Row& row, const TableLayout& table) {
 }
 
 /// Recognises the count below a table: "(2 rows)" from psql in any language, or "(2 rows affected)" from sqlcmd.
-void refuse_footer(const Row& row, const TableLayout& table) {
-  if (row.cells.size() != 1 || table.columns == 1) return;
+void refuse_footer(const Row& row, const TableLayout& table, const InputOptions& options) {
+  if (row.cells.size() != 1) return;
   const std::string_view line = util::trimmed(row.cells.front());
   if (!line.starts_with('(') || !line.ends_with(')') || line.find_first_of("0123456789") != 1) return;
+  // In a table of one column the line is a valid row. psql writes a footer only below a header, and without quotes.
+  const bool may_be_key = options.keys_only || table.header.empty() || row.has_quotes || line.find(' ') == line.npos;
+  if (table.columns == 1 && may_be_key) return;
   throw InputError{row.line, fmt::format("{} looks like a footer, and is no entry: remove that line, which psql omits "
                                          "with -P footer=off",
                                          in_quotes(line))};
@@ -196,6 +199,11 @@ EntryReader::EntryReader(Source source, InputOptions options)
     has_key_per_line_ = true;
   } else if (options_.format == FileFormat::json || options_.format == FileFormat::json_map ||
              (!options_.format && begins_like_json(text_))) {
+    if (!options_.format && !options_.has_header) {
+      throw InputError{text_.line(),
+                       "the file begins like JSON, but --no-header is for tables: leave it out, or name the table's "
+                       "format, which is --format escaped-tsv for a file from `norikv get`"};
+    }
     json_.emplace(text_, options_, left_mark_);
   } else {
     table_ = take_layout(text_, options_);
@@ -215,8 +223,8 @@ std::optional<Record> EntryReader::next_row() {
   for (text_.skip_line_ends(); text_.peek() != Text::end; text_.skip_line_ends()) {
     const bool follows_return = text_.follows_return();
     const Row row = take_row(text_, table_->dialect);
-    if (row.is_empty()) continue;
-    refuse_footer(row, *table_);
+    if (is_skipped(row, options_)) continue;
+    refuse_footer(row, *table_, options_);
     if (row.cells.size() != table_->columns && (follows_return || is_at_lone_return(text_))) {
       throw InputError{row.line, fmt::format("the row has {} of {} columns, beside a carriage return: if that is part "
                                              "of a cell, as pandas may write it, pass --line-end lf",
@@ -230,7 +238,10 @@ std::optional<Record> EntryReader::next_row() {
     };
     Record record{bytes(Part::key, table_->key), {}, row.line};
     if (record.key.empty()) throw InputError{row.line, "the cell of the key is empty"};
-    if (table_->value) record.value = bytes(Part::value, *table_->value);
+    if (std::optional<Field> field = table_->value) {
+      if (const auto mark = table_->base64_mark) field = with_base64_mark(*field, row.cells[*mark], options_, row.line);
+      record.value = bytes(Part::value, *field);
+    }
     if (options_.whole_record)
       record.value = row_as_json(table_->header, std::span{row.cells}.first(table_->named_columns), row.line);
     return record;

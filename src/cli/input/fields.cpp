@@ -1,6 +1,7 @@
 #include "cli/input/fields.hpp"
 
 #include <algorithm>
+#include <initializer_list>
 #include <utility>
 
 #include <fmt/format.h>
@@ -16,6 +17,11 @@ const std::optional<std::string>& given_field(Part part, const InputOptions& opt
 
 std::string field_name(Part part, const InputOptions& options) {
   return given_field(part, options).value_or(std::string{to_string(part)});
+}
+
+std::string shown_field(Part part, const InputOptions& options) {
+  return given_field(part, options) ? fmt::format("as named by --{}-field", to_string(part))
+                                    : in_quotes(to_string(part));
 }
 
 bool is_given_in_base64(Part part, const InputOptions& options) {
@@ -47,6 +53,33 @@ std::optional<Field> find_field(Part part, const std::vector<std::string>& names
     if (found) break;
   }
   return found;
+}
+
+std::optional<std::size_t> find_base64_mark(const std::vector<std::string>& names, Field value,
+                                            const InputOptions& options) {
+  const auto index_of = [&names](std::string_view wanted) -> std::optional<std::size_t> {
+    const auto found =
+        std::ranges::find_if(names, [wanted](const auto& name) { return equal_but_for_case(name, wanted); });
+    return found == names.end() ? std::nullopt : std::optional{static_cast<std::size_t>(found - names.begin())};
+  };
+  const std::optional<std::size_t> mark = index_of("base64");
+  if (!mark || *mark == value.index || options.base64 == Base64::none) return std::nullopt;
+  const bool means_other_field = index_of("value") && !equal_but_for_case(names[value.index], "value");
+  return means_other_field ? std::nullopt : mark;
+}
+
+Field with_base64_mark(Field value, std::string_view mark, const InputOptions& options, std::uint64_t line) {
+  const auto is_one_of = [mark](std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words,
+                               [mark](std::string_view word) { return equal_but_for_case(trimmed(mark), word); });
+  };
+  if (is_one_of({"true", "t", "yes", "1"})) value.is_base64 = true;
+  if (is_one_of({"false", "f", "no", "0"}) && is_given_in_base64(Part::value, options)) {
+    throw InputError{line,
+                     "the entry says that its value is not in base64, but --base64 says that it is: without that "
+                     "option for values, only marked values are decoded"};
+  }
+  return value;
 }
 
 std::string field_bytes(std::string text, Part part, Field field, const InputOptions& options, std::uint64_t line) {

@@ -37,6 +37,8 @@ struct Field {
 /// What the options say about the field of a part.
 [[nodiscard]] const std::optional<std::string>& given_field(Part part, const InputOptions& options);
 [[nodiscard]] std::string field_name(Part part, const InputOptions& options);
+/// The name for a message. One that an option has given is not repeated, because it may be a secret in the wrong place.
+[[nodiscard]] std::string shown_field(Part part, const InputOptions& options);
 [[nodiscard]] bool is_given_in_base64(Part part, const InputOptions& options);
 
 [[nodiscard]] bool equal_but_for_case(std::string_view one, std::string_view other);
@@ -45,6 +47,13 @@ struct Field {
 /// Throws if several fields match.
 [[nodiscard]] std::optional<Field> find_field(Part part, const std::vector<std::string>& names,
                                               const InputOptions& options, std::uint64_t line);
+
+/// The field named "base64", as in bulk files of Cloudflare's Workers KV, if it can be a mark for the field `value`.
+[[nodiscard]] std::optional<std::size_t> find_base64_mark(const std::vector<std::string>& names, Field value,
+                                                          const InputOptions& options);
+/// The field of the value, which is in base64 if the text of its mark says so. Throws if that contradicts --base64.
+[[nodiscard]] Field with_base64_mark(Field value, std::string_view mark, const InputOptions& options,
+                                     std::uint64_t line);
 
 /// The bytes that the text of a field stands for. Throws if it is not valid base64 or UTF-8.
 [[nodiscard]] std::string field_bytes(std::string text, Part part, Field field, const InputOptions& options,

@@ -56,7 +56,7 @@ InputError missing_field(Part part, const JsonFields& object, const InputOptions
   std::string advice = fmt::format("name the field with --{}-field{}", to_string(part), other_way);
   if (const std::optional<std::string> for_array = part == Part::key ? advice_for_arrays(object) : std::nullopt)
     advice = fmt::format("{}; otherwise {}", *for_array, advice);
-  return {object.line, fmt::format("the object has no field {} (it has {}{}): {}", in_quotes(field_name(part, options)),
+  return {object.line, fmt::format("the object has no field {} (it has {}{}): {}", shown_field(part, options),
                                    names.empty() ? "none" : joined(names, ", "),
                                    names.size() < object.names.size() ? " and more" : "", advice)};
 }
@@ -91,20 +91,11 @@ bool may_have_value_elsewhere(const JsonFields& object, const InputOptions& opti
   return false;
 }
 
-/// Whether the object has `"base64": true`, as in bulk files of Cloudflare's Workers KV, and means this field by it.
-bool is_marked_as_base64(const JsonFields& object, Field field) {
-  if (has_field(object, "value") && !equal_but_for_case(object.names[field.index], "value")) return false;
-  for (std::size_t index = 0; index < object.names.size(); ++index) {
-    if (index != field.index && equal_but_for_case(object.names[index], "base64"))
-      return object.values[index].text == "true";
-  }
-  return false;
-}
-
 std::string json_value(const JsonFields& object, const InputOptions& options) {
   if (options.whole_record) return object.source;
   if (std::optional<Field> field = find_field(Part::value, object.names, options, object.line)) {
-    if (options.base64 != Base64::none && is_marked_as_base64(object, *field)) field->is_base64 = true;
+    if (const auto mark = find_base64_mark(object.names, *field, options))
+      field = with_base64_mark(*field, object.values[*mark].text, options, object.line);
     return json_bytes(object.values[field->index], Part::value, *field, options, object.line);
   }
   // etcd leaves out an empty value.

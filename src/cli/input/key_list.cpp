@@ -109,8 +109,10 @@ std::optional<InputError> doubt_about_list(const std::vector<Record>& first_line
   // Spaces are common in a title, so the first line counts only if there is no other.
   const auto rows = std::span{first_lines}.subspan(first_lines.size() > 1 ? 1 : 0);
   if (rows.empty() || 2 * std::ranges::count_if(rows, has_space) < std::ssize(rows)) return std::nullopt;
-  return doubt(*std::ranges::find_if(rows, has_space), "a row of a table with spaces",
-               "keep only the keys, as with awk '{print $1}'");
+  const auto has_inner_space = [](const Record& line) { return trimmed(line.key).find(' ') != std::string_view::npos; };
+  if (const auto row = std::ranges::find_if(rows, has_inner_space); row != rows.end())
+    return doubt(*row, "a row of a table with spaces", "keep only the keys, as with awk '{print $1}'");
+  return doubt(*std::ranges::find_if(rows, has_space), "a key with white space around it", "remove the white space");
 }
 
 void PaddedKeys::add(const Record& record) {

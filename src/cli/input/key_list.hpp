@@ -23,7 +23,7 @@ inline constexpr std::size_t first_lines_of_list = 16;
 /// What would be the key if the line were a row of a table or JSON: its cells for each delimiter, and its strings.
 [[nodiscard]] std::set<std::string> cells_of(const std::string& line);
 
-/// Finds the keys of a file that begin or end with white space. Nobody sees it there, and it makes them other keys.
+/// Finds the keys that begin or end with white space. It is hard to see, and it makes them other keys.
 class PaddedKeys {
  public:
   void add(const Record& record);

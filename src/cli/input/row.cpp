@@ -21,9 +21,11 @@ class RowScanner {
       if (row_.cells.size() == max_fields)
         throw InputError{row_.line, fmt::format("the row has more than {} columns, which is the limit", max_fields)};
       std::string& cell = row_.cells.emplace_back();
-      if (dialect_.has_quotes && text_.peek() == '"') take_quoted(cell);
+      const bool is_quoted = dialect_.has_quotes && text_.peek() == '"';
+      if (is_quoted) take_quoted(cell);
       if (dialect_.has_escapes) take_escaped(cell);
       while (!at_end_of_cell()) append(cell, text_.take(), "");
+      row_.has_unquoted_tab |= !is_quoted && cell.find('\t') != std::string::npos;
     } while (!text_.at_line_end() && text_.take() != Text::end);
     return std::move(row_);
   }

@@ -20,7 +20,8 @@ struct Dialect {
 struct Row {
   std::vector<std::string> cells;
   std::uint64_t line = 0;
-  bool has_quotes = false;  ///< A cell was in quotes.
+  bool has_quotes = false;        ///< A cell was in quotes.
+  bool has_unquoted_tab = false;  ///< A cell that was not in quotes contains a tab.
 
   /// How many cells hold more than white space.
   [[nodiscard]] std::size_t filled() const;

@@ -26,9 +26,12 @@ Dialect dialect_of(char delimiter, const InputOptions& options) {
 std::string take_delimiters(Text& text, const InputOptions& options) {
   std::string delimiters = ",;\t|";
   const std::string line = next_line(text);
-  for (const char delimiter : std::string{delimiters}) {
+  const bool may_be_spreadsheet = options.format != FileFormat::escaped_tsv && options.format != FileFormat::raw_tsv;
+  for (const char delimiter : may_be_spreadsheet ? delimiters : "") {
     const std::string named = std::string{"sep="} + delimiter;
     if (!equal_but_for_case(line, named) && !equal_but_for_case(line, '"' + named + '"')) continue;
+    if (delimiter == '\t' && !options.has_header && !options.format)
+      throw InputError{text.line(), "the line may name the delimiter, or be an entry: " + format_choices('\t')};
     text.try_take(line);
     delimiters = delimiter;
   }
@@ -83,6 +86,8 @@ std::optional<TableLayout> layout_of_header(const Row& row, Dialect dialect, con
   TableLayout layout{dialect, row.cells, row.cells.size(), row.cells.size(), *key};
   if (options.reads_value_field()) layout.value = find_column(Part::value, row, options);
   if (options.reads_value_field() && !layout.value) return std::nullopt;
+  if (layout.value) layout.base64_mark = find_base64_mark(row.cells, *layout.value, options);
+  if (layout.base64_mark == key->index) layout.base64_mark.reset();
   while (layout.named_columns > 0 && row.cells[layout.named_columns - 1].empty()) --layout.named_columns;
   layout.dialect_is_known = row.has_quotes;
   return layout;
@@ -102,19 +107,20 @@ std::optional<InputError> explain_line(Text& text, const Readings& readings, con
         row.line,
         fmt::format(
             "the header {} has no column {}: name that of the values with --value-field, or pass --whole-record",
-            in_quotes(line), in_quotes(field_name(Part::value, options)))};
+            in_quotes(line), shown_field(Part::value, options))};
   }
   return std::nullopt;
 }
 
 InputError no_header(std::uint64_t line, const std::string& text, const InputOptions& options) {
-  const std::string value = !options.reads_value_field() ? "" : " and " + in_quotes(field_name(Part::value, options));
+  const std::string value = !options.reads_value_field() ? "" : " and a column " + shown_field(Part::value, options);
   const bool may_have_escapes = !options.format && text.find('\t') != std::string::npos;
   const char* const format = may_have_escapes ? " (for PostgreSQL's COPY or jq's @tsv, with --format escaped-tsv)" : "";
-  return {line, fmt::format("no header names {}{}; the table begins with {}: if that is an entry, pass --no-header{}; "
-                            "otherwise name the columns with --key-field{}",
-                            in_quotes(field_name(Part::key, options)), value, in_quotes(text), format,
-                            !options.reads_value_field() ? "" : " and --value-field")};
+  return {line,
+          fmt::format("no header has a column {}{}; the table begins with {}: if that is an entry, pass --no-header{}; "
+                      "otherwise name the columns with --key-field{}",
+                      shown_field(Part::key, options), value, in_quotes(text), format,
+                      !options.reads_value_field() ? "" : " and --value-field")};
 }
 
 std::optional<TableLayout> take_header(Text& text, const std::string& delimiters, const InputOptions& options) {
@@ -155,17 +161,16 @@ Field numbered_column(Part part, const Row& row, const InputOptions& options) {
   const std::string number = given_field(part, options).value_or(part == Part::key ? "1" : "2");
   const Parsed<std::uint32_t> column = parse_number(number, 1, static_cast<std::uint32_t>(row.cells.size()));
   if (column) return {*column - 1, is_given_in_base64(part, options)};
-  throw InputError{row.line, fmt::format("the row has no column {} for the {}: without a header its columns are "
+  throw InputError{row.line, fmt::format("the row has no column for the {}: without a header its columns are "
                                          "numbered 1 to {}; see --{}-field and --delimiter",
-                                         in_quotes(number), to_string(part), row.cells.size(), to_string(part))};
+                                         to_string(part), row.cells.size(), to_string(part))};
 }
 
 /// A row with a tab can be valid TSV without quoting, even if its quotes rule out TSV with quoting.
 void refuse_tab_as_text(const Readings& readings, const std::string& delimiters) {
   if (delimiters.find('\t') == std::string::npos || readings.contains('\t')) return;
-  const auto has_tab = [](const std::string& cell) { return cell.find('\t') != std::string::npos; };
   for (const auto& [delimiter, row] : readings) {
-    if (row.cells.size() == 1 || std::ranges::none_of(row.cells, has_tab)) continue;
+    if (row.cells.size() == 1 || !row.has_unquoted_tab) continue;
     throw InputError{row.line,
                      fmt::format("the delimiter could be '{0}' or tab: for '{0}' use --delimiter; otherwise {1}",
                                  delimiter, format_choices('\t'))};
@@ -208,7 +213,7 @@ std::optional<TableLayout> find_first_row(Text& text, const std::string& delimit
     const Readings readings = read_ahead(text, delimiters, options, error);
     if (error && hides_error(readings, options)) throw std::move(*error);
     if (!options.format) refuse_tab_as_text(readings, delimiters);
-    const auto is_empty = [](const auto& reading) { return reading.second.is_empty(); };
+    const auto is_empty = [&options](const auto& reading) { return is_skipped(reading.second, options); };
     if (std::ranges::none_of(readings, is_empty)) return layout_of_first_row(readings, options);
     skip_line(text);
   }
@@ -216,6 +221,12 @@ std::optional<TableLayout> find_first_row(Text& text, const std::string& delimit
 }
 
 }  // namespace
+
+bool is_skipped(const Row& row, const InputOptions& options) {
+  const bool may_be_from_get =
+      options.format == FileFormat::escaped_tsv && !options.has_header && row.cells.size() == 2;
+  return row.is_empty() && !may_be_from_get;
+}
 
 std::string next_line(Text& text) {
   return text.look_ahead([&text] {

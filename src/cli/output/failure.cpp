@@ -135,8 +135,11 @@ std::string mismatch_message(const Error& error) {
 /// The message of an error whose cause is not known, or needs no advice of the command.
 std::string message_by_code(Error error, const Target& target) {
   if (error.code == ErrorCode::precondition_failed) return mismatch_message(error);
-  if (error.code == ErrorCode::invalid_argument)
-    return error.option.empty() ? error.message : name_of(error.option, target) + " " + error.problem;
+  if (error.code == ErrorCode::invalid_argument) {
+    if (error.option.empty()) return error.message;
+    // Most problems continue a sentence whose subject is the option.
+    return name_of(error.option, target) + (error.problem.starts_with("can't read") ? ": " : " ") + error.problem;
+  }
   if (error.code == ErrorCode::unauthenticated && !error.maybe_applied) return token_message(error, target);
   if (error.code == ErrorCode::deadline_exceeded) return timeout_message(error, target);
   error.maybe_applied = false;  // `client_failure` appends its own note about that

@@ -204,8 +204,8 @@ TEST_CASE("an empty variable is not set") {
 }
 
 TEST_CASE("the error names an invalid variable") {
-  CHECK(contains(complaint({"get", "k"}, {{"NORIKV_SHARDS", "many"}}), "NORIKV_SHARDS: \"many\""));
-  CHECK(contains(complaint({"serve"}, {{"NORIKV_SHARDS", "0"}}), "NORIKV_SHARDS: \"0\""));
+  CHECK(contains(complaint({"get", "k"}, {{"NORIKV_SHARDS", "many"}}), "NORIKV_SHARDS: the value "));
+  CHECK(contains(complaint({"serve"}, {{"NORIKV_SHARDS", "0"}}), "NORIKV_SHARDS: the value "));
   CHECK(parsed<Get>({"get", "k"}, {{"NORIKV_NODES", "nonsense"}}).target.nodes_source == "NORIKV_NODES");
 }
 
@@ -294,7 +294,7 @@ TEST_CASE("the text of an option may be any text") {
 
 TEST_CASE("a dash that begins no option is pointed out") {
   CHECK(contains(complaint({"put", "k", "-value"}), "goes after --"));
-  CHECK(contains(complaint({"get", "--bogus", "k"}), "\"--bogus\" is not expected here"));
+  CHECK(contains(complaint({"get", "--bogus", "k"}), "argument 2 is not expected here"));
 }
 
 TEST_CASE("a word that is not understood is shown without what may be a secret") {
@@ -311,15 +311,16 @@ TEST_CASE("the error names missing and surplus arguments") {
   CHECK(contains(complaint({"put", "k"}), "VALUE is required"));
   CHECK(contains(complaint({"get"}), "KEY is required"));
   CHECK(contains(complaint({"shard"}), "KEY is required"));
-  CHECK(contains(complaint({"put", "k", "v", "w"}), "\"w\" is not expected here"));
-  CHECK(contains(complaint({"watch", "w"}), "\"w\" is not expected here"));
+  CHECK(contains(complaint({"put", "k", "v", "w"}), "argument 4 is not expected here"));
+  CHECK(contains(complaint({"put", "--", "k", "k", "k"}), "argument 5 is not expected here"));
+  CHECK(contains(complaint({"watch", "w"}), "argument 2 is not expected here"));
 }
 
 TEST_CASE("the error for a missing or unknown command lists the commands") {
   CHECK(contains(complaint({}), "name a command: put, get, del, status, watch, serve, shard, bench"));
   CHECK(contains(complaint({"--json"}), "name a command"));
   CHECK(complaint({"frob", "x"}) ==
-        "\"frob\" is not a command: use one of put, get, del, status, watch, serve, shard, bench, count-shards, "
+        "the given word is not a command: use one of put, get, del, status, watch, serve, shard, bench, count-shards, "
         "import, verify, warm, completion, man, help");
   CHECK(contains(complaint({"set", "--wat"}), "\"set\" is not a command"));
 }
@@ -348,15 +349,15 @@ TEST_CASE("an option that lacks its text, or comes twice, is a usage error") {
 }
 
 TEST_CASE("the error for a malformed value names the option") {
-  CHECK(contains(complaint({"put", "k", "v", "--ttl", "30"}), "--ttl: \"30\""));
-  CHECK(contains(complaint({"put", "k", "v", "--ttl", "0s"}), "--ttl: \"0s\""));
-  CHECK(contains(complaint({"put", "k", "v", "--ttl", "-1s"}), "--ttl: \"-1s\""));
-  CHECK(contains(complaint({"put", "k", "v", "--if-version", "7"}), "--if-version: \"7\""));
+  CHECK(contains(complaint({"put", "k", "v", "--ttl", "30"}), "--ttl: the value "));
+  CHECK(contains(complaint({"put", "k", "v", "--ttl", "0s"}), "--ttl: the value "));
+  CHECK(contains(complaint({"put", "k", "v", "--ttl", "-1s"}), "--ttl: the value "));
+  CHECK(contains(complaint({"put", "k", "v", "--if-version", "7"}), "--if-version: the value "));
   CHECK(contains(complaint({"put", "k", "v", "--idempotency-key", ""}), "--idempotency-key"));
-  CHECK(contains(complaint({"get", "k", "--consistency", "strong"}), "--consistency: \"strong\""));
-  CHECK(contains(complaint({"get", "k", "--timeout", "5"}), "--timeout: \"5\""));
-  CHECK(contains(complaint({"--timeout", "0s", "get", "k"}), "--timeout: \"0s\""));
-  CHECK(contains(complaint({"get", "k", "--shards", "0"}), "--shards: \"0\""));
+  CHECK(contains(complaint({"get", "k", "--consistency", "strong"}), "--consistency: the value "));
+  CHECK(contains(complaint({"get", "k", "--timeout", "5"}), "--timeout: the value "));
+  CHECK(contains(complaint({"--timeout", "0s", "get", "k"}), "--timeout: the value "));
+  CHECK(contains(complaint({"get", "k", "--shards", "0"}), "--shards: the value "));
   CHECK(contains(complaint({"shard", "--shards=4", "--hex", "ff", "xy"}), "--hex: \"xy\""));
 }
 
@@ -386,7 +387,7 @@ TEST_CASE("serve takes a number of nodes, shards, a port, a profile and the comm
 TEST_CASE("serve does not take the addresses of a cluster for its own") {
   CHECK(parsed<Serve>({"serve"}, {{"NORIKV_NODES", "a:1"}}).config.nodes == 1);
   CHECK(contains(complaint({"--nodes", "a:1", "serve"}), "serve --nodes N"));
-  CHECK(contains(complaint({"serve", "--nodes", "a:1"}), "--nodes: \"a:1\""));
+  CHECK(contains(complaint({"serve", "--nodes", "a:1"}), "--nodes: the value "));
 }
 
 TEST_CASE("serve refuses numbers out of range") {
@@ -396,7 +397,7 @@ TEST_CASE("serve refuses numbers out of range") {
   CHECK(contains(complaint({"serve", "--port", "65536"}), "--port"));
   CHECK(contains(complaint({"serve", "--port", "65534", "--nodes", "3"}), "--port"));
   CHECK(parsed<Serve>({"serve", "--port", "65534", "--nodes", "2"}).config.port == 65534);
-  CHECK(contains(complaint({"serve", "--profile", "raft"}), "--profile: \"raft\""));
+  CHECK(contains(complaint({"serve", "--profile", "raft"}), "--profile: the value "));
 }
 
 TEST_CASE("shard keeps hex keys as they were given") {

@@ -22,7 +22,7 @@ TEST_CASE("a duration is a number and one of the units ms, s, m, h and d") {
 TEST_CASE("a duration without a unit is rejected, and the error names the accepted forms") {
   const auto parsed = parse_duration("30");
   REQUIRE_FALSE(parsed);
-  CHECK(parsed.error() == R"("30" has no unit: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d)");
+  CHECK(parsed.error() == R"(the value has no unit: write a number and its unit, such as 500ms, 30s, 2m, 12h or 7d)");
 }
 
 TEST_CASE("what is not exactly a duration is refused") {
@@ -101,7 +101,7 @@ TEST_CASE("each consistency level has one name") {
 TEST_CASE("an unknown consistency level is refused with the names that exist") {
   const auto parsed = parse_consistency("Lease");
   REQUIRE_FALSE(parsed);
-  CHECK(parsed.error() == R"("Lease" is not a consistency level: use one of lease, linearizable, stale, bounded)");
+  CHECK(parsed.error() == R"(the value is not a consistency level: use one of lease, linearizable, stale, bounded)");
 }
 
 TEST_CASE("each profile has one name") {

@@ -329,6 +329,36 @@ TEST_CASE("a first row that may be CSV, or TSV whose quotes are text, needs an o
   CHECK(entries_of("sep=,\n" + file, {.has_header = false}) == as_csv);
 }
 
+TEST_CASE("a tab inside the quotes of CSV is not ambiguous") {
+  CHECK(entries_of("\"a\",\"x\ty\"\n", {.has_header = false}) == Entries{{"a", "x\ty"}});
+}
+
+TEST_CASE("a line of get that looks like something else is read exactly or refused") {
+  const InputOptions guessed{.has_header = false};
+  const InputOptions escaped{.format = FileFormat::escaped_tsv, .has_header = false};
+  for (const std::string key : {"sep=", R"({"key":"x","value":"y"})"}) {
+    CHECK(entries_of(key + "\t\n", escaped) == Entries{{key, ""}});
+    CHECK(entries_of(key + "\t\n", {.format = FileFormat::raw_tsv, .has_header = false}) == Entries{{key, ""}});
+    check_refusal(key + "\t\n", 1, "--format escaped-tsv", guessed);
+  }
+  check_refusal("\t\na\t1\n", 1, "key is empty", escaped);
+  check_refusal("a\t1\n\t\n", 2, "key is empty", escaped);
+}
+
+TEST_CASE("the footer of a table with one column is not stored") {
+  check_refusal("key\na\n(1 row)\n", 3, "footer", {.whole_record = true});
+  CHECK(entries_of("key\n\"(1 row)\"\n(1)\n", {.format = FileFormat::csv, .whole_record = true}).size() == 2);
+}
+
+TEST_CASE("a column can mark values as base64, and a mark must not contradict --base64") {
+  const std::string table = "key,value,base64\na,aGk=,true\nb,aGk=,false\nc,aGk=,\n";
+  CHECK(entries_of(table) == Entries{{"a", "hi"}, {"b", "aGk="}, {"c", "aGk="}});
+  CHECK(entries_of(table, {.base64 = Base64::none}).at(0).second == "aGk=");
+  CHECK(entries_of(R"({"key":"a","value":"aGk=","base64":1})") == Entries{{"a", "hi"}});
+  check_refusal(table, 3, "not in base64", {.base64 = Base64::value});
+  check_refusal(R"({"key":"a","value":"aGk=","base64":false})", 1, "not in base64", {.base64 = Base64::value});
+}
+
 TEST_CASE("the cells of a line are those of any table or JSON that it could belong to") {
   for (const char* line : {"u 1,a", "a;u 1", " u 1 | a", "u 1\ta,b", R"("u 1","a")", R"(u 1,"open)", R"(  "u\u00201",)",
                            R"([7,"u 1"])", " u 1"}) {
