@@ -215,6 +215,7 @@ class Usage(Case):
         cases = {
             "name a command": [],
             'the given word is not a command': ["frob"],
+            "write it after the command": ["--dry-run", "import", "-"],
             "KEY is required": ["get"],
             "--token-in-plaintext: this option takes no value": ["--token-in-plaintext=false", "shard", "k", "--shards=4"],
             "--hex: this option takes no value": ["shard", "--shards=4", "--hex=no", "ab"],
@@ -250,7 +251,7 @@ class Usage(Case):
         for secret in ("changeme", "483920174655"):
             for words in (["shard", "k", "--shards", secret], ["import", "--dry-run", "a.csv", secret], [secret],
                           ["import", "--dry-run", "-", "--timeout", secret], ["man", "--" + secret], ["completion", secret],
-                          ["import", "--dry-run", "-", "--token", "Bearer", secret]):
+                          ["import", "--dry-run", "-", "--token", "Bearer", secret], ["--version=" + secret, "man"]):
                 with self.subTest(words=words):
                     self.assertNotIn(secret, self.assert_failure(2, "", *words))
             self.assertNotIn(secret, self.assert_failure(2, "NORIKV_SHARDS", "shard", "k", NORIKV_SHARDS=secret))

@@ -219,8 +219,9 @@ std::string not_expected(const std::string& word, std::string_view place, const 
   std::vector<std::string> options;
   for (const CLI::Option* option : app.get_options()) options.push_back(option->get_name());
   const std::string name = word.substr(0, word.find('='));
-  if (const auto likely = name.starts_with("--") ? likely_name(name, options) : std::nullopt)
-    return fmt::format("{} is not expected {}; did you mean {}?", in_quotes(name), place, *likely);
+  const auto likely = name.starts_with("--") ? likely_name(name, options) : std::nullopt;
+  if (likely == name) return fmt::format("{} is not expected {}; write it after the command", in_quotes(name), place);
+  if (likely) return fmt::format("{} is not expected {}; did you mean {}?", in_quotes(name), place, *likely);
   const auto index = static_cast<std::size_t>(std::ranges::find(shielded.words, word) - shielded.words.begin());
   const std::string which =
       index < shielded.words.size() ? fmt::format("argument {}", shielded.positions[index]) : "an argument";
@@ -253,6 +254,9 @@ class Grammar {
       return {false, Show{fmt::format("{}\n", call.what())}};
     } catch (const CLI::Success&) {
       return {false, Show{help_of(app_, shielded.command)}};
+    } catch (const CLI::ConversionError&) {
+      // CLI11 converts the value of no other option, and its message would repeat it.
+      throw UsageError{"--version: this option takes no value"};
     } catch (const CLI::ParseError& error) {
       throw UsageError{usage_message(error, shielded)};
     }
