@@ -140,6 +140,8 @@ class PromiseOf<void> : public Promise {
 /// concurrently, start them before awaiting them: `a.start(); b.start(); co_await std::move(a); ...`. Outside a
 /// coroutine, use `spawn`, or call `start` and keep the task alive.
 ///
+/// A task that a lambda returns only refers to the lambda's captures, so the lambda must outlive it.
+///
 /// A started task keeps its exception until it is awaited, or until `take_result`. If neither happens, nobody learns of
 /// the exception. So a task that is only started must catch its own.
 ///
@@ -229,32 +231,23 @@ struct Detached {
 };
 inline Detached run(Task<void> task) { co_await std::move(task); }
 
-template <class T>
-inline constexpr bool is_task = false;
-template <class T>
-inline constexpr bool is_task<Task<T>> = true;
-
-template <class Function>
-concept TaskFunction = is_task<std::invoke_result_t<Function&>>;
-
-}  // namespace detail
-
 // In a unity build g++ warns of the frame of this coroutine if it holds a lambda of a static function, which is valid.
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 
-/// A task that calls `function` when it starts, and has the result of the task that this returns. It owns `function`,
-/// so a lambda's captures live as long as the coroutine. A task from a direct call of a lambda only refers to them.
-template <detail::TaskFunction Function>
-std::invoke_result_t<Function&> make_task(Function function) {
-  co_return co_await function();
+/// The frame of this coroutine owns `function`, to whose captures the task only refers.
+template <class Function>
+Detached call_and_run(Function function) {
+  co_await function();
 }
 
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic pop
 #endif
+
+}  // namespace detail
 
 /// Starts a detached task from outside a coroutine. It runs on the calling thread until it first suspends. An uncaught
 /// exception terminates the process.
@@ -262,9 +255,8 @@ inline void spawn(Task<void> task) { detail::run(std::move(task)); }
 
 /// The form for a lambda with captures: `spawn([&]() -> Task<> { ... })`. It calls the lambda, and keeps it alive until
 /// the coroutine ends.
-template <detail::TaskFunction Function>
-void spawn(Function function) {
-  spawn(make_task(std::move(function)));
-}
+template <class Function>
+requires std::is_same_v<std::invoke_result_t<Function&>, Task<void>>
+void spawn(Function function) { detail::call_and_run(std::move(function)); }
 
 }  // namespace norikv::coro

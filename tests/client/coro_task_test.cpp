@@ -80,22 +80,6 @@ TEST_CASE("spawn keeps a lambda and its captures until the coroutine ends") {
   CHECK(captured.expired());
 }
 
-TEST_CASE("make_task keeps a lambda until the task is destroyed, and passes on its result or exception") {
-  auto number = std::make_shared<int>(2);
-  const std::weak_ptr<int> captured = number;
-  coro::Task<int> sum = coro::make_task([number = std::move(number)]() -> coro::Task<int> {
-    const int first = co_await one();
-    co_return first + *number;
-  });
-  REQUIRE_FALSE(captured.expired());
-  sum.start();
-  CHECK(sum.take_result() == 3);
-  sum = coro::make_task(thrown);
-  CHECK(captured.expired());
-  sum.start();
-  CHECK_THROWS_AS(sum.take_result(), std::runtime_error);
-}
-
 TEST_CASE("Tasks that were started run side by side") {
   const Cluster cluster = start_without_leaders();
   Guest guest{cluster};
