@@ -144,13 +144,12 @@ template <class F, class T>
 concept has_parameter_of_type = std::same_as<decltype(detail::parameter_of(std::declval<F>())), T> ||
     std::same_as<decltype(detail::parameter_of(&F::operator())), T>;
 
-template <class F, class T>
-concept wraps_parameter = has_parameter_of_type<F, Result<T>> || has_parameter_of_type<F, std::optional<T>>;
-
 template <class F>
-inline constexpr bool hides_failures<void(BulkResult), F> = wraps_parameter<F, BulkResult>;
+inline constexpr bool hides_failures<void(BulkResult), F> = has_parameter_of_type<F, std::optional<BulkResult>>;
 template <class F, class T>
-inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> = wraps_parameter<F, std::vector<Result<T>>>;
+inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> =
+    has_parameter_of_type<F, Result<std::vector<Result<T>>>> ||
+    has_parameter_of_type<F, std::optional<std::vector<Result<T>>>>;
 
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkProgress& progress);
 [[nodiscard]] NORIKV_EXPORT std::string print_text(Print, const BulkResult& result);
@@ -162,10 +161,10 @@ inline constexpr bool hides_failures<void(std::vector<Result<T>>), F> = wraps_pa
 
 /// @cond
 // The type is refused as a whole, because a conversion to a failure would miss assignments, `co_return` and `map`.
-template <std::same_as<norikv::Error> E>
+template <class E>
 class tl::expected<norikv::BulkResult, E> {
-  static_assert(!std::same_as<E, norikv::Error>,
-                "Result<BulkResult> would be a success even if every entry has failed: use BulkResult itself, and "
-                "BulkResult{.stopped = error} for an earlier error");
+  static_assert(!std::same_as<E, E>,
+                "Result<BulkResult>, like any expected<BulkResult, E>, would be a success even if every entry has "
+                "failed: use BulkResult itself, and BulkResult{.stopped = error} for an earlier error");
 };
 /// @endcond
