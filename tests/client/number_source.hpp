@@ -15,10 +15,11 @@ struct NumberSource {
     CHECK(loop.run_until_idle());
   }
 
-  /// Publishes the numbers in one turn, and runs the loop until it is idle.
+  /// Publishes the numbers in one turn, and runs the loop until it is idle, unless a timer keeps it alive.
   void feed(std::initializer_list<int> numbers) {
     for (const int number : numbers) subject.publish(number);
-    REQUIRE(loop.run_until_idle());
+    uv_run(loop.loop(), UV_RUN_NOWAIT);
+    if (active_timers() == 0) REQUIRE(loop.run_until_idle());
   }
   void end() {
     subject.end();

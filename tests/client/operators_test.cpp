@@ -176,7 +176,7 @@ TEST_CASE("Events that never stop can't postpone debounce beyond its longest wai
   CHECK(unlimited.events.empty());
 }
 
-TEST_CASE("A waiting event keeps no loop alive, and is delivered before the end") {
+TEST_CASE("A waiting event is delivered before the end") {
   NumberSource source;
   std::vector<std::string> calls;
   const Subscription subscription = source.all.debounce(1h).debounce(1h).subscribe(
@@ -237,6 +237,7 @@ TEST_CASE("Unsubscribing, and the end of a scope, destroy a waiting event and it
   source.feed({});
   CHECK(mark.use_count() == 1);
   CHECK(source.active_timers() == 0);
+  CHECK(source.loop.idle());
   CHECK(scope.operations() == 0);
   source.end();
   CHECK(calls == 0);

@@ -34,7 +34,8 @@ NORIKV_EXPORT void end_slot_later(Slot& slot, UniqueFunction<void()> on_end);
 [[nodiscard]] NORIKV_EXPORT bool is_slot_open(const Slot& slot) noexcept;
 /// Ends the subscription, and returns whether it was open. [loop thread]
 [[nodiscard]] NORIKV_EXPORT bool try_close_slot(Slot& slot);
-/// Runs `task` at `time` if the subscription is still open. It keeps no loop alive. [loop thread]
+/// Runs `task` at `time` if the subscription is still open. Until then, a subject keeps its loop alive. A client does
+/// so only if the subscription's source requires it. [loop thread]
 NORIKV_EXPORT void add_slot_timer(Slot& slot, TimePoint time, UniqueFunction<void()> task);
 
 }  // namespace norikv::detail

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -63,7 +64,10 @@ class SubjectCore final : public SlotOwner, private loop::TurnHandler {
 
   void on_turn() override {
     if (!loop_->is_repeated_turn()) fire_timers();
-    loop_->set_timer(timers().next_deadline());
+    const std::optional<TimePoint> deadline = timers().next_deadline();
+    loop_->set_timer(deadline);
+    // libuv runs no timers on a loop that nothing keeps alive.
+    loop_->hold(deadline.has_value());
   }
   void fire_timers() {
     const TimePoint now = std::chrono::steady_clock::now();
