@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include <norikv/detail/kept.hpp>
 #include <norikv/export.hpp>
 #include <norikv/observable.hpp>
 
@@ -36,8 +37,9 @@ class AnySubject {
 /// A source of events that your program feeds, for example in a fake of your own interface. It needs no client.
 ///
 /// Its observable follows the same rules as those of a client. Subscribers run on the thread of the subject's loop, in
-/// a later turn and never inside `publish`, and `debounce` uses that loop too. So the loop must run. There is no
-/// replay: a subscriber gets the events that are published after its `subscribe`.
+/// a later turn and never inside `publish`, and `debounce` uses that loop too. So the loop must run. An event that
+/// waits in `debounce` keeps it alive. There is no replay: a subscriber gets the events that are published after its
+/// `subscribe`.
 ///
 /// Every method but `owns` may be called from any thread, also inside a subscriber. The number of events that wait for
 /// the loop is not limited. They keep the loop alive only if its own thread has published them; for other threads, your
@@ -52,8 +54,12 @@ class Subject {
   /// The loop must not be running on another thread during this call. With a null loop the subject has already ended.
   explicit Subject(uv_loop_s* loop) : any_(loop) {}
 
-  /// Gives the event to all subscribers. It does nothing after `end`.
-  void publish(Event event) { any_.publish(std::make_shared<const Event>(std::move(event))); }
+  /// Gives the event to all subscribers. It does nothing after `end`. The data behind a string view or a reference is
+  /// copied as for a key of `distinct_until_changed`, and that copy lives until the subscribers have returned.
+  void publish(Event event) {
+    const auto kept = std::make_shared<const detail::operators::Kept<Event>>(std::move(event));
+    any_.publish(std::shared_ptr<const void>(kept, std::addressof(kept->value())));
+  }
 
   /// Calls `on_end` of each subscription, after the events that were published before. Idempotent.
   void end() noexcept { any_.end(); }

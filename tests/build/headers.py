@@ -151,14 +151,20 @@ class Headers(unittest.TestCase):
 
     def test_views_of_events(self) -> None:
         """debounce and coro::Events refuse the views that they can't copy, and say what to do"""
-        start = """#include <span>
+        start = """#include <deque>
+            #include <list>
+            #include <map>
+            #include <set>
+            #include <span>
             #include <variant>
             #include <norikv/coro_events.hpp>
             using View = std::string_view;
             void calls(const norikv::Observable<std::string>& source) {
             """
         mapped = "source.map([](const std::string& e) {{ return {}; }})".format
-        debounced = ["std::span{e}", "std::cref(e)", "std::vector<View>{e}", "std::pair{0, std::variant<int, View>{e}}"]
+        debounced = ["std::span{e}", "std::cref(e)", "std::vector<View>{e}", "std::pair{0, std::variant<int, View>{e}}",
+                     "std::array<View, 1>{e}", "std::set<View>{e}", "std::map<View, int>{{e, 0}}", "std::deque<View>{e}",
+                     "std::list<std::vector<View>>{{e}}"]
         awaited = ["View{e}", "std::tie(e)", "std::optional<View>{e}"]
         calls = [f"(void){mapped(view)}.debounce({{}});" for view in debounced]
         calls += [f"norikv::coro::Events{{{mapped(view)}}};" for view in awaited + ["std::tuple{e, 0}"]]
@@ -166,6 +172,40 @@ class Headers(unittest.TestCase):
             errors = re.findall(r"error: .*", compile_alone(compiler, start + "\n".join(calls) + "}", "-Wno-error").stderr)
             self.assertEqual([bool(re.search("owns? (its|their) data", error)) for error in errors],
                              [True] * len(debounced + awaited), errors)
+
+    def test_range_views(self) -> None:
+        """debounce and Subject refuse the views of the standard library, which Clang 14 can't compile at all"""
+        source = """#include <ranges>
+            #include <span>
+            #include <norikv/subject.hpp>
+            void calls(const norikv::Observable<std::string>& source, norikv::Subject<std::span<int>>& subject) {
+              (void)source.map([](const std::string& e) { return std::ranges::subrange{e}; }).debounce({});
+              (void)source.map([](const std::string& e) { return e | std::views::take(1); }).debounce({});
+              subject.publish({});
+            }"""
+        errors = re.findall(r"error: .*", compile_alone("g++", source, "-Wno-error").stderr)
+        self.assertEqual(["owns its data" in error for error in errors], [True] * 3, errors)
+
+    def test_recursive_ranges(self) -> None:
+        """a range that contains its own type can be an event, unless it also contains views"""
+        source = """#include <filesystem>
+            #include <map>
+            #include <norikv/subject.hpp>
+            struct Array : std::vector<Array> {};
+            struct Tree : std::map<std::string, Tree> {};
+            struct ViewTree : std::map<std::string_view, ViewTree> {};
+            static_assert(norikv::detail::operators::borrows<ViewTree>);
+            void feed(norikv::Subject<std::tuple<std::filesystem::path, Array, std::map<int, Tree>>>& subject) {
+              subject.observable().debounce({}).subscribe({}).detach();
+              subject.publish({});
+            }"""
+        for compiler in filter(shutil.which, ("c++", "clang++-14")):
+            self.assertEqual(compile_alone(compiler, source).stderr, "")
+
+    def test_no_task_from_lambda(self) -> None:
+        """no function turns a lambda into a task, because g++ 12 would destroy its captures twice in a co_await"""
+        done = compile_alone("c++", "#include <norikv/coro_task.hpp>\nusing norikv::coro::make_task;")
+        self.assertRegex(done.stderr, "error: .*make_task")
 
     def test_operators(self):
         """the operators and the subject compile without exceptions, and beside the macros of Qt and Windows"""
@@ -190,6 +230,8 @@ class Headers(unittest.TestCase):
         """Result<BulkResult> does not compile, however it is made, and the first error names the remedy"""
         start = "#include <norikv/blocking.hpp>\n#include <norikv/coro.hpp>\nusing namespace norikv;\n"
         for wrong in ["Result<BulkResult> f(blocking::Client& c) { return c.put_many({}); }",
+                      "tl::expected<BulkResult, std::string> f(blocking::Client& c) { return c.put_many({}); }",
+                      "void f(Client& c) { c.put_many({}, [](const Result<BulkResult>&) {}); }",
                       "void f(Client& c) { Result<BulkResult> later{future::put_many(c, {}).get()}; }",
                       "coro::Task<Result<BulkResult>> f(Client& c, KeySource& keys) { co_return co_await coro::remove_many(c, std::move(keys)); }",
                       "void f(Result<blocking::Client>& c) { (void)c.map([](auto& it) { return it.put_many({}); }); }",

@@ -1,7 +1,12 @@
 #include <algorithm>
 #include <atomic>
 #include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <thread>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include <norikv/subject.hpp>
@@ -28,6 +33,45 @@ TEST_CASE("A subject delivers on its loop what is published between a subscripti
   REQUIRE(loop.run_until_idle());
   CHECK((recorder.events == Numbers{2} && recorder.ends == 1));
   CHECK((too_late.events.empty() && too_late.ends == 1));
+}
+
+TEST_CASE("A subject keeps what the views and references of an event refer to") {
+  LoopFixture loop;
+  Subject<std::string_view> views{loop.loop()};
+  Subject<std::tuple<const std::string&>> references{loop.loop()};
+  std::vector<std::string> seen;
+  views.observable().subscribe([&](std::string_view view) { seen.emplace_back(view); }).detach();
+  references.observable().subscribe([&](const auto& parts) { seen.push_back(std::get<0>(parts)); }).detach();
+  std::string text(40, 'a');
+  views.publish(text);
+  references.publish(std::tie(text));
+  text.assign(40, 'x');
+  views.end();
+  references.end();
+  REQUIRE(loop.run_until_idle());
+  CHECK(seen == std::vector(2, std::string(40, 'a')));
+}
+
+TEST_CASE("A subject takes events that can only be moved, also beside a view") {
+  using Named = std::pair<std::string_view, std::optional<std::tuple<std::unique_ptr<int>>>>;
+  LoopFixture loop;
+  Subject<Named> subject{loop.loop()};
+  std::string seen;
+  const Subscription subscription = subject.observable().subscribe(
+      [&](const Named& event) { seen = std::string{event.first} + std::to_string(*std::get<0>(*event.second)); });
+  subject.publish({"literal", std::tuple{std::make_unique<int>(7)}});
+  subject.end();
+  REQUIRE(loop.run_until_idle());
+  CHECK(seen == "literal7");
+}
+
+// The quiet time is real time.
+TEST_CASE("A subject keeps its loop alive until a debounced event is delivered") {
+  NumberSource source;
+  Recorder<int> recorder{source.all.debounce(50ms)};
+  source.subject.publish(1);
+  REQUIRE(source.loop.run_until_idle());
+  CHECK(recorder.events == Numbers{1});
 }
 
 TEST_CASE("A subscriber can publish to its subject, and destroy it") {
