@@ -54,9 +54,11 @@ TEST_CASE("An operation that is awaited later uses what its variables held at th
   auto put = coro::put(guest.client(), key, std::string_view{value});
   auto read = coro::get_many(guest.client(), keys);
   key = value = keys[0] = "new";
-  REQUIRE(result_of<Result<Written>>(guest, std::move(put)));
+  const auto written = result_of<Result<Written>>(guest, std::move(put));
+  const auto found = result_of<std::vector<Result<std::optional<Entry>>>>(guest, std::move(read));
+  REQUIRE(written);
   CHECK(cluster.stored("key") == "old");
-  CHECK(value_of(result_of<std::vector<Result<std::optional<Entry>>>>(guest, std::move(read)).at(0)) == "old");
+  CHECK(value_of(found.at(0)) == "old");
 }
 
 TEST_CASE("A coroutine gets events in order, the newest if its buffer overflows, and then the end") {

@@ -23,7 +23,7 @@ ExtraConnections::Stream ExtraConnections::on_watch(WatchId id, const std::strin
   std::optional<TimePoint>& silent_since = nodes_[address].silent_since;
   const bool replaces_silent_stream = silent_since && now - *silent_since >= least_silence_;
   if (!silent_since) silent_since = now;
-  const Stream stream{id, address, metadata, replaces_silent_stream && try_extra(address)};
+  Stream stream{id, address, metadata, replaces_silent_stream && try_extra(address)};
   streams_.emplace(id, Open{stream});
   return stream;
 }
