@@ -6,7 +6,7 @@ if for_windows and get_option('default_library') != 'static'
 endif
 # A subproject does not get its default options for unity builds. Meson 1.0 can't put a layer into a static library if its
 # number of sources is a multiple of unity_size.
-layer_options = target_options + ['unity_size=25'] + (meson.is_subproject() ? ['unity=on'] : [])
+layer_options = target_options + ['unity_size=26'] + (meson.is_subproject() ? ['unity=on'] : [])
 # The sources need exceptions and RTTI. A parent project may have turned them off with an option or with a flag.
 # Only the arguments of a target come after the parent's flags, so the command and the add-on list subproject_args too.
 subproject_args = []
