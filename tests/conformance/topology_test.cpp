@@ -107,7 +107,12 @@ TEST_CASE("(29) An unchanged view counts as fresh and causes no event") {
   const auto another = [&, nodes = endpoint().nodes().size()](std::uint64_t after) {
     return guest.loop().run_until([&] { return guest->stats().views >= after + 2 * nodes; }, 20s);
   };
-  REQUIRE(another(guest->stats().views));
+  // The search for the number of shards changes the topology too, so it must have ended.
+  std::uint64_t probes = 0;
+  do {
+    probes = guest->stats().probes;
+    REQUIRE(another(guest->stats().views));
+  } while (guest->stats().probes != probes);
   int changes = 0;
   const auto watching = guest->topology().subscribe(
       [&](const TopologyEvent& event) { changes += event.kind == EventKind::change ? 1 : 0; });
