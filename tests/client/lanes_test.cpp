@@ -56,6 +56,8 @@ class Burst {
     ClientOptions options = cluster_.client_options();
     options.timeout = 60s;
     options.writes = writes;
+    // Equal versions prove a collision only once the number of shards is certain, which takes longer than this burst.
+    options.pin_shards = writes.confirm == Confirm::never;
     return made(norikv::test::create(loop.loop(), options));
   }
 
