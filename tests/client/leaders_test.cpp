@@ -115,7 +115,9 @@ TEST_CASE("While leaders move every 100 ms for 10 s, no write fails or is lost, 
 
 TEST_CASE("A server that is stopped and started again on its port is found again while writing goes on") {
   Cluster cluster = start();
-  Guest guest{cluster};
+  ClientOptions options = cluster.client_options();
+  options.writes.in_flight_per_shard = 1;
+  Guest guest{options};
   Writer writer{guest.client()};
   REQUIRE(guest.loop().run_until([&] { return writer.acknowledged() > 100; }));
   cluster.stop(0);
