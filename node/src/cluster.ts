@@ -62,7 +62,7 @@ export interface ConnectionEvent {
 /** A problem that no single call can report. */
 export interface WarningEvent {
   kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream'
-    | 'shard_count_unchecked';
+    | 'shard_count_unchecked' | 'opening_without_lock';
   message: string;
   node: string | null;
   shard: number;

@@ -72,15 +72,12 @@ void Session::run(TimePoint now) {
       resume_opening_waiter(*admitted);
     } else if (is_grace_needless()) {
       end_grace(now);
-    } else {
+    } else if (!run_own_requests(now)) {
       break;
     }
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
-  if (closed()) {
-    for (const CallId call : openings_.calls()) calls_.cancel(call);
-    outages_.stop_reconnecting();
-  }
+  if (has_ended_operations()) finish_own_work(now);
   if (tokens_.enabled()) poll_token_cache(now);
   if (util::checks_assertions()) assert_progress(now);
 }
@@ -118,7 +115,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
   if (!may_send(op, now)) return await_token(op);
   leave_slot_queue(op);  // it waits for one slot at a time
   if (const TimePoint earliest = op.route.not_before(node); now < earliest) return pause(op, earliest, Waits::pause);
-  if (router_.must_wait(op, node)) return await_opening(op, now);
+  if (router_.must_wait(op, node, now)) return await_opening(op, node, now);
   const bool is_next = admitted_at == node || !calls_.has_queue(node);
   if (!is_next || !calls_.has_slot(node, now)) {
     op.wait_for_slot(node);
@@ -136,7 +133,7 @@ void Session::send(Operation& op, std::size_t node, TimePoint now, std::optional
 
 void Session::launch(Operation& op, std::size_t node, AttemptReason reason, TimePoint now) {
   const Request& request = op.request();
-  NORIKV_ASSERT(now < request.deadline && calls_.has_slot(node, now) && !router_.must_wait(op, node));
+  NORIKV_ASSERT(now < request.deadline && calls_.has_slot(node, now) && !router_.must_wait(op, node, now));
   // A write that is in flight twice, or without its place, could be applied after a later write of its key.
   NORIKV_ASSERT(op.stage_effect() == Effect::read || (op.has_place() && !op.in_flight.any()));
   const Dialect dialect = calls_.dialect(node);
@@ -168,7 +165,9 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   record.has_level_text = static_cast<bool>(request.consistency_text);
   Openings::Shards closed;
   if (is_of_key(call.method)) closed = shard_knowledge().may_open(node, request.shard, request.key);
-  record.opens = !closed.empty();
+  const bool reads_lock = !closed.empty() && router_.needs_lock(op, node, now);
+  if (reads_lock) read_lock_instead(call, record);
+  record.opens = !closed.empty() && !reads_lock;
   if (record.runs_on())
     call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);
   if (tokens_.enabled()) {
@@ -189,7 +188,9 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   op.in_flight.add(call.id);
   op.wait_for(Waits::answer);
   op.route.on_sent(node);
-  observer_.on_attempt(op, record, reason);
+  if (!reads_lock) return observer_.on_attempt(op, record, reason);
+  locks_.at(node).call = call.id;
+  op.set_reason(reason);
 }
 
 // --- 4. judge the answer ---
@@ -199,7 +200,7 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   const std::optional<CallRecord> call = calls_.take(reply.id);
   if (!call) return;
   stalls_.link(call->node).on_reply(call->bytes + (reply.body ? reply.body->size() : 0), now - call->started);
-  if (reply.status == 0) stalls_.on_answer(call->shard);
+  if (reply.status == 0 && call->own == CallRecord::Own::none) stalls_.on_answer(call->shard);
   Operation* op = call->operation ? operations_.find(*call->operation) : nullptr;
   if (op != nullptr) {
     util::prefetch(op, sizeof *op);  // with many operations in flight it has left the processor's cache
@@ -216,8 +217,10 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (reply.status == 0) tokens_.on_accepted(call->token, call->node);
   if (reply.status == grpc_status::unauthenticated)
     tokens_.on_refused(call->token, call->node, now, env_.random.unit());
-  if (op != nullptr) {
-    postpone_deadline(op->request(), now);
+  if (op != nullptr) postpone_deadline(op->request(), now);
+  if (call->own != CallRecord::Own::none) {
+    on_own_reply(op, *call, reply, now);
+  } else if (op != nullptr) {
     handle_reply(*op, *call, reply, now);
   } else {
     handle_abandoned_reply(*call, reply, now);

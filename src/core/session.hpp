@@ -23,6 +23,7 @@
 #include "core/cluster/streams.hpp"
 #include "core/cluster/topology.hpp"
 #include "core/confirm/confirmer.hpp"
+#include "core/confirm/measured_offsets.hpp"
 #include "core/environment.hpp"
 #include "core/estimates/capacity.hpp"
 #include "core/estimates/stall_clock.hpp"
@@ -50,7 +51,7 @@ struct LoopFacts {
 /// hold the waiting operations and report which can continue; they never call the session.
 class Session {
  public:
-  Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop = {});
+  Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop = {}, OwnKeys own_keys = OwnKeys::used);
 
   // Inputs. `now` is the only source of time, and must never decrease.
   void start(TimePoint now);
@@ -153,13 +154,15 @@ class Session {
   /// The shard's operation that was submitted first; none if it has none.
   [[nodiscard]] std::optional<OpId> oldest_operation(std::uint32_t shard);
   [[nodiscard]] bool has_operations() const { return operations_.size() > 0; }
-  /// Whether any callback is outstanding.
+  /// Whether the client takes the lock before it opens a shard.
+  [[nodiscard]] bool locks_openings() const { return locks_.protect_openings(); }
+  /// Whether any callback is outstanding, or one of the client's own keys has to be restored.
   [[nodiscard]] bool busy() const;
   /// Whether this token request is still needed.
   [[nodiscard]] bool awaits(AskId id) const { return tokens_.asking(id) && !(closing_.begun && operations_.idle()); }
   [[nodiscard]] bool is_closing() const { return closing_.begun; }
-  /// Whether `close` was called and no operation or waiter is left, so that the transport can be closed.
-  [[nodiscard]] bool closed() const { return closing_.has_grace_ended && operations_.idle() && readiness_.empty(); }
+  /// Whether `close` was called and nothing is left to do, so that the transport can be closed.
+  [[nodiscard]] bool closed() const { return has_ended_operations() && !has_own_work(); }
 
   /// Table sizes, for leak checks. Without topology streams all are 0 once every request has completed.
   struct Held {
@@ -210,6 +213,9 @@ class Session {
   [[nodiscard]] bool is_grace_needless() const {
     return closing_.begun && !closing_.has_grace_ended && operations_.has_only_background_reads();
   }
+  [[nodiscard]] bool has_ended_operations() const {
+    return closing_.has_grace_ended && operations_.idle() && readiness_.empty();
+  }
   void schedule_end_of_grace(TimePoint at);
   void end_grace(TimePoint now);
 
@@ -237,9 +243,11 @@ class Session {
   // session_replies.cpp: replies and retries
   void handle_reply(Operation& op, const CallRecord& call, Reply& reply, TimePoint now);
   void handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now);
+  Verdict learn_from_abandoned_reply(const CallRecord& call, const Reply& reply, TimePoint now);
   void on_success(Operation& op, const CallRecord& call, Success&& success, TimePoint now);
   void on_failure(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
   void draw_on_budget(Operation& op, Decision& decision, TimePoint now);
+  void report_failed_attempt(Operation& op, const CallRecord& call, ErrorCode code, TimePoint now);
   void end_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now);
   [[nodiscard]] Decision decide_retry(Operation& op, const CallRecord& call, const Verdict& verdict,
                                       std::optional<std::size_t> hint, TimePoint now);
@@ -252,21 +260,44 @@ class Session {
   void on_request_timeout(const CallRecord& call, TimePoint now);
 
   // openings/session_openings.cpp: requests that may be opening a shard
-  void await_opening(Operation& op, TimePoint now);
+  void await_opening(Operation& op, std::size_t node, TimePoint now);
   void end_opening(const Reply& reply, const CallRecord& call, TimePoint now);
   void resume_opening_waiters(std::uint32_t shard, std::set<OpId> others = {});
   void resume_opening_waiter(OpId id);
   void review_openings(TimePoint now);
   void on_opening_timer(CallId id, TimePoint now);
   [[nodiscard]] bool has_only_recent_openings(std::size_t node, const Request& request) const;
-  [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op) const;
+  [[nodiscard]] std::optional<std::size_t> opening_node(const Operation& op, TimePoint now) const;
+
+  // openings/session_lock.cpp: the lock that keeps other clients from opening shards at the same time
+  void read_lock_instead(Call& call, CallRecord& record);
+  void continue_after_lock_read(Operation& op, const CallRecord& call, TimePoint now);
+  void on_lock_answer(std::size_t index, CallId id, const OwnAnswer& answer, TimePoint now);
+  void on_lock_problem(std::size_t node, OpeningLock::Problem problem, TimePoint now);
+  void show_view_to_lock(std::size_t index);
+  void stop_awaiting_view(OpeningLocks::Node& node);
+  void resume_lock_waiters(OpeningLocks::Node& node);
+  [[nodiscard]] bool try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node, TimePoint now);
+  [[nodiscard]] bool run_lock(std::size_t index, OpeningLocks::Node& node, std::optional<TimePoint>& wake,
+                              TimePoint now);
+  [[nodiscard]] bool try_check_shard_count(std::size_t node, TimePoint now);
+  [[nodiscard]] std::optional<TimePoint> oldest_opening(std::size_t node) const;
+
+  // session_own_requests.cpp: requests for the client's own keys
+  [[nodiscard]] bool run_own_requests(TimePoint now);
+  [[nodiscard]] CallId send_own(std::size_t node, const OwnRequest& request, CallRecord::Own own, TimePoint now);
+  void on_own_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now);
+  [[nodiscard]] bool has_own_work() const;
+  void finish_own_work(TimePoint now);
 
   // session_stalls.cpp: the shards whose stall clock stops
-  [[nodiscard]] bool waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const;
+  [[nodiscard]] bool waits_behind_others(const Operation& op, const std::set<std::size_t>& working,
+                                         TimePoint now) const;
 
   // session_shards.cpp: a shard count that is unknown, or changes
   [[nodiscard]] bool has_uncertain_shard(const Operation& op) const;
   void search_shard_count(TimePoint now);
+  [[nodiscard]] OpId add_search_read(const std::string& key, TimePoint now);
   void follow_shard_count(TimePoint now);
   void move_operations(TimePoint now);
   void move_to_new_shard(Operation& op, TimePoint now);
@@ -297,6 +328,7 @@ class Session {
   void on_stream_timer(std::size_t node, TimePoint now);
   void on_silence_timer(std::size_t node, TimePoint now);
   void on_no_views(std::size_t node);
+  void on_possible_restart(std::size_t node, TimePoint now);
   void after_view(TimePoint now);
   void on_cluster_change(const ClusterChanges& changes, TimePoint now);
   void forget_nodes(TimePoint now);
@@ -328,6 +360,8 @@ class Session {
     bool has_grace_ended = false;
     TimePoint grace_ends = TimePoint::max();
     TimerId timer;
+    bool has_ended_own_work = false;  // it is done, or has run out of time
+    TimerId own_work_timer;
   };
 
   Environment env_;
@@ -343,15 +377,21 @@ class Session {
   Operations operations_;
   Calls calls_;
   Openings openings_;
+  OpeningLocks locks_;
   Router router_;
   Capacity capacity_;
   StallClock stalls_;
   WritePipeline writes_;
+  MeasuredOffsets offsets_;
   Confirmer confirmer_;
   LeaderSearch search_;
   Readiness readiness_;
   RetryBudget budget_;
   Closing closing_;
+  TimerId own_requests_timer_;
+  std::optional<TimePoint> own_requests_due_;  // when that timer fires
+  std::optional<std::uint64_t> check_key_;     // the hash of the latest key of `try_check_shard_count`
+  bool has_warned_of_lock_ = false;
   std::uint64_t own_reads_ = 0;                             // so far
   OpId search_read_{};                                      // the latest read of the search for the number of shards
   std::uint32_t total_shards_ = shard_knowledge().total();  // under which the operations have their shards

@@ -43,6 +43,7 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   streams_.on_view(*node, now);
   update_readiness(now);
   openings_.on_view(*node);
+  show_view_to_lock(*node);
   search_shard_count(now);
   run(now);
 }
@@ -57,7 +58,7 @@ void Session::on_stream_timer(std::size_t node, TimePoint now) {
   // A stream that stays silent is replaced without an end, as after a power failure of the node.
   if (streams_.is(node, ConnectionState::silent)) {
     topology_.on_silent_stream(node);
-    topology_.on_possible_restart(node, now);
+    on_possible_restart(node, now);
   }
   if (const auto report = streams_.on_timer(node, topology_.cluster().health(node), now))
     topology_.on_silence(node, report->health, report->cause, now);
@@ -78,7 +79,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   tokens_.redact(end.message);
   topology_.on_stream_end(*node);
   if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
-    topology_.on_possible_restart(*node, now);
+    on_possible_restart(*node, now);
   if (end.status == grpc_status::unauthenticated) {
     tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
     readiness_.on_refused(*node);
@@ -88,6 +89,7 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
     on_no_views(*node);
+    if (OpeningLocks::Node* const locked = locks_.find(*node)) stop_awaiting_view(*locked);
     lockouts_.on_refusal(*node, streams_.last_error(*node), now);
   } else {
     topology_.shard_knowledge().on_stream_end(*node);
@@ -102,6 +104,12 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
 void Session::on_no_views(std::size_t node) {
   openings_.on_no_stream(node);
   topology_.shard_knowledge().on_no_stream(node);
+}
+
+void Session::on_possible_restart(std::size_t node, TimePoint now) {
+  topology_.on_possible_restart(node, now);
+  offsets_.on_possible_restart(node);
+  if (OpeningLocks::Node* const locked = locks_.find(node)) locked->lock.on_possible_restart();
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
@@ -123,6 +131,7 @@ void Session::on_cluster_change(const ClusterChanges& changes, TimePoint now) {
     streams_.remove(node);
     lockouts_.forget(node);
     outages_.erase(node);
+    if (auto locked = locks_.nodes().extract(node)) resume_lock_waiters(locked.mapped());
   }
   for (const std::size_t node : changes.added) {
     add_stream(node, now);

@@ -5,7 +5,7 @@
 // The session as a whole: start, timers, close, and queries.
 namespace norikv::core {
 
-Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop)
+Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loop, OwnKeys own_keys)
     : env_(options, seed),
       has_own_thread_(loop.has_own_thread),
       tokens_(options.tokens),
@@ -15,10 +15,12 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loo
       operations_(shard_knowledge().total(), env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
       openings_(env_, shard_knowledge()),
-      router_(env_, topology_.cluster(), calls_, openings_),
+      locks_(env_, topology_.cluster(), own_keys),
+      router_(env_, topology_.cluster(), calls_, openings_, locks_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),
-      confirmer_(env_, shard_knowledge(), topology_.cluster().index_count()),
+      offsets_(shard_knowledge(), env_.random, own_keys),
+      confirmer_(env_, shard_knowledge(), offsets_, topology_.cluster().index_count()),
       readiness_(env_),
       budget_(options.retry.budget) {
   writes_.exclude_from_intervals(std::move(loop.time_in_repeated_turns));
@@ -87,6 +89,11 @@ void Session::on_timer(const TimerToken& token, TimePoint now) {
       return calls_.mark_changed(token.subject);
     case TimerKind::opening:
       return on_opening_timer(CallId{token.subject}, now);
+    case TimerKind::own_requests:
+      return;  // `run` follows
+    case TimerKind::own_work_end:
+      closing_.has_ended_own_work = true;
+      return;
     case TimerKind::view:
       topology_.on_view_timer(token.subject, now);
       return after_view(now);
@@ -164,7 +171,8 @@ std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
 }
 
 bool Session::busy() const {
-  return !operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty();
+  return !operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty() ||
+         has_own_work();
 }
 
 Session::Held Session::held() const {

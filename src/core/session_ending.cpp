@@ -41,8 +41,7 @@ void Session::abandon_calls(Operation& op, ErrorCode why, TimePoint now) {
   for (const CallId id : {op.in_flight.late(), op.in_flight.first(), op.in_flight.second()}) {
     if (id == CallId{}) continue;
     const CallRecord& call = calls_.at(id);
-    observer_.on_attempt_end(op, call, why, now);
-    calls_.counters(call.node)->failures.add();
+    report_failed_attempt(op, call, why, now);
     if (effect_of(call.method) == Effect::write && op.write.has_place()) {
       const Place place = op.request().place();
       calls_.abandon(id, place, why == ErrorCode::cancelled ? answer_due(call, place, now) : std::nullopt);
@@ -73,7 +72,7 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
   ErrorFacts facts = op.facts(ending, tried_all ? op.retries.last_verdict() : verdict);
   if (facts.awaits_search) search_.add_attempts_to(facts);
   const ClusterState& cluster = topology_.cluster();
-  if (const std::optional<std::size_t> node = opening_node(op)) {
+  if (const std::optional<std::size_t> node = opening_node(op, now)) {
     facts.opening_node = cluster.address(*node);
     facts.awaits_shard_count =
         shard_knowledge().has_uncertain_openings() && has_only_recent_openings(*node, op.request());

@@ -21,7 +21,7 @@ void Session::on_outage(const std::string& address, Outage outage, TimePoint now
   outages_.set(node, address, outage, now);
   if (begins) {
     // A restart ends the node's topology stream. Without one, the outage may be the only sign of it.
-    if (!streams_.is(node, ConnectionState::connected)) topology_.on_possible_restart(node, now);
+    if (!streams_.is(node, ConnectionState::connected)) on_possible_restart(node, now);
     topology_.on_outage(node, std::move(outage.message), now);
   }
   if (fail_fast_cutoff(now) > former_cutoff) fail_unsent_operations(now);

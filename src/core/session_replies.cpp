@@ -20,12 +20,6 @@ Role role_of(const CallRecord& call, const ClusterState& cluster, TimePoint now)
   return has_peers && now - call.started >= server::fastest_commit ? Role::leader : call.role;
 }
 
-// Whether the node has looked at the shard before it failed the request.
-bool comes_from_shard(const Verdict& verdict) {
-  return verdict.code == ErrorCode::not_leader || verdict.code == ErrorCode::precondition_failed ||
-         verdict.code == ErrorCode::server_error || verdict.code == ErrorCode::not_found;
-}
-
 // An exhausted budget delays a retry by at most half of the remaining time. The lower bound prevents ever faster
 // retries as the deadline approaches.
 TimePoint latest_retry(const Request& request, TimePoint now) {
@@ -35,9 +29,9 @@ TimePoint latest_retry(const Request& request, TimePoint now) {
 
 }  // namespace
 
-/// The operation has ended, but the reply still shows whether the node is reachable and a write's outcome is known.
-void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now) {
-  const Verdict verdict =
+/// No operation takes the reply, but it still shows whether the node is reachable.
+Verdict Session::learn_from_abandoned_reply(const CallRecord& call, const Reply& reply, TimePoint now) {
+  Verdict verdict =
       reply.status == 0 ? Verdict{} : classify(reply, call.method, role_of(call, topology_.cluster(), now));
   if (reply.status == 0 || verdict.node_answered) {
     on_node_answer(call.node, now);
@@ -48,6 +42,12 @@ void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimeP
   if (reply.status != 0 && reply.status != grpc_status::cancelled) learn_about_node(call, verdict, now);
   if (reply.status == 0 && is_of_key(call.method))
     topology_.shard_knowledge().on_answer(call.node, call.shard, call.key, call.started);
+  return verdict;
+}
+
+/// The operation has ended. The reply may show that the outcome of its write is known.
+void Session::handle_abandoned_reply(const CallRecord& call, Reply& reply, TimePoint now) {
+  const Verdict verdict = learn_from_abandoned_reply(call, reply, now);
   if (effect_of(call.method) == Effect::read) return;
   const bool unknown = reply.status != 0
                            ? verdict.applied_unknown
@@ -145,11 +145,20 @@ void Session::draw_on_budget(Operation& op, Decision& decision, TimePoint now) {
   if (decision.until > wanted) env_.counters.requests.budget_waits.add();
 }
 
-void Session::end_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
+/// A read of the lock counts as an attempt of its operation only now that it has failed.
+void Session::report_failed_attempt(Operation& op, const CallRecord& call, ErrorCode code, TimePoint now) {
   NodeCounters& counters = *calls_.counters(call.node);
+  if (call.own != CallRecord::Own::none) {
+    counters.attempts.add();
+    observer_.on_attempt(op, call, op.take_reason());
+  }
   counters.failures.add();
-  if (verdict.node_answered) counters.latency.record(now - call.started);
-  observer_.on_attempt_end(op, call, verdict.code, now);
+  observer_.on_attempt_end(op, call, code, now);
+}
+
+void Session::end_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {
+  if (verdict.node_answered) calls_.counters(call.node)->latency.record(now - call.started);
+  report_failed_attempt(op, call, verdict.code, now);
   record_attempt(op, call, verdict, now);
 }
 
@@ -236,8 +245,7 @@ void Session::learn_about_node(const CallRecord& call, const Verdict& verdict, T
   }
   // A restart ends the node's topology stream. Without one, a failed connection is the sign of it.
   const bool connection_failed = verdict.code == ErrorCode::unavailable && !call.cancelled && !verdict.reconnecting;
-  if (connection_failed && !streams_.is(call.node, ConnectionState::connected))
-    topology_.on_possible_restart(call.node, now);
+  if (connection_failed && !streams_.is(call.node, ConnectionState::connected)) on_possible_restart(call.node, now);
 }
 
 void Session::on_node_answer(std::size_t node, TimePoint now) {

@@ -29,17 +29,21 @@ void Session::search_shard_count(TimePoint now) {
     if (previous->request().key == key_hash(*key)) return;
     fail(search_read_, ErrorCode::cancelled, "the search has gone on", now);
   }
+  search_read_ = add_search_read(*key, now);
+}
+
+OpId Session::add_search_read(const std::string& key, TimePoint now) {
   Request request;
   request.origin = Request::Origin::background;
-  request.key = key_hash(*key);
+  request.key = key_hash(key);
   request.shard = jump_hash(request.key, total_shards_);
-  request.payload = std::make_shared<const std::string>(wire::encode_get(*key));
+  request.payload = std::make_shared<const std::string>(wire::encode_get(key));
   request.deadline = now + env_.options.timeout;
   Operation& op = add_own_read(std::move(request), now);
-  search_read_ = op.id();
   op.retries.end_at_outage();
   set_deadline_timer(op);
   operations_.resume(op);
+  return op.id();
 }
 
 /// Must come before anything else that looks at the shards of operations.

@@ -19,6 +19,9 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
     if (const std::size_t node = calls_.at(id).node; streams_.is(node, ConnectionState::connected))
       working.insert(node);
   }
+  for (const auto& [node, locked] : locks_.nodes()) {
+    if (!locked.waiters.empty() && streams_.is(node, ConnectionState::connected)) working.insert(node);
+  }
   // An opening delays the node's other shards too, because it blocks one of the server's few threads.
   std::set<std::uint32_t> excused;
   if (!working.empty()) {
@@ -26,7 +29,7 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
       if (working.contains(call.node)) excused.insert(call.shard);
     });
     operations_.for_each([&](const Operation& op) {
-      if (!excused.contains(op.shard()) && waits_behind_others(op, working)) excused.insert(op.shard());
+      if (!excused.contains(op.shard()) && waits_behind_others(op, working, now)) excused.insert(op.shard());
     });
   }
   stalls_.check(excused, now);
@@ -34,12 +37,12 @@ void Session::check_stalls(const TrafficSource& traffic_of, TimePoint now) {
 
 /// Whether requests of other shards keep the operation from sending its own. They can hold all slots of a working node.
 /// While the shard count is unknown, they can also open its shard there.
-bool Session::waits_behind_others(const Operation& op, const std::set<std::size_t>& working) const {
+bool Session::waits_behind_others(const Operation& op, const std::set<std::size_t>& working, TimePoint now) const {
   // A leader search skips a node at which it would wait for an opening. It is delayed all the same if that node leads.
   const bool needs_node = op.waits() == Waits::opening || op.route.searching();
   return std::ranges::any_of(working, [&](std::size_t node) {
-    return op.queued_at() == node || (needs_node && openings_.precede(node, op.shard(), op.request().key) &&
-                                      !router_.has_moved(op.shard(), node));
+    return op.queued_at() == node ||
+           (needs_node && router_.must_wait(op, node, now) && !router_.has_moved(op.shard(), node));
   });
 }
 

@@ -19,8 +19,10 @@ enum class TimerKind : std::uint8_t {
   loop_check,        // detects a blocked loop
   lane,
   node_slot,
-  opening,  // checks a request that may be opening a shard
-  view,     // processes the next slice of a view
+  opening,       // checks a request that may be opening a shard
+  own_requests,  // the lock or a measurement has its next request
+  own_work_end,  // a close stops waiting for them
+  view,          // processes the next slice of a view
   watch,
   silence,    // checks for how long a node has been silent
   lockout,    // checks for how long a topology stream has been refused, or has had no token

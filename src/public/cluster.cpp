@@ -88,6 +88,8 @@ std::string_view to_string(WarningKind kind) noexcept {
       return "writes_dropped";
     case WarningKind::shard_count_unchecked:
       return "shard_count_unchecked";
+    case WarningKind::opening_without_lock:
+      return "opening_without_lock";
     case WarningKind::rival_leaders:
       return "rival_leaders";
     case WarningKind::no_topology_stream:

@@ -215,7 +215,9 @@ class Readiness {
 class Script {
  public:
   explicit Script(ClientOptions options, std::uint64_t seed = 1)
-      : options_(options), session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }}) {
+      : options_(options),
+        session_(options, seed, {.time_in_repeated_turns = [this](TimePoint) { return repeated; }},
+                 core::OwnKeys::unused) {
     session_.start(now_);
     settle();
   }

@@ -97,7 +97,8 @@ void KeyWatches::close(TimePoint now) {
 // --- what the poller knows of the server ---
 
 bool KeyWatches::awaits_listing(std::uint64_t hash) const {
-  return session_.shard_knowledge().awaits_listing(hash, session_.cluster_state().node_count());
+  return !session_.locks_openings() &&
+         session_.shard_knowledge().awaits_listing(hash, session_.cluster_state().node_count());
 }
 
 std::optional<Error> KeyWatches::failure_of(const watch::Poller::Key& key) const {

@@ -1,6 +1,8 @@
 #include "core/confirm/confirmation.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <utility>
 
 #include "core/server_assumptions.hpp"
 
@@ -89,7 +91,8 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
   switch (finding.fate) {
     case Fate::kept:
       context.pipeline.on_kept(request_.place(), context.confirmer.was_slow(read, context.now), cost_of_loss());
-      return has_seen_other_write_ ? Conclusion{Kind::overwrote} : Conclusion{Kind::success, finding.version};
+      doubt_ = finding.doubt;
+      return doubt_ ? resolve_doubt(context) : on_kept(finding.version);
     case Fate::replaced:
       // The first read of a new leader can be stale, so an entry from before this write need not be a concurrent one.
       if (context.cluster.node_count() > 1 && found_->index < history_.version.index) break;
@@ -104,6 +107,23 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
       break;
   }
   return history_.answered ? on_unconfirmed(context) : Conclusion{Kind::unknown};
+}
+
+Conclusion Confirmation::on_kept(Version version) const {
+  return has_seen_other_write_ ? Conclusion{Kind::overwrote} : Conclusion{Kind::success, version};
+}
+
+Conclusion Confirmation::resolve_doubt(const WriteContext& context) {
+  using Author = MeasuredOffsets::Author;
+  constexpr Duration poll_interval = std::chrono::milliseconds{10};  // little beside the commit that it waits for
+  const Author author = context.confirmer.author_of(*doubt_, context.now);
+  awaits_proof_ = author == Author::pending;
+  if (awaits_proof_) return {.kind = Kind::undecided, .at = context.now + poll_interval};
+  const Fate if_not_own = std::exchange(doubt_, std::nullopt)->if_not_own;
+  if (author == Author::self) return on_kept(*found_);
+  if (author == Author::unknown || if_not_own != Fate::conflict || history_.leader_changed) return {Kind::unknown};
+  discard_acknowledgement(context);
+  return {Kind::conflict};
 }
 
 /// The leader has not applied the write. That holds only while it leads: it may have replicated the write before
@@ -156,6 +176,7 @@ Conclusion Confirmation::on_unconfirmed(const WriteContext& context) {
 /// The read-back has proven nothing, but the index of the write may prove a loss: now, after the read-back of another
 /// write, or once the number of shards is certain. With several nodes, a follower may have the write all the same.
 Conclusion Confirmation::look_for_proof(const WriteContext& context) {
+  if (doubt_) return resolve_doubt(context);
   awaits_proof_ = false;
   const ShardRange possible = context.cluster.shard_knowledge().possible();
   const std::optional<Collision> collision = context.confirmer.collision_of(request_, history_);

@@ -90,6 +90,8 @@ class Confirmation {
 
  private:
   [[nodiscard]] bool should_open_by_reading(const WriteContext& context) const;
+  [[nodiscard]] Conclusion on_kept(Version version) const;
+  [[nodiscard]] Conclusion resolve_doubt(const WriteContext& context);
   void discard_acknowledgement(const WriteContext& context);
   void count_loss(const WriteContext& context);
   [[nodiscard]] Conclusion on_lost(const WriteContext& context, const std::optional<Entry>& found);
@@ -104,7 +106,8 @@ class Confirmation {
   const Request& request_;
   WriteHistory history_;
   std::optional<Version> found_;
-  std::optional<std::size_t> lost_by_;  // the leader that has lost it, if other nodes may have it
+  std::optional<Confirmer::Doubt> doubt_;  // while the offset of the shard is being measured
+  std::optional<std::size_t> lost_by_;     // the leader that has lost it, if other nodes may have it
   std::uint32_t losses_ = 0;
   std::uint32_t repetitions_ = 0;  // since it was first found replaced
   bool awaits_proof_ = false;

@@ -189,16 +189,26 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   if (own && write.before && write.before->version != found->version && has_own_version(request, write))
     sample = sample_of(write, found->version);
   // Only a conditional write needs to know who has stored equal bytes.
+  std::optional<Doubt> doubt;
   if (sample && write.conditional) {
     ShardOffset& offset = conditional_offset(request);
     offset.learn(*sample);
     const ShardOffset::Owner owner = offset.owner_of(*sample);
-    own = owner == ShardOffset::Owner::self;
-    // With a wrong number of shards, the estimate mixes up the offsets of several shards.
-    if (owner == ShardOffset::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
+    const bool is_uncertain =
+        offset.certainty() == ShardOffset::Certainty::unknown || owner == ShardOffset::Owner::unknown;
+    if (sample->offset != 0 && (is_uncertain || measured_.has_measured()) && measured_.can_measure(write.node)) {
+      doubt = {{write.node, request.key, sample->offset, write.stream, write.sent, now},
+               fate_of(write, found, false, now)};
+      sample.reset();  // It may be wrong, so nothing else is learned from it.
+    } else {
+      own = owner == ShardOffset::Owner::self;
+      // With a wrong number of shards, the estimate mixes up the offsets of several shards.
+      if (owner == ShardOffset::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
+    }
   }
 
   Finding finding{fate_of(write, found, own, now), own ? found->version : write.version};
+  finding.doubt = doubt;
   finding.was_never_visible = finding.fate == Fate::replaced && was_never_visible(write, found, now);
   // Any change of the key shows that the shard stores writes. That ends a series of losses, and neither this write nor
   // one that overlaps it begins the next series. Without a first read, only the write's own bytes show a change.

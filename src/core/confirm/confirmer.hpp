@@ -10,6 +10,7 @@
 #include "core/confirm/collision_detector.hpp"
 #include "core/confirm/expiring_keys.hpp"
 #include "core/confirm/fate.hpp"
+#include "core/confirm/measured_offsets.hpp"
 #include "core/confirm/shard_offset.hpp"
 #include "core/confirm/stored_writes.hpp"
 #include "core/estimates/recent_minimum.hpp"
@@ -34,8 +35,8 @@ struct WriteHistory : WriteFacts {
 /// known about nodes and shards; what is known about one write is in its `Confirmation`.
 class Confirmer {
  public:
-  Confirmer(Environment& environment, const ShardKnowledge& shards, std::size_t nodes)
-      : env_(environment), shards_(shards), nodes_(nodes) {}
+  Confirmer(Environment& environment, const ShardKnowledge& shards, MeasuredOffsets& measured, std::size_t nodes)
+      : env_(environment), shards_(shards), measured_(measured), nodes_(nodes) {}
 
   void add_nodes(std::size_t count) { nodes_.resize(count); }
   void forget(std::size_t node) { nodes_[node] = {}; }
@@ -92,11 +93,20 @@ class Confirmer {
   [[nodiscard]] bool detect_stall(const CallRecord& read, TimePoint now);
   /// Whether the server, not a blocked loop, has delayed a read-back so that a loss would hardly be recognised.
   [[nodiscard]] bool was_slow(const CallRecord& read, TimePoint now) const;
+  /// The read-back has found the write's bytes, but another client may have stored them.
+  struct Doubt {
+    MeasuredOffsets::Question question;
+    Fate if_not_own{};
+  };
   struct Finding {
     Fate fate{};
     Version version{};               ///< For the user, with `Fate::kept`.
     bool was_never_visible = false;  ///< With `Fate::replaced`.
+    std::optional<Doubt> doubt{};    ///< With `Fate::kept`, which holds only if `author_of` confirms it.
   };
+  [[nodiscard]] MeasuredOffsets::Author author_of(const Doubt& doubt, TimePoint now) {
+    return measured_.author_of(doubt.question, now);
+  }
   /// `stream`: the topology stream to the node that has answered the read-back.
   [[nodiscard]] Finding judge(const Request& request, WriteHistory write, const std::optional<Entry>& found,
                               TimePoint now, std::optional<WatchId> stream = {});
@@ -156,6 +166,7 @@ class Confirmer {
 
   Environment& env_;
   const ShardKnowledge& shards_;
+  MeasuredOffsets& measured_;
   std::vector<Node> nodes_;
   std::unordered_map<std::uint32_t, Offsets> offsets_;  // by shard
   StoredWrites stored_;

@@ -10,7 +10,7 @@
 namespace norikv::core {
 
 /// The operation also continues after each `attempt_timeout`, because another node may have become usable.
-void Session::await_opening(Operation& op, TimePoint now) {
+void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
   op.route.forget_hint();          // another node may lead the shard after the wait
   if (op.in_flight.any()) return;  // the pending reply continues the operation
   op.write.on_no_node();
@@ -24,6 +24,7 @@ void Session::await_opening(Operation& op, TimePoint now) {
       openings_.wait(op.id(), each, shard_knowledge().may_open(each, op.shard(), op.request().key));
     }
   }
+  if (router_.waits_for_lock(op, node, now)) locks_.at(node).waiters.insert(op.id());
   openings_.wait_for_key(op.id(), op.request().key);
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
@@ -100,13 +101,12 @@ bool Session::has_only_recent_openings(std::size_t node, const Request& request)
 }
 
 /// The node that is probably opening the shard. A node that does not seem to be alive, or has a successor, is not.
-std::optional<std::size_t> Session::opening_node(const Operation& op) const {
+std::optional<std::size_t> Session::opening_node(const Operation& op, TimePoint now) const {
   const ClusterState& cluster = topology_.cluster();
   for (std::size_t node = 0; node < cluster.index_count(); ++node) {
     const bool seems_alive = cluster.health(node) == NodeHealth::up ||
                              (!env_.options.connection.watch_topology && outages_.find(node) == nullptr);
-    if (seems_alive && openings_.precede(node, op.shard(), op.request().key) && !router_.has_moved(op.shard(), node))
-      return node;
+    if (seems_alive && router_.must_wait(op, node, now) && !router_.has_moved(op.shard(), node)) return node;
   }
   return std::nullopt;
 }

@@ -78,6 +78,10 @@ class InFlight {
     if (id == first_) first_ = second_;
     second_ = {};
   }
+  /// The request with this number turns out to have been no attempt.
+  void discount(std::uint32_t number) {
+    if (number == total_) --total_;
+  }
   void clear() {
     first_ = {};
     second_ = {};

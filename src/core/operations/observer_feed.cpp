@@ -78,7 +78,8 @@ void ObserverFeed::on_start(const Operation& op, TimePoint now) {
 void ObserverFeed::on_attempt(const Operation& op, const CallRecord& call, AttemptReason reason) {
   counters_.requests.attempts.add();
   if (op.write.confirms() || op.request().is_recheck()) counters_.writes.confirmations.add();
-  if (op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
+  const bool is_late = call.own != CallRecord::Own::none;  // then the request itself may be among the failures
+  if (is_late ? call.number > 1 : op.failures.count() > 0 || op.in_flight.two()) counters_.requests.retries.add();
   if (!on_) return;
   auto start = facts_of<AttemptStart>(op);
   start.number = call.number;

@@ -81,12 +81,14 @@ void Operations::drain(Task callback) {
 }
 
 std::uint64_t Operations::join() {
+  ++of_user_;
   ++generations_.back().live;
   return first_generation_ + generations_.size() - 1;
 }
 
 void Operations::leave(std::uint64_t generation) {
   NORIKV_ASSERT(generations_[generation - first_generation_].live > 0);
+  --of_user_;
   --generations_[generation - first_generation_].live;
   while (generations_.size() > 1 && generations_.front().live == 0) {
     for (Task& barrier : generations_.front().barriers) out_.deliveries.emplace_back(Deferred{std::move(barrier)});

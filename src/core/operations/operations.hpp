@@ -56,6 +56,8 @@ class Operations {
     --holds_;
     leave(static_cast<std::uint64_t>(hold));
   }
+  /// The operations and holds that `drain` would wait for.
+  [[nodiscard]] std::size_t of_user() const { return of_user_; }
   [[nodiscard]] bool idle() const { return operations_.empty() && holds_ == 0; }
   [[nodiscard]] bool has_only_background_reads() const {
     return operations_.size() == background_reads_ && holds_ == 0;
@@ -89,6 +91,7 @@ class Operations {
   std::deque<Generation> generations_{1};
   std::uint64_t first_generation_ = 0;
   std::size_t holds_ = 0;
+  std::size_t of_user_ = 0;
   std::size_t background_reads_ = 0;
 };
 

@@ -50,6 +50,7 @@ class RetryPolicy {
 
   /// From now on a failed connection is not retried. For a read that must not open its shard if the node restarts.
   void end_at_outage() { ends_at_outage_ = true; }
+  [[nodiscard]] bool ends_at_outage() const { return ends_at_outage_; }
 
   [[nodiscard]] const Verdict& last_verdict() const { return last_; }
   [[nodiscard]] bool throttled() const { return last_.failure == Failure::throttled; }

@@ -74,6 +74,12 @@ struct Verdict {
 /// Also handles the statuses and texts specific to the Vector and Admin services.
 [[nodiscard]] Verdict classify(const Reply& reply, wire::Method method, Role role = Role::unknown);
 
+/// Whether the node has looked at the shard before it failed the request.
+[[nodiscard]] inline bool comes_from_shard(const Verdict& verdict) {
+  return verdict.code == ErrorCode::not_leader || verdict.code == ErrorCode::precondition_failed ||
+         verdict.code == ErrorCode::server_error || verdict.code == ErrorCode::not_found;
+}
+
 /// The verdict of the client itself, where no reply gives one.
 [[nodiscard]] Verdict verdict_of(ErrorCode code, std::string_view detail = {});
 

@@ -86,7 +86,7 @@ CallId Calls::add(CallRecord call, bool may_be_resent) {
     }
     update_breaker_gauge(call.node);
   }
-  node.counters->attempts.add();
+  if (call.own == CallRecord::Own::none) node.counters->attempts.add();
   node.counters->in_flight.set(node.in_flight);
   const CallId id{next_call_++};
   calls_.emplace(id, call);
@@ -106,7 +106,7 @@ std::optional<CallRecord> Calls::take(CallId id) {
   if (call->trial) --node.trials;
   node.second_attempts.remove_waiter(id);
   node.counters->in_flight.set(node.in_flight);
-  if (!call->operation) node.counters->abandoned.set(node.counters->abandoned.value() - 1);
+  if (!call->operation && call->number > 0) node.counters->abandoned.set(node.counters->abandoned.value() - 1);
   if (!node.queue.empty() || !node.settling.empty()) mark_changed(call->node);
   return call;
 }

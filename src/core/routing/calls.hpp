@@ -24,12 +24,12 @@ namespace norikv::core {
 
 /// A request in flight.
 struct CallRecord {
-  std::optional<OpId> operation;  ///< None: it is abandoned.
+  std::optional<OpId> operation;  ///< None: it is abandoned, or is an `OwnRequest`.
   std::size_t node = 0;
   std::uint32_t shard = 0;
   wire::Method method{};
   Dialect dialect = Dialect::server;
-  std::uint32_t number = 0;  ///< The attempt number within its operation, from 1.
+  std::uint32_t number = 0;  ///< The attempt number within its operation, from 1; 0 = it never had one.
   TimePoint started{};
   std::uint64_t token = 0;       ///< The generation of its token; 0 = none.
   bool trial = false;            ///< It tests a node whose circuit breaker is not closed.
@@ -46,6 +46,9 @@ struct CallRecord {
   bool had_peers = false;        ///< The client had several nodes when the request was sent.
   bool has_level_text = false;   ///< The user has given the name of its consistency level.
   TimerId cancel_timer{};        ///< See `Calls::abandon`.
+  /// Which of the client's own keys it is for. A read of the lock can stand in for an operation's read.
+  enum class Own : std::uint8_t { none, lock, offset };
+  Own own = Own::none;
 
   /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.
   [[nodiscard]] bool runs_on() const { return opens && effect_of(method) == Effect::read; }

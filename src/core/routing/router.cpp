@@ -23,7 +23,7 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
     if (other && can_send_to(op, *other, now)) return {other};
   }
   std::optional<std::size_t> preferred = route.preferred();
-  if (preferred && (!cluster_.present(*preferred) || must_wait(op, *preferred))) preferred.reset();
+  if (preferred && (!cluster_.present(*preferred) || must_wait(op, *preferred, now))) preferred.reset();
   const bool breaker_closed = preferred && calls_.breaker_closed(*preferred);
   // A retried write goes to the node that may know its idempotency key, even if there is a new leader. It queues for a
   // slot there only if the node is healthy.
@@ -48,7 +48,7 @@ Router::Target Router::next_target(Operation& op, TimePoint now, std::optional<s
 }
 
 bool Router::can_send_to(const Operation& op, std::size_t node, TimePoint now) const {
-  return !has_request_at(op, node) && !must_wait(op, node) && calls_.has_slot(node, now) &&
+  return !has_request_at(op, node) && !must_wait(op, node, now) && calls_.has_slot(node, now) &&
          op.route.not_before(node) <= now;
 }
 
@@ -67,7 +67,8 @@ std::optional<TimePoint> Router::next_round(const Operation& op, TimePoint now) 
   std::optional<TimePoint> earliest;
   const auto is_in_round = rounds_.eligible(now);
   for (std::size_t node = 0; node < cluster_.index_count(); ++node) {
-    if (!is_in_round(node) || has_request_at(op, node) || must_wait(op, node) || !calls_.has_slot(node, now)) continue;
+    if (!is_in_round(node) || has_request_at(op, node) || must_wait(op, node, now) || !calls_.has_slot(node, now))
+      continue;
     const TimePoint wanted = op.route.not_before(node);
     const TimePoint at =
         wanted > now ? wanted : now + op.retries.round_pause(env_.options.retry.not_leader, env_.random.unit());

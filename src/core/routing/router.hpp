@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/openings/opening_locks.hpp"
 #include "core/openings/openings.hpp"
 #include "core/operations/operation.hpp"
 #include "core/routing/calls.hpp"
@@ -16,8 +17,14 @@ namespace norikv::core {
 /// if no other node can answer.
 class Router {
  public:
-  Router(Environment& environment, const ClusterState& cluster, const Calls& calls, const Openings& openings)
-      : env_(environment), cluster_(cluster), calls_(calls), openings_(openings), rounds_(cluster, calls.breakers()) {}
+  Router(Environment& environment, const ClusterState& cluster, const Calls& calls, const Openings& openings,
+         const OpeningLocks& locks)
+      : env_(environment),
+        cluster_(cluster),
+        calls_(calls),
+        openings_(openings),
+        locks_(locks),
+        rounds_(cluster, calls.breakers()) {}
 
   /// Send to `node`, or pause until `at`. If neither is set, wait for the leader search.
   struct Target {
@@ -35,9 +42,18 @@ class Router {
   [[nodiscard]] bool hint_leads_nowhere(const Verdict& verdict, std::optional<std::size_t> hint, TimePoint now) const;
   /// Whether a request of the operation is in flight to the node.
   [[nodiscard]] bool has_request_at(const Operation& op, std::size_t node) const;
-  /// Whether the operation's next request could open a shard on the node, and has to wait for another opening.
-  [[nodiscard]] bool must_wait(const Operation& op, std::size_t node) const {
-    return is_of_key(op.method()) && openings_.precede(node, op.shard(), op.request().key);
+  /// Whether the operation's next request could open a shard on the node, and has to wait for another opening or for
+  /// the lock.
+  [[nodiscard]] bool must_wait(const Operation& op, std::size_t node, TimePoint now) const {
+    return (is_of_key(op.method()) && openings_.precede(node, op.shard(), op.request().key)) ||
+           waits_for_lock(op, node, now);
+  }
+  /// Whether that request needs the lock. The operation then waits, unless it can make the first read of the lock.
+  [[nodiscard]] bool needs_lock(const Operation& op, std::size_t node, TimePoint now) const {
+    return is_of_key(op.method()) && locks_.forbid(node, op.shard(), op.request().key, now);
+  }
+  [[nodiscard]] bool waits_for_lock(const Operation& op, std::size_t node, TimePoint now) const {
+    return needs_lock(op, node, now) && !(op.stage_effect() == Effect::read && locks_.awaits_first_read(node));
   }
   /// False if the node already has a request of the operation, is opening its shard, is full, or its pushback time has
   /// not elapsed.
@@ -65,6 +81,7 @@ class Router {
   const ClusterState& cluster_;
   const Calls& calls_;
   const Openings& openings_;
+  const OpeningLocks& locks_;
   Rounds rounds_;
 };
 

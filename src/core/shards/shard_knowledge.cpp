@@ -46,6 +46,7 @@ void ShardKnowledge::on_view(std::size_t index, const wire::LeaderView& view, bo
   combine_evidence();
   last_known_ = std::max(proven_.least, last_known_);
   last_view_ = now;
+  node.last_view = now;
   is_stream_refused_ = false;
   if (!may_change()) return;
   if (!is_count_unknown_ && is_disproved()) {
@@ -93,11 +94,14 @@ void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint a
 /// election is in one of them. That is wrong only if another program has opened the key's shard since that view, and
 /// the next views would then disprove `total`. It is not tried for one shard, which is what every new server lists.
 void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& request, TimePoint now) {
-  const Node& node = node_at(index);
+  Node& node = node_at(index);
   const Duration until_served = server::shortest_election + (request.writes ? server::fastest_commit : Duration{0});
   // An answer that overtakes the first view is as prompt as the node can be.
   const bool is_prompt = !has_view(index) || now - request.asked < node.round_trip + until_served;
-  if (!request.was_served || !is_prompt) last_opening_ = now;
+  if (request.was_served && is_prompt)
+    note_likely_count(node, request.key);
+  else
+    last_opening_ = now;
   const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
   if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
   const std::uint32_t before = likely_most_;
@@ -241,6 +245,66 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
   const std::uint32_t shard = jump_hash(key, last_known_);
   const auto has_it_open = [&](const NodeEvidence& each) { return each.is_open(shard, last_known_); };
   return !has_it_open(new_node_.evidence) && !any_evidence(has_it_open);
+}
+
+// --- numbers that are trusted without a proof ---
+
+/// N, if views list exactly the shards 0 to N - 1, and none that this client has opened can be missing from them. It is
+/// never 1, which is what every new server lists.
+std::optional<std::uint32_t> ShardKnowledge::listed_count(const Node& node) const {
+  const std::uint32_t count = node.evidence.highest().value_or(0) + 1;
+  if (count == 1 || !node.evidence.lists_exactly(count) || node.last_view <= last_opening_) return std::nullopt;
+  return count;
+}
+
+/// A key was served without an election. If it would be in the first shard that views do not list, there is no such
+/// shard, unless another program has opened it since the last view.
+void ShardKnowledge::note_likely_count(Node& node, std::uint64_t key) {
+  const std::optional<std::uint32_t> count = listed_count(node);
+  if (count && jump_hash(key, *count + 1) == *count) node.likely = *count;
+}
+
+std::optional<std::string> ShardKnowledge::take_check_key(std::size_t index) {
+  Node& node = node_at(index);
+  const std::optional<std::uint32_t> count = listed_count(node);
+  if (!count || !is_count_unknown_ || trusted_count(node) || std::exchange(node.checked, *count) == *count) return {};
+  return ShardSearch{*count - 1}.key();
+}
+
+std::optional<ShardRecord> ShardKnowledge::found_out(std::size_t index) const {
+  const Node& node = node_at(index);
+  if (node.has_total) return ShardRecord{total_, true};
+  if (node.likely > 0) return ShardRecord{node.likely, false};
+  return std::nullopt;
+}
+
+std::optional<std::uint32_t> ShardKnowledge::trusted_count(const Node& node) const {
+  if (numbers_for_openings(node).is_only(total_)) return total_;
+  if (const std::optional<ShardRecord>& record = node.recorded; record && !rules_out(record->shards)) {
+    if (record->is_proven || node.evidence.lists_exactly(record->shards)) return record->shards;
+  }
+  if (node.likely > 0 && node.evidence.lists_exactly(node.likely)) return node.likely;
+  if (!is_count_unknown_ && total_ > 1 && node.evidence.lists_exactly(total_)) return total_;
+  return std::nullopt;
+}
+
+bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
+  const Node& node = node_at(index);
+  const std::optional<std::uint32_t> count = trusted_count(node);
+  if (count && node.evidence.is_open(*count == total_ ? shard : jump_hash(key, *count), *count)) return true;
+  return may_open(index, shard, key).empty();
+}
+
+/// The key's shard is open, so a later view lists it. It is the highest listed one that the key can be in.
+std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key, TimePoint served) const {
+  const Node& node = node_at(index);
+  if (const std::optional<std::uint32_t> count = trusted_count(node)) return ShardOfKey{jump_hash(key, *count), *count};
+  if (node.last_view <= served) return std::nullopt;
+  // To find a key of a shard takes as many tries as there are shards. A server with more than this would need 4 TiB.
+  constexpr std::uint32_t most_in_practice = 16'384;
+  std::uint32_t total = std::min(proven_.most, std::max(most_in_practice, proven_.least));
+  while (jump_hash(key, total) >= proven_.least) total = jump_hash(key, total);
+  return ShardOfKey{jump_hash(key, total), total};
 }
 
 // --- the search ---

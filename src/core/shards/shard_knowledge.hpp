@@ -6,15 +6,23 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <norikv/options.hpp>
 
 #include "core/shards/given_shards.hpp"
 #include "core/shards/node_evidence.hpp"
+#include "core/shards/shard_record.hpp"
 #include "core/shards/shard_search.hpp"
 
 namespace norikv::core {
+
+/// Where the server has a key. Every key that is in `shard` with `total` shards is in the same shard of the server.
+struct ShardOfKey {
+  std::uint32_t shard = 0;
+  std::uint32_t total = 1;
+};
 
 /// All that the client knows about shards: which numbers of them are possible, and which are open on each node. It
 /// combines the `NodeEvidence` of all nodes. Pure. Nodes are given by their index, and keys by their hash.
@@ -75,8 +83,20 @@ class ShardKnowledge {
   void on_possible_restart(std::size_t node, TimePoint now);
   /// The key to read now, if the client's own requests have not proven the number. Call it after a view.
   [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now);
+  /// The number that the node's lock for openings holds. Returns whether that is news.
+  [[nodiscard]] bool set_recorded(std::size_t node, std::optional<ShardRecord> record) {
+    return std::exchange(node_at(node).recorded, record) != record;
+  }
+  /// For the holder of the lock: the key whose answer makes the listed number likely, if that is worth a read now.
+  [[nodiscard]] std::optional<std::string> take_check_key(std::size_t node);
 
   // The number of shards.
+  /// The smallest number that views allow.
+  [[nodiscard]] std::uint32_t least() const { return proven_.least; }
+  /// What this client can record about the node's current process.
+  [[nodiscard]] std::optional<ShardRecord> found_out(std::size_t node) const;
+  /// Whether the last view has listed several nodes.
+  [[nodiscard]] bool has_peers() const { return has_peers_; }
   [[nodiscard]] std::uint32_t total() const { return total_; }
   [[nodiscard]] bool is_count_unknown() const { return is_count_unknown_; }
   /// Whether `total` comes neither from the user nor from the server.
@@ -115,6 +135,15 @@ class ShardKnowledge {
   /// The shards that a request for the key may open on the node. Two requests can open the same shard exactly if their
   /// lists have a shard in common.
   [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
+  /// Whether a request for the key finds its shard open. Unlike `may_open` this trusts a number that is recorded, and
+  /// one that views list exactly, or else every new client would need the lock.
+  [[nodiscard]] bool finds_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
+  /// The shard of a key that the node has served before `served`; none until a view shows it.
+  [[nodiscard]] std::optional<ShardOfKey> locate(std::size_t node, std::uint64_t key, TimePoint served) const;
+  /// False if `locate` would wait in vain.
+  [[nodiscard]] bool can_locate(std::size_t node) const {
+    return !without_stream_.contains(node) || trusted_count(node_at(node)).has_value();
+  }
   /// Whether `may_open` allows for other numbers than `total` on any node.
   [[nodiscard]] bool has_uncertain_openings() const;
   /// Whether the node's current process has sent a view.
@@ -129,6 +158,10 @@ class ShardKnowledge {
     NodeEvidence evidence;
     bool has_total = false;  // `total` has been proven since its current process began to send views
     Duration round_trip{};
+    TimePoint last_view{};
+    std::optional<ShardRecord> recorded{};
+    std::uint32_t checked = 0;  // the number for which `take_check_key` has given a key
+    std::uint32_t likely = 0;   // see `note_likely_count`
   };
   struct Search {
     ShardSearch keys;
@@ -151,6 +184,9 @@ class ShardKnowledge {
   void combine_evidence();
   void adopt();
   [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
+  [[nodiscard]] std::optional<std::uint32_t> trusted_count(const Node& node) const;
+  [[nodiscard]] std::optional<std::uint32_t> listed_count(const Node& node) const;
+  void note_likely_count(Node& node, std::uint64_t key);
   [[nodiscard]] bool needs_search() const;
 
   const GivenShards given_;

@@ -6,7 +6,7 @@
 
 #include <norikv/routing.hpp>
 
-#include "util/search_keys.hpp"
+#include "util/own_keys.hpp"
 
 namespace norikv::core {
 namespace {

@@ -10,6 +10,7 @@ bool matches(const Requests& requests, const RequestInfo& request) {
   if (requests.node && *requests.node != request.node) return false;
   if (requests.method ? *requests.method != request.method : request.method == Method::watch) return false;
   if (requests.key) return *requests.key == request.key;
+  if (request.is_own()) return false;
   // A test can't know when a client checks its number of shards, so those reads must not use up a counted fault.
   const bool is_counted = requests.times || requests.skip > 0;
   return !is_counted || !request.is_search();

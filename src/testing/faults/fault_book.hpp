@@ -13,7 +13,7 @@
 #include <norikv/types.hpp>
 
 #include "testing/model/cluster_model.hpp"
-#include "util/search_keys.hpp"
+#include "util/own_keys.hpp"
 
 namespace norikv::testing {
 
@@ -42,6 +42,8 @@ struct RequestInfo {
 
   /// Whether it is a read with which a client finds or checks the number of shards.
   [[nodiscard]] bool is_search() const { return method == Method::get && key.starts_with(util::search_key_prefix); }
+  /// Whether it is for a key that clients write for themselves.
+  [[nodiscard]] bool is_own() const { return key.starts_with(util::own_key_prefix); }
 };
 
 /// The combined effect of all faults on one request.

@@ -101,6 +101,8 @@ class ClusterModel {
 
   virtual void seed(std::string_view key, std::string_view value, TimePoint now) = 0;
   virtual std::optional<std::string> stored(std::string_view key, TimePoint now) = 0;
+  /// By how much the index that a read of the key's shard reports exceeds that of the write's acknowledgement.
+  [[nodiscard]] virtual std::int64_t index_offset(NodeIndex /*node*/, std::string_view /*key*/) const { return 0; }
 
   virtual void stop(NodeIndex node, TimePoint now) = 0;
   virtual void restart(NodeIndex node, TimePoint now) = 0;

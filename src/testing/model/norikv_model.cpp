@@ -147,6 +147,11 @@ std::optional<std::string> NorikvModel::stored(std::string_view key, TimePoint n
   return entry == nullptr ? std::nullopt : std::optional(entry->value);
 }
 
+std::int64_t NorikvModel::index_offset(NodeIndex node, std::string_view key) const {
+  const auto shard = nodes_[node].shards.find(shard_of_key(key));
+  return shard == nodes_[node].shards.end() ? 0 : shard->second.index_offset();
+}
+
 void NorikvModel::stop(NodeIndex node, TimePoint now) {
   nodes_[node].running = false;
   for (auto& [id, shard] : nodes_[node].shards) shard.crash(now);

@@ -35,6 +35,7 @@ class NorikvModel final : public ClusterModel {
   bool move_leader(std::uint32_t, NodeIndex, TimePoint) override { return false; }
   void seed(std::string_view key, std::string_view value, TimePoint now) override;
   std::optional<std::string> stored(std::string_view key, TimePoint now) override;
+  [[nodiscard]] std::int64_t index_offset(NodeIndex node, std::string_view key) const override;
 
   void stop(NodeIndex node, TimePoint now) override;
   void restart(NodeIndex node, TimePoint now) override;

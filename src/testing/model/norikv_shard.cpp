@@ -32,7 +32,9 @@ void NorikvShard::advance_to(TimePoint now) {
     if (proposal.times.appended <= now) last_index_ = std::max(last_index_, proposal.index);
     if (proposal.done || proposal.times.committed > now) continue;
     proposal.done = true;
-    if (!proposal.overwritten && !proposal.write.dropped) apply(proposal.write, proposal.times.committed);
+    if (proposal.overwritten || proposal.write.dropped) continue;
+    apply(proposal.write, proposal.times.committed);
+    index_offset_ = static_cast<std::int64_t>(sequence_ - proposal.index);
   }
   std::erase_if(proposals_, [now](const Proposal& each) { return each.abandoned && each.times.answered <= now; });
 }

@@ -45,6 +45,7 @@ class NorikvShard {
   /// Stores a value directly, bypassing the log, as if it were already on disk.
   void seed(std::string_view key, std::string_view value);
 
+  [[nodiscard]] std::int64_t index_offset() const noexcept { return index_offset_; }
   [[nodiscard]] std::uint64_t applied_writes() const noexcept { return applied_writes_; }
   [[nodiscard]] std::uint64_t lost_writes() const noexcept { return lost_writes_; }
   [[nodiscard]] std::uint32_t max_overlapping() const noexcept { return max_overlapping_; }
@@ -71,8 +72,9 @@ class NorikvShard {
 
   std::optional<AppendRace> race_;  ///< None = not created.
   std::optional<TimePoint> leads_at_;
-  std::uint64_t last_index_ = 0;  ///< Last index of the log; reset by a restart.
-  std::uint64_t sequence_ = 0;    ///< Sequence number of the store; survives a restart.
+  std::uint64_t last_index_ = 0;   ///< Last index of the log; reset by a restart.
+  std::uint64_t sequence_ = 0;     ///< Sequence number of the store; survives a restart.
+  std::int64_t index_offset_ = 0;  ///< Between the two, for the latest write that was applied.
   ShardStore store_;
   std::vector<Proposal> proposals_;  ///< In order of arrival, which is the order of commit.
   std::optional<Replaced> replaced_;

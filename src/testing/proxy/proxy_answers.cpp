@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "util/search_keys.hpp"
+#include "util/own_keys.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -43,12 +43,14 @@ std::string Interceptor::copy(Side& side, std::string_view bytes, Before before)
   return out;
 }
 
-/// A test can't know when a client checks its number of shards, so those reads must not use up a counted answer.
+/// A test can't know when a client checks its number of shards or uses its own keys, so those requests must not use up
+/// a counted answer.
 void Interceptor::on_request(std::uint32_t stream, std::string_view message, std::vector<AnswerPlan>& plans) {
   constexpr std::size_t start_of_key = 7;  // after gRPC's prefix, and the tag and length of the field
-  const bool is_search = message.substr(std::min(start_of_key, message.size())).starts_with(util::search_key_prefix);
+  const std::string_view key = message.substr(std::min(start_of_key, message.size()));
+  const bool is_internal = key.starts_with(util::search_key_prefix) || key.starts_with(util::own_key_prefix);
   for (AnswerPlan& plan : plans) {
-    if (is_search && (plan.requests.times || plan.requests.skip > 0)) continue;
+    if (is_internal && (plan.requests.times || plan.requests.skip > 0)) continue;
     if (plan.requests.times && *plan.hits >= *plan.requests.times) continue;
     if (plan.requests.skip > 0) {
       --plan.requests.skip;

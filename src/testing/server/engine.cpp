@@ -269,16 +269,26 @@ void Engine::on_time(RequestId id) {
   deliver(outbox);
 }
 
-RequestId Engine::write(NodeIndex node, TimePoint deadline, Write write, Done<Version> done) {
-  return start(node, std::make_unique<WriteRequest>(node, deadline, std::move(write), std::move(done)));
-}
-
 template <class T, class Ask>
 RequestId Engine::ask(NodeIndex node, Ask question, Done<T> done) {
   return start(node, std::make_unique<ImmediateRequest<T, Ask>>(node, std::move(question), std::move(done)));
 }
 
+RequestId Engine::write(NodeIndex node, TimePoint deadline, Write write, Done<Version> done) {
+  if (write.key.starts_with(util::own_key_prefix)) {
+    auto store = [this, node, write = std::move(write)](ClusterModel& model, TimePoint) {
+      return own_keys_.write(write, model.index_offset(node, write.key));
+    };
+    return ask(node, std::move(store), std::move(done));
+  }
+  return start(node, std::make_unique<WriteRequest>(node, deadline, std::move(write), std::move(done)));
+}
+
 RequestId Engine::read(NodeIndex node, std::string key, std::string consistency, Done<std::optional<Entry>> done) {
+  if (key.starts_with(util::own_key_prefix)) {
+    auto find = [this, key = std::move(key)](ClusterModel&, TimePoint) { return own_keys_.read(key); };
+    return ask(node, std::move(find), std::move(done));
+  }
   return start(node, std::make_unique<ReadRequest>(node, std::move(key), std::move(consistency), std::move(done)));
 }
 
@@ -425,6 +435,7 @@ void Engine::seed(std::string_view key, std::string_view value) {
 
 std::optional<std::string> Engine::stored(std::string_view key) {
   const std::lock_guard lock(mutex_);
+  if (const std::optional<Entry> own = own_keys_.read(key)) return own->value;
   return model_->stored(key, now());
 }
 
@@ -436,9 +447,11 @@ std::optional<NodeIndex> Engine::leader(std::uint32_t shard) {
 Arrival Engine::count_arrival(const RequestInfo& request, std::string_view peer) {
   const auto [node, method, key] = request;
   const std::lock_guard lock(mutex_);
-  if (method == Method::put) ++counters_.puts;
-  if (method == Method::get && !request.is_search()) ++counters_.gets;
-  if (method == Method::remove) ++counters_.removes;
+  if (!request.is_own() && !request.is_search()) {
+    if (method == Method::put) ++counters_.puts;
+    if (method == Method::get) ++counters_.gets;
+    if (method == Method::remove) ++counters_.removes;
+  }
   if (method == Method::watch) ++counters_.watches;
   if (method == Method::vector) ++counters_.vectors;
   if (!nodes_[node].peers.contains(peer)) nodes_[node].peers.emplace(peer);

@@ -21,6 +21,7 @@
 #include "testing/faults/view_faults.hpp"
 #include "testing/model/cluster_model.hpp"
 #include "testing/model/openings.hpp"
+#include "testing/model/own_key_store.hpp"
 #include "testing/model/shard_store.hpp"
 #include "testing/model/vector_model.hpp"
 #include "testing/server/timer_thread.hpp"
@@ -134,6 +135,7 @@ class Engine {
   std::deque<Node> nodes_;
   std::unique_ptr<ClusterModel> model_;
   Openings openings_;
+  OwnKeyStore own_keys_;
   std::uint32_t total_shards_;
   bool is_ideal_;
   std::unordered_multiset<std::uint32_t> dropping_;  ///< Shards, once for each fault.

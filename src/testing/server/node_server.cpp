@@ -178,15 +178,14 @@ void NodeServer::on_request(std::shared_ptr<Exchange> call) {
 void NodeServer::take_request(std::shared_ptr<Exchange> call) {
   const std::optional<Method> method = Services::method_of(call->path());
   if (!method) return services_.refuse_unknown(std::make_shared<FaultyExchange>(*this, std::move(call), Treatment()));
-  const bool needs_key = *method == Method::get || !parts_.faults.empty();
-  const std::string key = needs_key ? Services::key_of(*method, call->request()) : std::string{};
+  const std::string key = Services::key_of(*method, call->request());
   const RequestInfo request{node_, *method, key};
   const Arrival arrival = parts_.engine.count_arrival(request, call->peer());
   if (!parts_.access.admits(*call)) {
     parts_.engine.count_unauthenticated();
     return when_reachable([this, call = std::move(call)] { services_.refuse_token(call); });
   }
-  Treatment treatment = needs_key ? parts_.faults.treat(request) : Treatment{};
+  Treatment treatment = parts_.faults.empty() ? Treatment{} : parts_.faults.treat(request);
   const Duration delay = treatment.delay;
   auto carry_out = [this, method = *method, arrival, call = std::move(call),
                     treatment = std::move(treatment)]() mutable {

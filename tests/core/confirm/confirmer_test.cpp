@@ -16,7 +16,8 @@ struct Part : test::CoreParts {
   }
 
   ShardKnowledge shards{{.number = 4, .is_pinned = true}};
-  Confirmer confirmer{env, shards, 3};
+  MeasuredOffsets measured{shards, env.random, OwnKeys::unused};
+  Confirmer confirmer{env, shards, measured, 3};
   core::Operation& put = add(wire::Method::put);
 };
 

@@ -13,7 +13,8 @@ struct Part : test::CoreParts {
 
   Calls calls{env, 3};
   Openings openings{env, cluster.shard_knowledge()};
-  Router router{env, cluster, calls, openings};
+  OpeningLocks locks{env, cluster, OwnKeys::unused};
+  Router router{env, cluster, calls, openings, locks};
 };
 
 TEST_CASE_METHOD(Part, "An operation that needs the leader has no node until the leader is known") {

@@ -36,7 +36,8 @@ struct Part : test::CoreParts {
 
   Capacity capacity{env.options.limits};
   WritePipeline pipeline{env.options.writes, env.timers, capacity};
-  Confirmer confirmer{env, cluster.shard_knowledge(), 3};
+  MeasuredOffsets measured{cluster.shard_knowledge(), env.random, OwnKeys::unused};
+  Confirmer confirmer{env, cluster.shard_knowledge(), measured, 3};
 };
 
 TEST_CASE_METHOD(Part, "An unknown outcome ends a write without an idempotency key") {

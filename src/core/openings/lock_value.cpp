@@ -1,0 +1,59 @@
+#include "core/openings/lock_value.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+#include "core/shards/shard_search.hpp"
+
+namespace norikv::core {
+namespace {
+
+std::string_view name_of(LockValue::State state) {
+  if (state == LockValue::State::free) return "free";
+  return state == LockValue::State::claimed ? "claimed" : "held";
+}
+
+/// 0 if the text is no number.
+std::uint64_t number_of(std::string_view text) {
+  std::uint64_t number = 0;
+  const char* const end = text.data() + text.size();
+  return std::from_chars(text.data(), end, number).ptr == end ? number : 0;
+}
+
+void read_field(LockValue& value, std::string_view name, std::string_view text) {
+  if (name == "state") {
+    if (text == name_of(LockValue::State::free)) value.state = LockValue::State::free;
+    if (text == name_of(LockValue::State::claimed)) value.state = LockValue::State::claimed;
+  } else if (name == "owner") {
+    value.owner = text;
+  } else if (name == "write") {
+    value.write = number_of(text);
+  } else if (name == "shards" || name == "likely_shards") {
+    const std::uint64_t shards = number_of(text);
+    if (shards >= 1 && shards <= ShardSearch::max_shards)
+      value.record = ShardRecord{static_cast<std::uint32_t>(shards), name == "shards"};
+  }
+}
+
+}  // namespace
+
+std::string encode(const LockValue& value) {
+  std::string text = "version=1;state=" + std::string{name_of(value.state)} + ";owner=" + value.owner +
+                     ";write=" + std::to_string(value.write) + ";";
+  if (value.record)
+    text += (value.record->is_proven ? "shards=" : "likely_shards=") + std::to_string(value.record->shards) + ";";
+  return text;
+}
+
+LockValue decode_lock_value(std::string_view text) {
+  LockValue value{.state = LockValue::State::held};
+  for (std::size_t end = text.find(';'); end != std::string_view::npos; end = text.find(';')) {
+    const std::string_view field = text.substr(0, end);
+    text.remove_prefix(end + 1);
+    if (const std::size_t equals = field.find('='); equals != std::string_view::npos)
+      read_field(value, field.substr(0, equals), field.substr(equals + 1));
+  }
+  return value;
+}
+
+}  // namespace norikv::core

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/shards/shard_record.hpp"
+
+namespace norikv::core {
+
+/// What the key of the lock for openings holds. Different releases share it, so docs/server.md has its format.
+struct LockValue {
+  enum class State : std::uint8_t { free, claimed, held };
+  State state = State::free;
+  std::string owner{};      ///< The client that has written it.
+  std::uint64_t write = 0;  ///< Counts the owner's writes, so that no value occurs twice.
+  std::optional<ShardRecord> record{};
+
+  friend bool operator==(const LockValue&, const LockValue&) = default;
+};
+
+[[nodiscard]] std::string encode(const LockValue& value);
+/// Skips what it does not understand. A value that does not say that the lock is free or claimed means that it is held.
+[[nodiscard]] LockValue decode_lock_value(std::string_view text);
+
+}  // namespace norikv::core

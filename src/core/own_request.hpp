@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <norikv/types.hpp>
+
+#include "wire/wire.hpp"
+
+namespace norikv::core {
+
+/// Whether a session uses keys of its own: the lock for openings, and those that measure offsets. Every client does.
+/// Tests that script or judge each request of an operation do not.
+enum class OwnKeys : bool { unused, used };
+
+/// A request for one of the client's own keys. It belongs to no operation, and goes to one node, once.
+struct OwnRequest {
+  wire::Method method = wire::Method::get;
+  std::string key;
+  std::string value{};
+  std::optional<Version> if_match{};
+  std::string idempotency_key{};
+
+  [[nodiscard]] std::string encode() const {
+    if (method == wire::Method::put) return wire::encode(wire::PutRequest{key, value, 0, idempotency_key, if_match});
+    return method == wire::Method::get ? wire::encode_get(key) : wire::encode(wire::RemoveRequest{key});
+  }
+};
+
+/// How an `OwnRequest` has ended.
+struct OwnAnswer {
+  enum class Status : std::uint8_t {
+    ok,
+    denied,     ///< The client lacks the permission.
+    refused,    ///< The shard has failed it.
+    unreached,  ///< It has failed on its way, or there was no answer. A write may have been applied.
+  };
+  Status status = Status::unreached;
+  std::optional<Entry> entry{};  ///< Of a read.
+  Version version{};             ///< Of a write.
+};
+
+/// The time that a request for an own key gets. It is repeated after that, so it only has to exceed a round trip.
+inline constexpr Duration own_request_timeout = std::chrono::seconds{2};
+
+}  // namespace norikv::core

@@ -1,0 +1,115 @@
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <norikv/routing.hpp>
+
+#include "core/session.hpp"
+
+// Requests for the client's own keys, which the lock for openings and the measurements of offsets decide on. They wait
+// for no lane and no slot, because the operations that fill those may be waiting for them.
+namespace norikv::core {
+namespace {
+
+OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
+  using Status = OwnAnswer::Status;
+  if (reply.status != 0) {
+    const Verdict verdict = classify(reply, call.method);
+    if (verdict.failure == Failure::missing) return {Status::ok};
+    if (verdict.code == ErrorCode::permission_denied) return {Status::denied};
+    return {comes_from_shard(verdict) ? Status::refused : Status::unreached};
+  }
+  if (!reply.body) return {};
+  wire::Decoded<Success> success = decode_success(call.method, call.shard, std::string{*reply.body});
+  if (!success) return {};
+  if (call.method == wire::Method::get) return {Status::ok, std::get<std::optional<Entry>>(std::move(*success))};
+  return {Status::ok, std::nullopt, std::get<Version>(*success)};
+}
+
+}  // namespace
+
+/// Returns whether there is more to do for `run`.
+bool Session::run_own_requests(TimePoint now) {
+  std::optional<TimePoint> wake;
+  if (!closing_.has_ended_own_work) {
+    for (auto& [index, node] : locks_.nodes()) {
+      if (run_lock(index, node, wake, now)) return true;
+    }
+    while (const std::optional<MeasuredOffsets::Due> due = offsets_.take_due(wake, now))
+      offsets_.on_sent(due->place, send_own(due->place.node, due->request, CallRecord::Own::offset, now), now);
+  }
+  if (wake == own_requests_due_ && (!wake || env_.timers.pending(own_requests_timer_))) return false;
+  own_requests_due_ = wake;
+  env_.timers.cancel(own_requests_timer_);
+  if (wake) own_requests_timer_ = env_.timers.schedule(*wake, {TimerKind::own_requests, 0});
+  return false;
+}
+
+/// `CallId{}` if it can't be sent now.
+CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord::Own own, TimePoint now) {
+  const TokenCache::Usable* const token = tokens_.enabled() ? tokens_.use(now) : nullptr;
+  if (!cluster_state().present(node) || (tokens_.enabled() && token == nullptr)) return {};
+  auto& call = std::get<Call>(env_.out.actions.emplace_back(std::in_place_type<Call>));
+  call.address = cluster_state().address(node);
+  call.method = request.method;
+  call.payload = std::make_shared<const std::string>(request.encode());
+  call.decided = now;
+  call.deadline = call.latest = now + own_request_timeout;
+
+  const std::uint64_t key = key_hash(request.key);
+  CallRecord record{std::nullopt, node, jump_hash(key, total_shards_), call.method, calls_.dialect(node), 0, now};
+  record.own = own;
+  record.key = key;
+  record.has_level_text = true;
+  record.bytes = call.payload->size();
+  record.deadline = record.latest = call.deadline;
+  if (token != nullptr) {
+    call.metadata.emplace_back(tokens_.metadata_key(), token->value);
+    record.token = token->generation;
+  }
+  if (effect_of(call.method) == Effect::write) {
+    // The user's next write keeps its distance, or the server would lose this one.
+    const std::optional<ShardRange> range = leader_table().queueing_range();
+    writes_.sent(jump_hash(key, range ? range->least : total_shards_), now);
+  }
+  call.id = calls_.add(record, false);
+  return call.id;
+}
+
+/// `op`: the operation that the request has stood in for, if any.
+void Session::on_own_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now) {
+  const OwnAnswer answer = answer_of(call, reply);
+  const std::optional<OpId> id = op != nullptr ? std::optional{op->id()} : std::nullopt;
+  const bool fails_operation = id && answer.status == OwnAnswer::Status::unreached;
+  if (!fails_operation) learn_from_abandoned_reply(call, reply, now);
+  if (call.own == CallRecord::Own::offset) return offsets_.on_answer(reply.id, answer, now);
+  on_lock_answer(call.node, reply.id, answer, now);
+  op = id ? operations_.find(*id) : nullptr;
+  if (op == nullptr) return;
+  if (fails_operation) return handle_reply(*op, call, reply, now);
+  continue_after_lock_read(*op, call, now);
+}
+
+/// Whether the client must still release the lock, or remove a key.
+bool Session::has_own_work() const { return !closing_.has_ended_own_work && (locks_.is_busy() || offsets_.is_busy()); }
+
+/// After the last operation of a close. Openings are cancelled, which lets the lock go.
+void Session::finish_own_work(TimePoint now) {
+  // A write in flight, its read-back, the last write and its read-back, at a distance too.
+  constexpr Duration longest_time = std::chrono::seconds{1};
+  for (const CallId call : openings_.calls()) {
+    // The record in the lock needs the answer to the check of the number of shards.
+    if (calls_.at(call).key != check_key_ || !has_own_work()) calls_.cancel(call);
+  }
+  offsets_.stop();
+  if (!has_own_work()) {
+    closing_.has_ended_own_work = true;
+    env_.timers.cancel(closing_.own_work_timer);
+    env_.timers.cancel(own_requests_timer_);
+    outages_.stop_reconnecting();
+  } else if (!env_.timers.pending(closing_.own_work_timer)) {
+    closing_.own_work_timer = env_.timers.schedule(now + longest_time, {TimerKind::own_work_end, 0});
+  }
+}
+
+}  // namespace norikv::core
