@@ -97,9 +97,11 @@ bool Session::has_own_work() const { return !closing_.has_ended_own_work && (loc
 void Session::finish_own_work(TimePoint now) {
   // A write in flight, its read-back, the last write and its read-back, at a distance too.
   constexpr Duration longest_time = std::chrono::seconds{1};
-  for (const CallId call : openings_.calls()) {
-    // The record in the lock needs the answer to the check of the number of shards.
-    if (calls_.at(call).key != check_key_ || !has_own_work()) calls_.cancel(call);
+  // The record in the lock needs the answer to the check of the number of shards. A slower check is opening a shard.
+  constexpr Duration longest_check = 2 * server::shortest_election;
+  for (const CallId id : openings_.calls()) {
+    const CallRecord& call = calls_.at(id);
+    if (call.key != check_key_ || now >= call.started + longest_check || !has_own_work()) calls_.cancel(id);
   }
   offsets_.stop();
   if (!has_own_work()) {
