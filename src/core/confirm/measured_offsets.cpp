@@ -1,5 +1,7 @@
 #include "core/confirm/measured_offsets.hpp"
 
+#include <algorithm>
+
 #include "util/earlier.hpp"
 
 namespace norikv::core {
@@ -29,6 +31,7 @@ MeasuredOffsets::Author MeasuredOffsets::author_of(const Question& question, Tim
 std::optional<MeasuredOffsets::Due> MeasuredOffsets::take_due(std::optional<TimePoint>& wake, TimePoint now) {
   std::optional<TimePoint> earliest;
   for (const Place place : running_) {
+    if (!can_go_on(place)) continue;
     OffsetMeasurement& measurement = measured_.at(place).measurement;
     const std::optional<TimePoint> due = measurement.due();
     if (due && *due <= now) return Due{place, measurement.next_request()};
@@ -36,6 +39,15 @@ std::optional<MeasuredOffsets::Due> MeasuredOffsets::take_due(std::optional<Time
   }
   wake = util::earlier(wake, earliest);
   return std::nullopt;
+}
+
+/// After a restart a measurement waits until its shard is open again, because it would open it without the lock.
+bool MeasuredOffsets::can_go_on(Place place) const {
+  return shards_.is_open(place.node, measured_.at(place).measurement.shard());
+}
+
+bool MeasuredOffsets::is_busy() const {
+  return std::ranges::any_of(running_, [this](Place place) { return can_go_on(place); });
 }
 
 void MeasuredOffsets::on_sent(Place place, CallId call, TimePoint now) {

@@ -58,7 +58,7 @@ class MeasuredOffsets {
   void on_possible_restart(std::size_t node);
   /// Lets the measurements only remove their keys.
   void stop();
-  [[nodiscard]] bool is_busy() const { return !running_.empty(); }
+  [[nodiscard]] bool is_busy() const;
 
  private:
   struct Measured {
@@ -67,6 +67,7 @@ class MeasuredOffsets {
     std::optional<WatchId> stream{};  // the offset holds for as long as this stream lasts
   };
 
+  [[nodiscard]] bool can_go_on(Place place) const;
   void answer(Place place, const OwnAnswer& answer, TimePoint now);
 
   const ShardKnowledge& shards_;

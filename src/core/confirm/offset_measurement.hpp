@@ -30,6 +30,7 @@ class OffsetMeasurement {
   /// Nobody needs the offset any more.
   void stop();
 
+  [[nodiscard]] ShardOfKey shard() const { return shard_; }
   /// Whether `offset` is final. The key may still have to be removed.
   [[nodiscard]] bool has_result() const { return step_ != Step::write && step_ != Step::read; }
   /// None if the measurement has failed.
