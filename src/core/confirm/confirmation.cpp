@@ -44,6 +44,7 @@ void Confirmation::on_first_read(const std::optional<Entry>& found) {
 
 void Confirmation::on_sent(const WriteContext& context) {
   history_.sent = context.now;
+  first_rechecked_.reset();
   if (!is_needed(context)) return;
   context.confirmer.on_sent(context.now);
   context.confirmer.note_ttl(request_);
@@ -51,6 +52,8 @@ void Confirmation::on_sent(const WriteContext& context) {
 
 void Confirmation::on_recheck(const Confirmer& confirmer, const std::optional<Entry>& found) {
   if (confirmer.shows_other_write(request_, found)) has_seen_other_write_ = true;
+  if (!found || found->version.index <= request_.expected.value_or(Version{}).index) return;
+  first_rechecked_ = std::min(first_rechecked_.value_or(found->version.index), found->version.index);
 }
 
 bool Confirmation::on_acknowledged(const WriteContext& context, const CallRecord& call, Version version,
@@ -110,7 +113,11 @@ Conclusion Confirmation::on_read_back(const WriteContext& context, const CallRec
 }
 
 Conclusion Confirmation::on_kept(Version version) const {
-  return has_seen_other_write_ ? Conclusion{Kind::overwrote} : Conclusion{Kind::success, version};
+  // A new entry before the write's own is another client's even if it has the same bytes, unless a try is unaccounted
+  // for. The entry that a remove has left has no index to compare.
+  const bool follows_other = first_rechecked_ && found_ == version && *first_rechecked_ < version.index;
+  if (has_seen_other_write_ || (follows_other && !history_.has_unknown_outcome)) return {Kind::overwrote};
+  return {Kind::success, version};
 }
 
 Conclusion Confirmation::resolve_doubt(const WriteContext& context) {
