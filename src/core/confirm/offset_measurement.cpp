@@ -43,7 +43,8 @@ void OffsetMeasurement::on_answer(const OwnAnswer& answer, TimePoint now) {
     case Step::remove:
       return enter(Step::read_after_remove, now);
     case Step::read_after_remove:
-      return is_ok && !is_own(answer.entry) ? enter(Step::none, now) : remove(now);
+      if (!is_ok) return remove(now + server::shortest_election);  // so that the tries outlast an election
+      return is_own(answer.entry) ? remove(now) : enter(Step::none, now);
     case Step::none:
       return;
   }

@@ -140,9 +140,10 @@ class ShardKnowledge {
   [[nodiscard]] bool finds_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
   /// The shard of a key that the node has served before `served`; none until a view shows it.
   [[nodiscard]] std::optional<ShardOfKey> locate(std::size_t node, std::uint64_t key, TimePoint served) const;
-  /// Whether a shard that `locate` has named is still known to be open.
+  /// Whether a shard that `locate` has named is still known to be open. None is during an outage.
   [[nodiscard]] bool is_open(std::size_t node, ShardOfKey shard) const {
-    return node_at(node).evidence.is_open(shard.shard, shard.total);
+    const NodeEvidence& evidence = node_at(node).evidence;
+    return evidence.has_shown_anything() && evidence.is_open(shard.shard, shard.total);
   }
   /// False if `locate` would wait in vain.
   [[nodiscard]] bool can_locate(std::size_t node) const {
