@@ -53,7 +53,7 @@ inline void take_view(core::ClusterState& cluster, std::size_t node, wire::Leade
 class SessionDriver {
  public:
   SessionDriver(const ClientOptions& options, wire::Method method, const std::string& request, std::string reply)
-      : session_(options, 1),
+      : session_(options, 1, {}, core::OwnKeys::unused),
         shards_(options.total_shards.value()),
         method_(method),
         payload_(std::make_shared<const std::string>(request)),

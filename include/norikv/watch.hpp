@@ -73,11 +73,9 @@ enum class KeyChange : std::uint8_t {
 /// 128 KiB of them, or one value. Polls of smaller values can add another 128 KiB, so both kinds together can hold
 /// about 256 KiB. While the limit on large values matters, one more get every 2 s measures the round trip.
 ///
-/// NoriKV 0.1.0 loses data if two programs open a shard at the same moment. So after an outage, a key that has been
-/// read before waits until a topology view lists its shard. If nobody opens the shard, the poll does so after a random
-/// time of 5 to 45 s, which starts again, for up to two minutes, whenever the server opens another shard. Any other
-/// poll can open its shard, as a get can: the first one of a key, and all of a client that gets no views or has never
-/// known the number of shards.
+/// After an outage a poll opens its shard as a get does. A client that can't take the lock for that (docs/server.md)
+/// first leaves it to other programs: a key that has been read before waits until a topology view lists its shard, or
+/// for a random time of 5 to 45 s. That time starts again, for up to two minutes, whenever another shard is opened.
 struct KeyEvent {
   KeyChange change = KeyChange::current;
   std::string key{};              ///< Without `ClientOptions::key_prefix`.

@@ -174,9 +174,8 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    * starts again. If `change` returns undefined, nothing is written. Resolves to the resulting entry, or null if the
    * key is missing. It fails instead of writing if the encoding can't decode the old value without loss.
    *
-   * With NoriKV 0.1.0 an update can be applied twice after a pause of the server. And a new client can't tell its own
-   * bytes from the same bytes of another program, so short programs that run at the same time lose up to two thirds of
-   * a plain counter's increments. Let each value name its writer.
+   * With NoriKV 0.1.0 an update can be applied twice after a pause of the server. And two updates that store identical
+   * bytes within about 3 ms, as plain counters can, both succeed, and one is lost. Let each value name its writer.
    */
   update(key: Bytes, change: (value: string | null) => Bytes | undefined,
          options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>;

@@ -171,8 +171,8 @@ std::optional<OpId> Session::oldest_operation(std::uint32_t shard) {
 }
 
 bool Session::busy() const {
-  return !operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty() ||
-         has_own_work();
+  if (!operations_.has_only_background_reads() || !readiness_.empty() || !env_.out.deliveries.empty()) return true;
+  return !closing_.has_ended_own_work && (locks_.is_finishing() || offsets_.is_busy());
 }
 
 Session::Held Session::held() const {

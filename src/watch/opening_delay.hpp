@@ -9,7 +9,8 @@
 
 namespace norikv::watch {
 
-/// The time for which a client's polls leave it to other programs to open shards after an outage.
+/// The time for which polls leave it to other programs to open shards after an outage, if the client can't take the
+/// lock.
 ///
 /// It is random, so that one of several watching programs is first. It starts again whenever the server is seen to
 /// start or to open a shard, so that the others wait until that program, or a start script, has finished.

@@ -28,8 +28,9 @@ class Server;
 
 /// Decides when each watched key is read. No clock, and it calls no user code.
 ///
-/// A poll is a get, with one exception: a key that has been read before waits while no view lists its shard. The server
-/// has then restarted, and the polls of all watching programs would open the shard at the same moment.
+/// A poll is a get, with one exception: if the client can't take the lock for openings, a key that has been read before
+/// waits while no view lists its shard. The server has then restarted, and the polls of all such programs would open
+/// the shard at the same moment.
 ///
 /// So a key is in one of three places: in a schedule, among the waiting keys, or being polled. Keys with small values
 /// have their own schedule, so that they do not wait behind keys for which the `ByteWindow` has no room.
@@ -142,7 +143,7 @@ class Poller {
 /// The client, as far as the poller needs it. Keys are given by their hashes, because the number of shards can change.
 class Server {
  public:
-  /// See `core::ShardKnowledge::awaits_listing`.
+  /// See `core::ShardKnowledge::awaits_listing`. False if the client takes the lock for openings.
   [[nodiscard]] virtual bool awaits_listing(std::uint64_t hash) const = 0;
   /// A number that changes when a node starts, and when a view lists another shard.
   [[nodiscard]] virtual std::uint64_t progress() const = 0;

@@ -110,12 +110,14 @@ class Data(WithStandIns):
         self.assertEqual(sorted(os.listdir(self.script.data)), ["lock", "lsm"])
 
     def test_wrong_guess(self) -> None:
-        """a number that can't be checked causes a warning, and can be corrected until something is written"""
+        """a number that can't be checked causes a warning, and can be corrected until something but the lock is written"""
         self.shard(0, b"key")
         self.shard(1)
         self.start()
         self.assertRegex(self.script.log(), "WARNING.*2 or more shards.*can't check")
         self.shard(3)
+        lock = b"\x1a\x2e\0norikv-client/lock/1423588version=1;state=free;owner=ab;write=3;max_shards=4;"
+        self.shard(0, b"key" + lock + b"\n\0\xff1" + lock + b"a=\0\0")  # Checksums can have any bytes.
         self.stop()
         self.refused("at least 2 shards", NORIKV_SHARDS=1)
         self.start(NORIKV_SHARDS=2)

@@ -30,6 +30,8 @@ endforeach
 test('real command and Node', python, args: files('programs_test.py'),
   env: real_env + {'NORIKV_TEST_ADDON': node_enabled ? node_addon.full_path() : ''},
   depends: real_programs + (node_enabled ? [node_addon] : []), suite: ['real', 'long'], timeout: 300)
+test('real several clients', python, args: files('several_clients_test.py'), env: real_env, depends: real_programs,
+  suite: ['real', 'long'], timeout: 300)
 test('real shard count', python, args: files('shards_test.py'), env: real_env, depends: real_programs,
   suite: ['real', 'long'], timeout: 400)
 if h2_enabled and host_machine.system() == 'linux'

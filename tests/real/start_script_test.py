@@ -30,10 +30,10 @@ UNSYNCED = 0.05  # seconds; the server may lose its last writes in a kill
 class Services(contextlib.ExitStack):
     """Four programs that put new keys until the block ends. `confirmed` has the time of each success."""
 
-    def __init__(self, target):
+    def __init__(self, target, **options):
         super().__init__()
         self.confirmed, self._ended = {}, threading.Event()
-        callers = [self.enter_context(client(target, transport=transport)) for transport in ["grpc", "h2"] * 2]
+        callers = [self.enter_context(client(target, transport=transport, **options)) for transport in ["grpc", "h2"] * 2]
         pool = self.enter_context(ThreadPoolExecutor(40))
         self.callback(self._end, [pool.submit(self._write, caller) for caller in callers * 10])
 
@@ -123,23 +123,27 @@ class Deployment(Case):
             with self.subTest(number):
                 self.restart_under_load(self.kill)
 
-    def test_control(self):
-        """without the script the same services open a shard twice"""
-        twice = 0
-        for number in range(max(ROUNDS, 10)):  # it is a race, which nearly every restart loses
-            if twice and number >= ROUNDS:
-                break
-            with real_server() as server:
+    def test_without_script(self):
+        """without the script the lock keeps the same services from opening a shard twice"""
+        for number in range(ROUNDS):
+            with self.subTest(number), real_server() as server:
                 with Services(server) as services:
                     services.await_successes()
                     server.do("restart")
                     services.await_successes()
-                opened = server.openings()
-                server.do("restart")
-                print(f"control: openings {opened}; {len(services.missing(server))} of {len(services.confirmed)} "
-                      "confirmed puts missing", flush=True)
-            twice += max(opened.values()) > 1
-        self.assertGreater(twice, 0)
+                self.assertEqual(server.openings(), ONCE_EACH)
+
+    def test_control(self):
+        """without the script, services that do not take the lock open a shard twice"""
+        for _ in range(10):  # it is a race, which nearly every restart loses
+            with real_server() as server:
+                with Services(server, confirm="never") as services:
+                    services.await_successes()
+                    server.do("restart")
+                    services.await_successes()
+                if max(server.openings().values()) > 1:
+                    return
+        self.fail("no shard was opened twice")
 
     def put(self, script: StartScript) -> None:
         with client(script) as writer:

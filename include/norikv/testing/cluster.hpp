@@ -216,7 +216,7 @@ class Cluster {
   /// Which tokens are accepted from now on; none = no token is required. Topology streams that are open stay open.
   NORIKV_EXPORT void require_tokens(std::optional<RequiredTokens> tokens);
 
-  /// Totals over all nodes since the start.
+  /// Totals over all nodes since the start. They omit the requests for the keys that a client writes for itself.
   struct Counters {
     std::uint64_t puts = 0;
     std::uint64_t gets = 0;  ///< Without the reads with which a client finds or checks the number of shards.

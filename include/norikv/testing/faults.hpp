@@ -20,6 +20,7 @@ enum class Method : std::uint8_t { put, get, remove, watch, snapshot_shard, tran
 
 /// Which requests a fault hits. By default all but topology streams, on every node, until the fault is healed.
 /// With `skip` or `times`, it ignores the reads with which a client finds or checks the number of shards.
+/// Requests for the keys that a client writes for itself match only if `key` names them.
 struct Requests {
   std::optional<std::uint32_t> node{};   ///< None = every node.
   std::optional<Method> method{};        ///< None = all except `watch`. `vector` matches the whole service.

@@ -130,10 +130,10 @@ Examples:
   norikv verify backup.jsonl --url norikv://db2:7447)";
 
 inline constexpr const char* warm_more =
-    R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, so
-run this before programs can reach the server, as docs/deployment.md shows; running programs reconnect
-by themselves. Each open shard reserves 256 MiB of the server's disk; the sum
-is printed first, on stderr. It waits for all nodes, and writes nothing.
+    R"(For start scripts: NoriKV 0.1.0 can lose data if two programs open a shard at the same moment, and
+only clients of this library take a lock for that. So run this before others can reach the server, as
+docs/deployment.md shows. Each open shard reserves 256 MiB of the server's disk; the sum
+is printed first, on stderr. It waits for all nodes, and writes nothing but the lock.
 
 It finds the number of shards itself, reports a given number that differs, and ends when a topology
 view lists all shards. If the server sends no views, it opens the given number, one at a time.

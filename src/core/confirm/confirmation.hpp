@@ -111,9 +111,9 @@ class Confirmation {
   std::uint32_t losses_ = 0;
   std::uint32_t repetitions_ = 0;  // since it was first found replaced
   bool awaits_proof_ = false;
-  bool has_seen_other_write_ = false;  // in a recheck
+  bool has_seen_other_write_ = false;             // in a recheck
   std::optional<std::uint64_t> first_rechecked_;  // the lowest index of a new entry that a recheck has found
-  bool has_found_own_bytes_ = false;   // in an entry that only the offset of the shard has made look older
+  bool has_found_own_bytes_ = false;              // in an entry that only the offset of the shard has made look older
 };
 
 }  // namespace norikv::core

@@ -1,6 +1,5 @@
 #include "core/openings/lock_value.hpp"
 
-#include <algorithm>
 #include <charconv>
 
 #include "core/shards/shard_search.hpp"
@@ -13,11 +12,12 @@ std::string_view name_of(LockValue::State state) {
   return state == LockValue::State::claimed ? "claimed" : "held";
 }
 
-/// 0 if the text is no number.
-std::uint64_t number_of(std::string_view text) {
+std::optional<std::uint64_t> number_of(std::string_view text) {
   std::uint64_t number = 0;
   const char* const end = text.data() + text.size();
-  return std::from_chars(text.data(), end, number).ptr == end ? number : 0;
+  const std::from_chars_result parsed = std::from_chars(text.data(), end, number);
+  if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
+  return number;
 }
 
 void read_field(LockValue& value, std::string_view name, std::string_view text) {
@@ -27,11 +27,12 @@ void read_field(LockValue& value, std::string_view name, std::string_view text) 
   } else if (name == "owner") {
     value.owner = text;
   } else if (name == "write") {
-    value.write = number_of(text);
-  } else if (name == "shards" || name == "likely_shards") {
-    const std::uint64_t shards = number_of(text);
-    if (shards >= 1 && shards <= ShardSearch::max_shards)
-      value.record = ShardRecord{static_cast<std::uint32_t>(shards), name == "shards"};
+    value.write = number_of(text).value_or(0);
+  } else if (name == "max_shards") {
+    const std::uint64_t shards = number_of(text).value_or(0);
+    if (shards >= 1 && shards <= ShardSearch::max_shards) value.record.most = static_cast<std::uint32_t>(shards);
+  } else if (name == "opened_in") {
+    value.record.opened_in = number_of(text);
   }
 }
 
@@ -40,8 +41,8 @@ void read_field(LockValue& value, std::string_view name, std::string_view text) 
 std::string encode(const LockValue& value) {
   std::string text = "version=1;state=" + std::string{name_of(value.state)} + ";owner=" + value.owner +
                      ";write=" + std::to_string(value.write) + ";";
-  if (value.record)
-    text += (value.record->is_proven ? "shards=" : "likely_shards=") + std::to_string(value.record->shards) + ";";
+  if (value.record.most) text += "max_shards=" + std::to_string(*value.record.most) + ";";
+  if (value.record.opened_in) text += "opened_in=" + std::to_string(*value.record.opened_in) + ";";
   return text;
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,7 +14,7 @@ struct LockValue {
   State state = State::free;
   std::string owner{};      ///< The client that has written it.
   std::uint64_t write = 0;  ///< Counts the owner's writes, so that no value occurs twice.
-  std::optional<ShardRecord> record{};
+  ShardRecord record{};
 
   friend bool operator==(const LockValue&, const LockValue&) = default;
 };

@@ -36,9 +36,9 @@ void OpeningLock::note_activity(const Situation& situation, TimePoint now) {
   const bool is_active = situation.operations > 0;
   if (std::exchange(was_active_, is_active) || is_active) last_active_ = now;
   if (situation.operations > 1) lingers_ = true;
+  has_slow_opening_ = has_openings_ && now >= *situation.oldest_opening + lease;
   // A slow opening keeps the lock anyway, so nobody would gain if the client held back its others.
-  const bool has_slow_opening = has_openings_ && now >= *situation.oldest_opening + lease;
-  is_turn_over_ = held_since_ && now >= *held_since_ + longest_turn && !has_slow_opening;
+  is_turn_over_ = held_since_ && now >= *held_since_ + longest_turn && !has_slow_opening_;
   if (!situation.has_waiters || situation.has_view) awaits_view_since_.reset();
   if (!may_own_ && !has_openings_) held_since_.reset();
 }
@@ -49,16 +49,15 @@ std::optional<OwnRequest> OpeningLock::as_owner(const Situation& situation, Time
   const TimePoint lingers_until = lingers_ ? std::min(last_needed_ + linger, idle_end) : now;
   const bool is_wanted = !is_turn_over_ && (situation.has_waiters || now < lingers_until);
   if (!is_wanted && !has_openings_) return write(State::free, situation, now);
-  const bool is_renewed = seen_.value.state == State::held && best_record(situation) == recorded();
+  const bool is_renewed = seen_.value.state == State::held && situation.record.most == recorded().most;
   if (is_renewed && now < renews_at_) return wait_until(was_needed_ ? renews_at_ : std::min(renews_at_, lingers_until));
   return write(State::held, situation, now);
 }
 
 std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, TimePoint now) {
   const bool defends = held_since_ && has_openings_ && can_write_;
-  const bool has_proof = situation.found_out && situation.found_out->is_proven;
-  if (has_proof && situation.found_out == recorded()) may_record_ = false;
-  owes_record_ = may_record_ && has_proof;
+  if (situation.has_proof && situation.record.most == recorded().most) may_record_ = false;
+  owes_record_ = may_record_ && situation.has_proof;
   if (!situation.has_waiters && !defends && !owes_record_) return std::nullopt;
   const TimePoint read_expires = seen_.at + poll_interval;
   if (now >= read_expires) return read_at(next_read_, now);
@@ -99,7 +98,7 @@ std::optional<OwnRequest> OpeningLock::write(State state, const Situation& situa
   if (now < next_write_) return wait_until(next_write_);
   if (state == State::free && is_turn_over_) next_write_ = now + server::slowest_prompt_answer + pause_after_turn;
   OwnRequest request{wire::Method::put, std::string{util::lock_key},
-                     encode({state, owner_, ++writes_, best_record(situation)})};
+                     encode({state, owner_, ++writes_, situation.record})};
   if (seen_.entry)
     request.if_match = seen_.entry->version;
   else
@@ -113,16 +112,6 @@ std::optional<OwnRequest> OpeningLock::write(State state, const Situation& situa
 std::optional<OwnRequest> OpeningLock::wait_until(TimePoint at) {
   deadline_ = at;
   return std::nullopt;
-}
-
-std::optional<ShardRecord> OpeningLock::best_record(const Situation& situation) const {
-  const auto if_possible = [&](const std::optional<ShardRecord>& record) {
-    return record && record->shards >= situation.least_shards ? record : std::nullopt;
-  };
-  const std::optional<ShardRecord> own = if_possible(situation.found_out);
-  const std::optional<ShardRecord> stored = if_possible(recorded());
-  const bool prefers_stored = !own || (!own->is_proven && stored && stored->is_proven);
-  return prefers_stored ? stored : own;
 }
 
 // --- answers ---

@@ -52,8 +52,8 @@ class OpeningLock {
     std::optional<TimePoint> oldest_opening{};  ///< When it was sent, if openings are in flight.
     std::size_t operations = 0;                 ///< Of the user.
     bool has_view = true;                       ///< Without one the client can't tell whether it needs the lock.
-    std::uint32_t least_shards = 1;             ///< By the views.
-    std::optional<ShardRecord> found_out{};     ///< By this client.
+    ShardRecord record{};                       ///< What to write, which includes what was read.
+    bool has_proof = false;                     ///< Of the number of shards.
   };
   enum class Role : bool { only_obeys, takes };
   /// Why the client opens shards without the lock.
@@ -81,10 +81,12 @@ class OpeningLock {
   [[nodiscard]] std::optional<TimePoint> awaits_view_since() const { return awaits_view_since_; }
   /// Whether the client has something to finish before it ends.
   [[nodiscard]] bool is_busy() const { return may_own_ || (owes_record_ && awaits_ != Awaits::nothing); }
-  /// Whether `next_request` has nothing to do unless an operation waits. `has_proof`: of the number of shards.
+  /// Whether an opening is in flight that may need a minute. It must not keep the program running.
+  [[nodiscard]] bool has_slow_opening() const { return has_slow_opening_; }
+  /// Whether `next_request` has nothing to do unless an operation waits. See `Situation::has_proof`.
   [[nodiscard]] bool is_idle(bool has_proof) const { return !may_own_ && !held_since_ && !(may_record_ && has_proof); }
   [[nodiscard]] bool can_take() const { return role_ == Role::takes && can_write_ && can_read_; }
-  [[nodiscard]] const std::optional<ShardRecord>& recorded() const { return seen_.value.record; }
+  [[nodiscard]] const ShardRecord& recorded() const { return seen_.value.record; }
   /// Once, after `can_take` has become false.
   [[nodiscard]] std::optional<Problem> take_problem() { return std::exchange(problem_, std::nullopt); }
 
@@ -112,7 +114,6 @@ class OpeningLock {
   [[nodiscard]] std::optional<OwnRequest> read_at(TimePoint at, TimePoint now);
   [[nodiscard]] std::optional<OwnRequest> write(State state, const Situation& situation, TimePoint now);
   [[nodiscard]] std::optional<OwnRequest> wait_until(TimePoint at);
-  [[nodiscard]] std::optional<ShardRecord> best_record(const Situation& situation) const;
   [[nodiscard]] bool is_ours() const { return can_write_ && seen_.value.owner == owner_ && !is_free(); }
   [[nodiscard]] bool is_free() const { return seen_.value.state == State::free; }
 
@@ -144,6 +145,7 @@ class OpeningLock {
   TimePoint renews_at_{};
   bool is_turn_over_ = false;
   bool has_openings_ = false;
+  bool has_slow_opening_ = false;
   bool lingers_ = false;
   bool was_needed_ = false;  // at the previous `next_request`
   bool was_active_ = false;  // likewise

@@ -47,8 +47,16 @@ class OpeningLocks {
     const auto can_take = [](const auto& each) { return each.second.lock.can_take() && !each.second.lacks_views; };
     return is_used() && role() == OpeningLock::Role::takes && std::ranges::all_of(nodes_, can_take);
   }
+  /// Whether the client still has to release a lock, or to record a number.
   [[nodiscard]] bool is_busy() const {
     return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.lock.is_busy(); });
+  }
+  /// The same, and it will be done soon.
+  [[nodiscard]] bool is_finishing() const {
+    const auto is_finishing = [](const auto& each) {
+      return each.second.lock.is_busy() && !each.second.lock.has_slow_opening();
+    };
+    return std::ranges::any_of(nodes_, is_finishing);
   }
 
   [[nodiscard]] Node& at(std::size_t index) {

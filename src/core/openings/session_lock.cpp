@@ -115,8 +115,7 @@ bool Session::try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node
 /// Returns whether operations can continue. `wake` receives when to call it again.
 bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optional<TimePoint>& wake, TimePoint now) {
   const ShardKnowledge& shards = shard_knowledge();
-  const std::optional<ShardRecord> found_out = shards.found_out(index);
-  if (node.waiters.empty() && node.lock.is_idle(found_out && found_out->is_proven)) return false;
+  if (node.waiters.empty() && node.lock.is_idle(shards.has_proof(index))) return false;
   if (node.lock.is_held(now) && try_check_shard_count(index, now)) return true;
   if (try_resume_lock_waiter(index, node, now)) return true;
 
@@ -125,8 +124,8 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
                                          .oldest_opening = oldest_opening(index),
                                          .operations = closing_.has_grace_ended ? 0 : operations_.of_user(),
                                          .has_view = shards.has_view(index),
-                                         .least_shards = shards.least(),
-                                         .found_out = found_out};
+                                         .record = shards.record(index),
+                                         .has_proof = shards.has_proof(index)};
   if (const std::optional<OwnRequest> request = node.lock.next_request(situation, now)) {
     node.call = send_own(index, *request, CallRecord::Own::lock, now);
     if (node.call != CallId{}) return false;
@@ -145,8 +144,8 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
   return try_resume_lock_waiter(index, node, now);
 }
 
-/// If views list exactly the shards 0 to N - 1, one read tells whether there are more. Without its record, every short
-/// program would take the lock, because none of them lives long enough to prove the number.
+/// If views list exactly the shards 0 to N - 1, one read tells whether there are more. Short programs do not live long
+/// enough for a proof, and would otherwise go on taking the lock although all shards are open.
 bool Session::try_check_shard_count(std::size_t node, TimePoint now) {
   if (closing_.has_grace_ended) return false;
   const std::optional<std::string> key = topology_.shard_knowledge().take_check_key(node);

@@ -60,6 +60,8 @@ class NodeEvidence {
   void on_served(std::uint64_t key, TimePoint asked, TimePoint now);
   /// Returns the served keys for which this view is proof. `is_one_node`: the address is not that of a balancer.
   std::vector<std::uint64_t> on_view(const wire::LeaderView& view, bool is_one_node, TimePoint now);
+  /// Of the latest view.
+  [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   /// None until a view has listed a shard.
   [[nodiscard]] std::optional<std::uint32_t> highest() const { return highest_; }
   /// The upper bound on the number of shards, once a served key has given one. It can be wrong without `is_one_node`,

@@ -98,10 +98,13 @@ void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& req
   const Duration until_served = server::shortest_election + (request.writes ? server::fastest_commit : Duration{0});
   // An answer that overtakes the first view is as prompt as the node can be.
   const bool is_prompt = !has_view(index) || now - request.asked < node.round_trip + until_served;
-  if (request.was_served && is_prompt)
-    note_likely_count(node, request.key);
-  else
+  if (!request.was_served || !is_prompt) {
     last_opening_ = now;
+    node.found_out.opened_in = node.evidence.epoch();
+  } else if (has_view(index) && !unlisted_opening(node)) {
+    // The key's shard was open already, so the view lists it. The higher shards that the key could be in do not exist.
+    node.found_out.most = lowest_unlisted(request.key, recorded_most(node));
+  }
   const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
   if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
   const std::uint32_t before = likely_most_;
@@ -249,62 +252,75 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
 
 // --- numbers that are trusted without a proof ---
 
-/// N, if views list exactly the shards 0 to N - 1, and none that this client has opened can be missing from them. It is
-/// never 1, which is what every new server lists.
-std::optional<std::uint32_t> ShardKnowledge::listed_count(const Node& node) const {
-  const std::uint32_t count = node.evidence.highest().value_or(0) + 1;
-  if (count == 1 || !node.evidence.lists_exactly(count) || node.last_view <= last_opening_) return std::nullopt;
-  return count;
+/// The epoch of the latest view that may lack an open shard, unless a later one has come.
+std::optional<std::uint64_t> ShardKnowledge::unlisted_opening(const Node& node) {
+  // Another client's view can be a little newer than ours. A much larger epoch is from before a restart.
+  constexpr std::uint64_t largest_lead = 5;
+  const std::uint64_t epoch = node.evidence.epoch();
+  const auto if_recent = [epoch](std::optional<std::uint64_t> opened) {
+    return opened >= epoch && *opened - epoch <= largest_lead ? opened : std::nullopt;
+  };
+  return std::max(if_recent(node.found_out.opened_in), if_recent(node.recorded.opened_in));
 }
 
-/// A key was served without an election. If it would be in the first shard that views do not list, there is no such
-/// shard, unless another program has opened it since the last view.
-void ShardKnowledge::note_likely_count(Node& node, std::uint64_t key) {
-  const std::optional<std::uint32_t> count = listed_count(node);
-  if (count && jump_hash(key, *count + 1) == *count) node.likely = *count;
+/// The first shard above all listed ones that the key can be in, or else `most`.
+std::uint32_t ShardKnowledge::lowest_unlisted(std::uint64_t key, std::uint32_t most) const {
+  while (jump_hash(key, most) >= proven_.least) most = jump_hash(key, most);
+  return most;
+}
+
+/// The smallest upper bound that this client or another one has found, and that views allow.
+std::uint32_t ShardKnowledge::recorded_most(const Node& node) const {
+  std::uint32_t most = node.has_total ? total_ : ShardSearch::max_shards;
+  for (const std::optional<std::uint32_t> each : {node.found_out.most, node.recorded.most}) {
+    if (each >= proven_.least) most = std::min(most, *each);
+  }
+  return most;
+}
+
+/// A hint is trusted if views list exactly its shards, unless it is 1, which is what every new server lists.
+std::uint32_t ShardKnowledge::trusted_most(const Node& node) const {
+  const bool fits_hint = !is_count_unknown_ && total_ > 1 && node.evidence.lists_exactly(total_);
+  return fits_hint ? total_ : recorded_most(node);
+}
+
+ShardRecord ShardKnowledge::record(std::size_t index) const {
+  const Node& node = node_at(index);
+  const std::uint32_t most = recorded_most(node);
+  return {most < ShardSearch::max_shards ? std::optional{most} : std::nullopt, unlisted_opening(node)};
 }
 
 std::optional<std::string> ShardKnowledge::take_check_key(std::size_t index) {
   Node& node = node_at(index);
-  const std::optional<std::uint32_t> count = listed_count(node);
-  if (!count || !is_count_unknown_ || trusted_count(node) || std::exchange(node.checked, *count) == *count) return {};
-  return ShardSearch{*count - 1}.key();
-}
-
-std::optional<ShardRecord> ShardKnowledge::found_out(std::size_t index) const {
-  const Node& node = node_at(index);
-  if (node.has_total) return ShardRecord{total_, true};
-  if (node.likely > 0) return ShardRecord{node.likely, false};
-  return std::nullopt;
-}
-
-std::optional<std::uint32_t> ShardKnowledge::trusted_count(const Node& node) const {
-  if (numbers_for_openings(node).is_only(total_)) return total_;
-  if (const std::optional<ShardRecord>& record = node.recorded; record && !rules_out(record->shards)) {
-    if (record->is_proven || node.evidence.lists_exactly(record->shards)) return record->shards;
-  }
-  if (node.likely > 0 && node.evidence.lists_exactly(node.likely)) return node.likely;
-  if (!is_count_unknown_ && total_ > 1 && node.evidence.lists_exactly(total_)) return total_;
-  return std::nullopt;
+  const std::uint32_t listed = proven_.least;
+  if (!is_count_unknown_ || listed == 1 || !node.evidence.lists_exactly(listed) || unlisted_opening(node)) return {};
+  if (recorded_most(node) == listed || std::exchange(node.checked, listed) == listed) return {};
+  return ShardSearch{listed - 1}.key();
 }
 
 bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
   const Node& node = node_at(index);
-  const std::optional<std::uint32_t> count = trusted_count(node);
-  if (count && node.evidence.is_open(*count == total_ ? shard : jump_hash(key, *count), *count)) return true;
-  return may_open(index, shard, key).empty();
+  ShardRange numbers = numbers_for_openings(node);
+  if (numbers.is_only(total_)) return node.evidence.is_open(shard, total_);
+  numbers.most = std::min(numbers.most, trusted_most(node));
+  if (node.evidence.lists_exactly(numbers.most) || node.evidence.has_answered(key)) return true;
+  bool is_open = true;
+  for_shards_of(key, numbers, [&](std::uint32_t each, std::uint32_t number) {
+    is_open = is_open && node.evidence.is_open(each, number);
+  });
+  return is_open;
 }
 
-/// The key's shard is open, so a later view lists it. It is the highest listed one that the key can be in.
 std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key, TimePoint served) const {
   const Node& node = node_at(index);
-  if (const std::optional<std::uint32_t> count = trusted_count(node)) return ShardOfKey{jump_hash(key, *count), *count};
-  if (node.last_view <= served) return std::nullopt;
+  if (numbers_for_openings(node).is_only(total_)) return ShardOfKey{jump_hash(key, total_), total_};
   // To find a key of a shard takes as many tries as there are shards. A server with more than this would need 4 TiB.
   constexpr std::uint32_t most_in_practice = 16'384;
-  std::uint32_t total = std::min(proven_.most, std::max(most_in_practice, proven_.least));
-  while (jump_hash(key, total) >= proven_.least) total = jump_hash(key, total);
-  return ShardOfKey{jump_hash(key, total), total};
+  const std::uint32_t most = std::min(trusted_most(node), std::max(most_in_practice, proven_.least));
+  // The key's shard is open, so a later view lists it.
+  const std::uint32_t total = node.last_view > served ? lowest_unlisted(key, most) : most;
+  const std::uint32_t shard = jump_hash(key, total);
+  return node.evidence.lists(shard) ? std::optional{ShardOfKey{shard, total}} : std::nullopt;
 }
 
 // --- the search ---

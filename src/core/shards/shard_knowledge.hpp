@@ -83,18 +83,18 @@ class ShardKnowledge {
   void on_possible_restart(std::size_t node, TimePoint now);
   /// The key to read now, if the client's own requests have not proven the number. Call it after a view.
   [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now);
-  /// The number that the node's lock for openings holds. Returns whether that is news.
-  [[nodiscard]] bool set_recorded(std::size_t node, std::optional<ShardRecord> record) {
-    return std::exchange(node_at(node).recorded, record) != record;
+  /// What the node's lock for openings holds. Returns whether the number in it has changed.
+  [[nodiscard]] bool set_recorded(std::size_t node, ShardRecord record) {
+    return std::exchange(node_at(node).recorded, record).most != record.most;
   }
-  /// For the holder of the lock: the key whose answer makes the listed number likely, if that is worth a read now.
+  /// For the holder of the lock: the key whose answer confirms the listed number, if that is worth a read now.
   [[nodiscard]] std::optional<std::string> take_check_key(std::size_t node);
 
   // The number of shards.
-  /// The smallest number that views allow.
-  [[nodiscard]] std::uint32_t least() const { return proven_.least; }
-  /// What this client can record about the node's current process.
-  [[nodiscard]] std::optional<ShardRecord> found_out(std::size_t node) const;
+  /// What to leave in the node's lock for openings.
+  [[nodiscard]] ShardRecord record(std::size_t node) const;
+  /// Whether `total` is proven for the node's current process.
+  [[nodiscard]] bool has_proof(std::size_t node) const { return node_at(node).has_total; }
   /// Whether the last view has listed several nodes.
   [[nodiscard]] bool has_peers() const { return has_peers_; }
   [[nodiscard]] std::uint32_t total() const { return total_; }
@@ -147,7 +147,7 @@ class ShardKnowledge {
   }
   /// False if `locate` would wait in vain.
   [[nodiscard]] bool can_locate(std::size_t node) const {
-    return !without_stream_.contains(node) || trusted_count(node_at(node)).has_value();
+    return !without_stream_.contains(node) || numbers_for_openings(node_at(node)).is_only(total_);
   }
   /// Whether `may_open` allows for other numbers than `total` on any node.
   [[nodiscard]] bool has_uncertain_openings() const;
@@ -164,9 +164,9 @@ class ShardKnowledge {
     bool has_total = false;  // `total` has been proven since its current process began to send views
     Duration round_trip{};
     TimePoint last_view{};
-    std::optional<ShardRecord> recorded{};
+    ShardRecord recorded{};     // in its lock
+    ShardRecord found_out{};    // by this client
     std::uint32_t checked = 0;  // the number for which `take_check_key` has given a key
-    std::uint32_t likely = 0;   // see `note_likely_count`
   };
   struct Search {
     ShardSearch keys;
@@ -189,9 +189,10 @@ class ShardKnowledge {
   void combine_evidence();
   void adopt();
   [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
-  [[nodiscard]] std::optional<std::uint32_t> trusted_count(const Node& node) const;
-  [[nodiscard]] std::optional<std::uint32_t> listed_count(const Node& node) const;
-  void note_likely_count(Node& node, std::uint64_t key);
+  [[nodiscard]] std::uint32_t recorded_most(const Node& node) const;
+  [[nodiscard]] std::uint32_t trusted_most(const Node& node) const;
+  [[nodiscard]] static std::optional<std::uint64_t> unlisted_opening(const Node& node);
+  [[nodiscard]] std::uint32_t lowest_unlisted(std::uint64_t key, std::uint32_t most) const;
   [[nodiscard]] bool needs_search() const;
 
   const GivenShards given_;

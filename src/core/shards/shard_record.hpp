@@ -1,14 +1,17 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 namespace norikv::core {
 
-/// A number of shards that one client has found out, and leaves for the others in the lock for openings.
+/// What clients have found out about a server's shards. They leave it for each other in the lock for openings.
 struct ShardRecord {
-  std::uint32_t shards = 1;
-  /// Otherwise it is only likely, and counts only while views list exactly that many shards.
-  bool is_proven = false;
+  /// The server has at most so many shards. If a view lists the shard that a key has with that number, the key is in
+  /// it.
+  std::optional<std::uint32_t> most{};
+  /// A shard has just been opened, which the view with this epoch does not list yet.
+  std::optional<std::uint64_t> opened_in{};
 
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
 };

@@ -400,4 +400,26 @@ TEST_CASE("An answered key may open its shard again after any sign of a restart"
   CHECK_FALSE(world.may_open(key).empty());
 }
 
+// The key `user:123` is in shard 3 with 4 to 37 shards.
+TEST_CASE("A key finds its shard open if views list the one that it has with the recorded number") {
+  World world{4};
+  const std::uint64_t key = key_hash("user:123");
+  world.open.insert(3);
+  world.show(2);
+  const auto [most, is_open] = GENERATE(table<std::uint32_t, bool>({{4, true}, {37, true}, {38, false}, {2, false}}));
+  CHECK(world.number.set_recorded(0, {most}));
+  CHECK(world.number.finds_open(0, jump_hash(key, 1024), key) == is_open);
+}
+
+TEST_CASE("A prompt answer lowers the recorded number, unless the view may lack a shard that was just opened") {
+  World world{4};
+  world.open.insert(3);
+  world.show(2);
+  const bool is_view_newer = GENERATE(true, false);
+  static_cast<void>(world.number.set_recorded(0, {.opened_in = is_view_newer ? world.epoch - 1 : world.epoch}));
+  world.number.on_opening_end(0, {key_hash("user:123"), world.now, false, true}, world.now);
+  CHECK(world.number.record(0) ==
+        (is_view_newer ? core::ShardRecord{37} : core::ShardRecord{.opened_in = world.epoch}));
+}
+
 }  // namespace norikv::shard_knowledge_test

@@ -1,0 +1,174 @@
+// What keeps several clients of one server from losing writes. These tests take real time for openings and commits.
+#include <algorithm>
+#include <list>
+#include <thread>
+
+#include <norikv/blocking.hpp>
+#include <norikv/future.hpp>
+
+#include "client/guest.hpp"
+#include "core/grpc_status.hpp"
+#include "util/own_keys.hpp"
+
+namespace norikv::several_clients_test {
+
+using namespace norikv::test;
+
+namespace {
+
+std::string lock_of(const Cluster& cluster) { return cluster.stored(util::lock_key).value_or(""); }
+
+bool is_free(const Cluster& cluster) { return lock_of(cluster).find("state=free;") != std::string::npos; }
+
+blocking::Client client_of(const Cluster& cluster) { return blocking::Client::from_url(cluster.plain_url()).value(); }
+
+testing::ScriptedReply denial() { return {core::grpc_status::permission_denied, "read only"}; }
+
+/// Opens all shards, and returns when the views list them.
+void open_all(const Cluster& cluster) {
+  Guest guest{cluster};
+  for (std::uint32_t shard = 0; shard < 4; ++shard) REQUIRE(ended(guest.get(key_of(shard))) == "ok");
+  REQUIRE(guest.loop().run_until([&] { return std::ranges::all_of(guest->cluster()->shards, &ShardView::listed); }));
+}
+
+}  // namespace
+
+TEST_CASE("Clients that begin at the same time open each shard once") {
+  const Cluster cluster = start({.election = 5ms, .view_interval = 100ms, .opening = 200ms});
+  std::list<blocking::Client> clients;
+  std::vector<std::future<Result<Written>>> puts;
+  for (std::size_t number = 0; number < 4; ++number) {
+    Client& client = clients.emplace_back(client_of(cluster)).client();
+    for (std::uint32_t shard = 1; shard < 4; ++shard)
+      puts.push_back(future::put(client, keys_of(shard, 4)[number], "value", {.timeout = 30s, .repeatable = true}));
+  }
+  for (auto& put : puts) CHECK(ended(put.get()) == "ok");
+  CHECK(cluster.counters().openings == 3);
+}
+
+TEST_CASE("A program that ends after its first result leaves the lock free") {
+  const Cluster cluster = start();
+  CHECK(ended(client_of(cluster).get(key_of(1))) == "ok");
+  CHECK(is_free(cluster));
+}
+
+TEST_CASE("A client that is destroyed during an opening releases the lock") {
+  const Cluster cluster = start({.opening = 1h});
+  CHECK(ended(client_of(cluster).get(key_of(1), {.timeout = 2s})) == "deadline_exceeded");
+  CHECK(is_free(cluster));
+}
+
+TEST_CASE("On a server whose shards are open, only the first client without a number writes") {
+  const Cluster cluster = start({.election = 5ms});
+  open_all(cluster);
+  const std::string before = lock_of(cluster);
+  CHECK(ended(Guest{cluster}.get(key_of(1))) == "ok");
+  CHECK(lock_of(cluster) == before);
+
+  CHECK(ended(client_of(cluster).get(key_of(1))) == "ok");
+  const std::string recorded = lock_of(cluster);
+  CHECK(recorded.find("max_shards=4;") != std::string::npos);
+  for (std::uint32_t shard = 0; shard < 4; ++shard) CHECK(ended(client_of(cluster).get(key_of(shard))) == "ok");
+  CHECK(lock_of(cluster) == recorded);
+}
+
+TEST_CASE("Short programs stop writing the lock for a key whose shard is open") {
+  const Cluster cluster = start({.total_shards = 16, .view_interval = 100ms});
+  const std::string key = key_of(GENERATE(0U, 5U), 16);
+  // The first one opens the shard, and the second one notices that it was open.
+  for (int program = 0; program < 2; ++program) CHECK(ended(client_of(cluster).get(key)) == "ok");
+  const std::string recorded = lock_of(cluster);
+  CHECK(ended(client_of(cluster).get(key)) == "ok");
+  CHECK(lock_of(cluster) == recorded);
+}
+
+TEST_CASE("With a proven number in the lock, a client writes only for a shard that is not listed") {
+  const Cluster cluster = start({.total_shards = 16, .election = 5ms, .view_interval = 100ms});
+  REQUIRE(Client::find_total_shards(cluster.client_options()) == 16);
+  const std::string recorded = lock_of(cluster);
+  CHECK(recorded.find("max_shards=16;") != std::string::npos);
+  CHECK(ended(client_of(cluster).get(key_of(15, 16))) == "ok");
+  CHECK(lock_of(cluster) == recorded);
+  CHECK(ended(client_of(cluster).get(key_of(6, 16))) == "ok");
+  CHECK(lock_of(cluster) != recorded);
+}
+
+TEST_CASE("The lock's requests use up no fault, and show in no count and no version") {
+  Cluster cluster = start({.election = 0ms});
+  ClientOptions options = cluster.client_options();
+  options.key_prefix = "app/";
+  Guest guest{options};
+  const testing::Fault fault = cluster.reply_with(denial(), {.method = testing::Method::put, .times = 1});
+  CHECK(ended(guest.get("key")) == "ok");
+  REQUIRE(guest.loop().run_until([&] { return is_free(cluster); }));
+  CHECK(fault.hits() == 0);
+  const Cluster::Counters counters = cluster.counters();
+  CHECK(counters.gets == 1);
+  CHECK(counters.puts + counters.applied_writes == 0);
+  const Stats stats = guest->stats();
+  CHECK(stats.submitted == 1);
+  CHECK(stats.attempts == 1);
+  CHECK(stats.nodes.front().attempts == 1);
+}
+
+TEST_CASE("A client that may not write the lock opens its shard all the same, and warns once") {
+  Cluster cluster = start();
+  const testing::Fault fault =
+      cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
+  Guest guest{cluster};
+  int warnings = 0;
+  const Subscription subscription = guest->warnings().subscribe(
+      [&](const WarningEvent& event) { warnings += event.kind == WarningKind::opening_without_lock ? 1 : 0; });
+  for (std::uint32_t shard = 1; shard < 4; ++shard) CHECK(ended(guest.get(key_of(shard))) == "ok");
+  CHECK(warnings == 1);
+  CHECK(fault.hits() == 1);
+}
+
+TEST_CASE("After a restart a watch opens its shard at once, unless its client can't take the lock") {
+  Cluster cluster = start({.election = 5ms, .opening = 1ms});
+  Guest guest{cluster};
+  const std::string key = key_of(1);
+  std::string value;
+  const Subscription subscription = guest->watch(key, {.interval = 20ms}).subscribe([&](const KeyEvent& event) {
+    if (event.has_new_state()) value = event.after ? event.after->value : "none";
+  });
+  REQUIRE(guest.loop().run_until([&] { return value == "none" && is_free(cluster); }));
+  const bool is_denied = GENERATE(false, true);
+  std::optional<testing::Fault> fault;
+  if (is_denied)
+    fault = cluster.reply_with(denial(), {.method = testing::Method::put, .key = std::string{util::lock_key}});
+  cluster.stop(0);
+  cluster.seed(key, "new");
+  REQUIRE(cluster.restart(0));
+  // The shortest delay of a client without the lock is 5 s.
+  CHECK(guest.loop().run_until([&] { return value == "new"; }, 4s) == !is_denied);
+}
+
+TEST_CASE("Of two new clients that put the same value with absent, one succeeds") {
+  Cluster cluster = start({.commit_delay = true, .election = 5ms});
+  const std::vector<std::string> keys = keys_of(1, 2);
+  cluster.seed(keys[0], "so that reads and acknowledgements have different indexes");
+  blocking::Client first = client_of(cluster);
+  blocking::Client second = client_of(cluster);
+  REQUIRE(first.put(keys[0], "the next commit is 150 ms away when this ends"));
+  REQUIRE(second.put(keys[0], "likewise"));
+  auto earlier = future::put(first.client(), keys[1], "taken", {.precondition = absent});
+  std::this_thread::sleep_for(30ms);  // The server gives writes that are much closer the same index.
+  const Result<Written> later = second.put(keys[1], "taken", {.precondition = absent});
+  CHECK(earlier.get().has_value() != later.has_value());
+}
+
+TEST_CASE("A lone writer gets no error after a restart") {
+  Cluster cluster = start({.election = 5ms, .view_interval = 100ms});
+  const std::vector<std::string> keys = keys_of(1, 8);
+  for (const std::string& key : keys) cluster.seed(key + "/other", "value");
+  cluster.seed(keys.front(), "value");
+  cluster.stop(0);
+  REQUIRE(cluster.restart(0));
+  blocking::Client client = client_of(cluster);
+  for (const std::string& key : keys)
+    CHECK(ended(client.update(key, [](const auto&) { return Change::store("new"); })) == "ok");
+  CHECK(cluster.counters().applied_writes == keys.size());
+}
+
+}  // namespace norikv::several_clients_test

@@ -1,0 +1,41 @@
+#include "core/openings/lock_value.hpp"
+
+#include <norikv/routing.hpp>
+
+#include "core/shards/shard_search.hpp"
+#include "support/catch.hpp"
+#include "util/own_keys.hpp"
+
+namespace norikv::core::lock_value_test {
+
+using State = LockValue::State;
+
+// Other releases read these values, so the texts must not change.
+TEST_CASE("The lock's value has the documented format") {
+  const auto [value, text] = GENERATE(table<LockValue, std::string>({
+      {{State::claimed, "4f2a", 1}, "version=1;state=claimed;owner=4f2a;write=1;"},
+      {{State::held, "4f2a", 2, {.opened_in = 0}}, "version=1;state=held;owner=4f2a;write=2;opened_in=0;"},
+      {{State::free, "4f2a", 3, {1024, 17}}, "version=1;state=free;owner=4f2a;write=3;max_shards=1024;opened_in=17;"},
+  }));
+  CHECK(encode(value) == text);
+  CHECK(decode_lock_value(text) == value);
+}
+
+TEST_CASE("Of a later version's value, the fields that are known count") {
+  const LockValue value = decode_lock_value("version=2;colour=red;state=free;max_shards=8;flag;");
+  CHECK(value == LockValue{.state = State::free, .record = {8}});
+}
+
+TEST_CASE("A value that is not understood means a held lock, and records no number") {
+  const std::string text =
+      GENERATE(as<std::string>{}, "", "free", "state=free", "state=open;", ";;=;", "max_shards=0;", "max_shards=-4;",
+               "max_shards=4x;", "max_shards=1048577;", "max_shards=99999999999999999999;");
+  CHECK(decode_lock_value(text) == LockValue{.state = State::held});
+}
+
+TEST_CASE("The lock's key has the reserved prefix, and is in shard 0 with any number of shards") {
+  CHECK(util::lock_key.starts_with(util::own_key_prefix));
+  CHECK(shard_of(util::lock_key, ShardSearch::max_shards) == 0);
+}
+
+}  // namespace norikv::core::lock_value_test
