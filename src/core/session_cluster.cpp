@@ -89,7 +89,9 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
     on_no_views(*node);
-    if (OpeningLocks::Node* const locked = locks_.find(*node)) stop_awaiting_view(*locked);
+    // A broken connection is no refusal: the next stream may bring a view.
+    OpeningLocks::Node* const locked = locks_.find(*node);
+    if (locked != nullptr && end.status != grpc_status::unavailable) stop_awaiting_view(*locked);
     lockouts_.on_refusal(*node, streams_.last_error(*node), now);
   } else {
     topology_.shard_knowledge().on_stream_end(*node);
@@ -109,7 +111,11 @@ void Session::on_no_views(std::size_t node) {
 void Session::on_possible_restart(std::size_t node, TimePoint now) {
   topology_.on_possible_restart(node, now);
   offsets_.on_possible_restart(node);
-  if (OpeningLocks::Node* const locked = locks_.find(node)) locked->lock.on_possible_restart();
+  if (OpeningLocks::Node* const locked = locks_.find(node)) {
+    locked->lock.on_possible_restart();
+    // A stream that stays silent is replaced every few seconds, and operations must not wait for a view each time.
+    if (!streams_.is(node, ConnectionState::silent)) locked->lacks_views = false;
+  }
 }
 
 void Session::set_nodes(const std::vector<std::string>& addresses, TimePoint now) {
