@@ -46,13 +46,17 @@ def wait_until(condition, what, seconds=PATIENCE):
         time.sleep(0.02)
 
 
+def replaced(configuration: str, replacements: list[tuple[str, object]]) -> str:
+    for old, new in replacements:
+        assert old in configuration, f"the configuration has no {old!r}"
+        configuration = configuration.replace(old, str(new))
+    return configuration
+
+
 def documented(language, replacements):
     """The configuration in docs/deployment.md, with each (old, new) replaced."""
-    text = re.search(rf"```{language}\n(.*?)```", (ROOT / "docs" / "deployment.md").read_text(), re.DOTALL)[1]
-    for old, new in replacements:
-        assert old in text, f"docs/deployment.md has no {old!r} for {language}"
-        text = text.replace(old, str(new))
-    return text
+    manual = (ROOT / "docs" / "deployment.md").read_text()
+    return replaced(re.search(rf"```{language}\n(.*?)```", manual, re.DOTALL)[1], replacements)
 
 
 def endpoint(address):

@@ -1,6 +1,7 @@
-"""nginx and HAProxy with the configurations of docs/deployment.md, and a relay that loses the answer to one write."""
+"""nginx, HAProxy and Envoy with the configurations of docs/deployment.md, and a relay that loses the answer to one write."""
 
 import contextlib
+import re
 import select
 import shutil
 import signal
@@ -12,7 +13,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from programs import documented, endpoint, listens, wait_until
+from programs import ROOT, documented, endpoint, listens, replaced, wait_until
 
 TOKEN = "REPLACE-WITH-A-SECRET"
 
@@ -46,14 +47,21 @@ class Proxy(contextlib.ExitStack):
     """Runs the documented configuration in front of `node`. `changes` maps texts in it to their replacements."""
 
     name = ""
+    file = "config"
     adjustments = {}  # for running in a temporary folder, as any user
 
     def __init__(self, node, changes=None):
         super().__init__()
-        self.program = shutil.which(self.name) or shutil.which(self.name, path="/usr/sbin")
-        if not self.program:
-            raise unittest.SkipTest(f"{self.name} is not installed")
+        self.program = self.require()
         self.node, self.shards, self.changes = node, node.shards, changes or {}
+
+    @classmethod
+    def require(cls) -> str:
+        """Returns the program's path, or skips the test."""
+        program = shutil.which(cls.name) or shutil.which(cls.name, path="/usr/sbin")
+        if not program:
+            raise unittest.SkipTest(f"{cls.name} is not in the PATH")
+        return program
 
     def __enter__(self):
         try:
@@ -71,7 +79,7 @@ class Proxy(contextlib.ExitStack):
         self.credentials = {"ca": self.folder / "ca.pem", "certificate": self.folder / "client.pem",
                             "key": self.folder / "client.pem.key", "token": TOKEN}
         self.address = self.enter_context(reserved_address())
-        (self.folder / "config").write_text(self._configuration())
+        (self.folder / self.file).write_text(self._configuration())
         self.process = self.enter_context(subprocess.Popen([self.program, *self.arguments()], cwd=self.folder))
         self.callback(self.process.terminate)
         wait_until(self._listens, f"{self.name} listens")
@@ -95,7 +103,7 @@ class Haproxy(Proxy):
     adjustments = {"user haproxy": "", "group haproxy": ""}
 
     def arguments(self):
-        return ["-db", "-f", "config"]
+        return ["-db", "-f", self.file]
 
 
 class Nginx(Proxy):
@@ -104,7 +112,7 @@ class Nginx(Proxy):
         f"{module}_temp_path temporary;" for module in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))}
 
     def arguments(self):
-        return ["-p", self.folder, "-c", "config", "-e", "stderr", "-g", "daemon off; pid pid; error_log notices notice;"]
+        return ["-p", self.folder, "-c", self.file, "-e", "stderr", "-g", "daemon off; pid pid; error_log notices notice;"]
 
     def answered(self, method, status):
         """How many requests it has answered with this HTTP status."""
@@ -118,6 +126,33 @@ class Nginx(Proxy):
         before = exits()
         self.process.send_signal(signal.SIGHUP)
         wait_until(lambda: exits() > before, "nginx's old worker ends", 15)
+
+
+class Envoy(Proxy):
+    name = "envoy"
+    file = "config.yaml"  # Envoy takes the format from the suffix.
+
+    @classmethod
+    def require(cls) -> str:
+        program = super().require()
+        said = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout
+        major, minor = map(int, re.search(r"/(\d+)\.(\d+)\.", said).groups())
+        if (major, minor) < (1, 39):
+            raise unittest.SkipTest(f"deploy/envoy.yaml needs Envoy 1.39 or later, and {program} is {major}.{minor}")
+        return program
+
+    def arguments(self) -> list[str]:
+        # With hot restarts, only one Envoy can run on a machine. With one worker, all clients share its connections to the node.
+        return ["-c", self.file, "--disable-hot-restart", "--concurrency", "1", "--log-level", "error"]
+
+    def _configuration(self) -> str:
+        def fields(address: str) -> str:
+            host, port = endpoint(address)
+            return f"address: {host}, port_value: {port}"
+
+        places = {fields("127.0.0.1:7447"): fields(self.node.address), fields("10.0.0.1:7443"): fields(self.address),
+                  "/etc/norikv": self.folder}
+        return replaced((ROOT / "deploy" / "envoy.yaml").read_text(), [*self.changes.items(), *places.items()])
 
 
 class Relay(socketserver.ThreadingTCPServer):

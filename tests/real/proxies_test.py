@@ -1,4 +1,4 @@
-"""The library behind nginx and HAProxy. The node is the real server, or `norikv serve` if NORIKV_TEST_IMITATION is set."""
+"""The library behind nginx, HAProxy and Envoy. The node is the real server, or `norikv serve` if NORIKV_TEST_IMITATION is set."""
 
 import os
 import shutil
@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 from ledger import Ledger, unique
 from programs import PATIENCE, TRANSPORT, Case, Imitation, client, main, real_server, wait_until
-from proxies import TOKEN, Haproxy, Nginx, Relay, certify, reserved_address
+from proxies import TOKEN, Envoy, Haproxy, Nginx, Relay, certify, reserved_address
 
 # gRPC does not tell reliably whether a GOAWAY excludes a request, so only a write with an idempotency key is sent again.
 FOR_GOAWAY = {"idempotency": "automatic"} if TRANSPORT == "grpc" else {}
@@ -16,6 +16,7 @@ FOR_GOAWAY = {"idempotency": "automatic"} if TRANSPORT == "grpc" else {}
 
 class Behind(Case):
     def setUp(self):
+        self.kind.require()
         self.node = self.use(Imitation() if os.environ.get("NORIKV_TEST_IMITATION") else real_server(shards=2))
         self.ledger = Ledger()
 
@@ -41,6 +42,8 @@ class Behind(Case):
 
 
 class AnyProxy:
+    without_node = "(?=.*50[23]).*proxy"
+
     def test_load(self):
         """the documented configuration carries load and the largest entry without an error"""
         caller = self.client(self.use(self.kind(self.node)))
@@ -75,7 +78,7 @@ class AnyProxy:
     def test_node_down(self):
         """if the node is down, the error says that a proxy has answered"""
         proxy = self.use(self.kind(SimpleNamespace(address=self.use(reserved_address()), shards=1)))
-        self.expect(self.client(proxy, seconds=2).call("get", "key"), "failed", "(?=.*50[23]).*proxy")
+        self.expect(self.client(proxy, seconds=2).call("get", "key"), "failed", self.without_node)
 
 
 class BehindHaproxy(AnyProxy, Behind):
@@ -85,6 +88,12 @@ class BehindHaproxy(AnyProxy, Behind):
     def test_default_retries(self):
         """with HAProxy's default retries a lost answer is an unknown outcome too"""
         self.expect(self.lose_answer({"retries 0": "", "retry-on none": ""}), "unknown")
+
+
+class BehindEnvoy(AnyProxy, Behind):
+    kind = Envoy
+    escapes = {"'": "''"}
+    without_node = "upstream connect error"  # Envoy's own words, in a gRPC status
 
 
 class BehindNginx(AnyProxy, Behind):

@@ -7,7 +7,7 @@ import threading
 import time
 
 from programs import NORIKV, Case, Program, main, real_server, wait_until
-from proxies import TOKEN, Haproxy, Nginx, Proxy
+from proxies import TOKEN, Envoy, Haproxy, Nginx, Proxy
 
 TRANSPORTS = os.environ.get("NORIKV_TEST_TRANSPORTS", "grpc").split()
 CLIENTS_PER_TRANSPORT = 6
@@ -77,6 +77,10 @@ class Subscribers(Case):
     def test_haproxy(self) -> None:
         """behind HAProxy, each outage is one failure and one recovery, and the dead node is never up"""
         self.check_outages(Haproxy, ["suspect", *FAILURE])
+
+    def test_envoy(self) -> None:
+        """behind Envoy, each outage is one failure and one recovery, and the dead node is never up"""
+        self.check_outages(Envoy, FAILURE)
 
 
 if __name__ == "__main__":

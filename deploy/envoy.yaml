@@ -1,0 +1,95 @@
+# Envoy 1.39 or later in front of one NoriKV node, with TLS, client certificates and a bearer token.
+# Start it with `envoy -c envoy.yaml`. docs/deployment.md has the rules that it follows.
+#
+# There is no section `admin`, so Envoy opens no admin port.
+
+static_resources:
+  listeners:
+  - name: norikv
+    address:
+      socket_address: {address: 10.0.0.1, port_value: 7443}
+    filter_chains:
+    - transport_socket:
+        name: envoy.transport_sockets.tls
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext
+          # By default Envoy also accepts a client that presents no certificate.
+          require_client_certificate: true
+          common_tls_context:
+            # gRPC needs HTTP/2 to be agreed with ALPN, which Envoy does not offer by default.
+            alpn_protocols: [h2]
+            tls_certificates:
+            - certificate_chain: {filename: '/etc/norikv/server.pem'}
+              private_key: {filename: '/etc/norikv/server.pem.key'}
+            validation_context:
+              trusted_ca: {filename: '/etc/norikv/clients-ca.pem'}
+      filters:
+      - name: envoy.filters.network.http_connection_manager
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+          stat_prefix: norikv
+          http2_protocol_options:
+            # The default of 1,024 leaves no room for the topology stream and for cancelled reads.
+            max_concurrent_streams: 2048
+            # A client resets each request that times out or is cancelled. By default Envoy closes
+            # the connection after 1,000 resets, and allows 33 more each second.
+            # These two fields need Envoy 1.39. They weaken its defence against rapid resets
+            # (CVE-2023-44487), which is acceptable only because a client needs a certificate.
+            stream_reset_burst: 100000
+            stream_reset_rate: 100000
+          route_config:
+            virtual_hosts:
+            - name: norikv
+              domains: ['*']
+              routes:
+              - match:
+                  prefix: /
+                  headers:
+                  - name: authorization
+                    # Keep the single quotes. Write a ' in the token as ''.
+                    string_match: {exact: 'Bearer REPLACE-WITH-A-SECRET'}
+                # Add no retry_policy, because a repeated write can be applied twice.
+                route:
+                  cluster: norikv
+                  # The default of 15 s would end the topology stream, and abort a slow opening
+                  # of a shard.
+                  timeout: 0s
+              # Clients get this as `unauthenticated`, and renew their token. Envoy's RBAC filter
+              # would give them `permission_denied` instead.
+              - match: {prefix: /}
+                direct_response: {status: 401}
+          http_filters:
+          - name: envoy.filters.http.router
+            typed_config:
+              '@type': type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
+
+  clusters:
+  - name: norikv
+    load_assignment:
+      cluster_name: norikv
+      endpoints:
+      - lb_endpoints:
+        - endpoint:
+            address:
+              socket_address: {address: 127.0.0.1, port_value: 7447}
+    circuit_breakers:
+      thresholds:
+      # All clients share these limits, whose default is 1,024. The second one counts the requests
+      # that wait for a connection to the node.
+      - max_requests: 100000
+        max_pending_requests: 100000
+    typed_extension_protocol_options:
+      envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+        '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+        explicit_http_config:
+          # By default Envoy would speak HTTP/1.1 to the node.
+          http2_protocol_options:
+            max_concurrent_streams: 100000
+            max_outbound_control_frames: 100000
+            max_outbound_frames: 300000
+
+layered_runtime:
+  layers:
+  - name: norikv
+    static_layer:
+      overload.premature_reset_total_stream_count: 1000000000
