@@ -131,9 +131,16 @@ class Options(unittest.TestCase):
         """a project that asks for norikv-prometheus is told why it is missing, and that is no warning"""
         lines = ("meson.override_dependency('prometheus-cpp-core', dependency('', required: false))\n"
                  "dependency('norikv-prometheus', fallback: 'norikv')\n")
-        for choice, why in (("auto", "it needs prometheus-cpp"), ("disabled", "-Dnorikv:prometheus=disabled is set")):
+        for choice, why in (("auto", "it needs prometheus-cpp"), ("disabled", "its option is disabled")):
             said = self.failure_of_parent(lines, f"-Dnorikv:prometheus={choice}")
             self.assertIn(f"Message: There is no dependency norikv-prometheus: {why}", said)
+
+    def test_disabled_by_auto_features(self) -> None:
+        """a project with auto_features=disabled is told which flag enables the library that it asks for"""
+        for part in ("testing", "prometheus"):
+            said = self.failure_of_parent(f"dependency('norikv-{part}', fallback: 'norikv')\n",
+                                          "-Dauto_features=disabled", "-Dnorikv:h2=enabled")
+            self.assertIn(f"norikv-{part}: its option is disabled; -Dnorikv:{part}=enabled enables it", said)
 
     def test_no_transport(self):
         """without any transport the configuration fails"""
