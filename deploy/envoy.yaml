@@ -16,7 +16,7 @@ static_resources:
           # By default Envoy also accepts a client that presents no certificate.
           require_client_certificate: true
           common_tls_context:
-            # gRPC needs HTTP/2 to be agreed with ALPN, which Envoy does not offer by default.
+            # Clients negotiate HTTP/2 with ALPN, which Envoy does not offer by default.
             alpn_protocols: [h2]
             tls_certificates:
             - certificate_chain: {filename: '/etc/norikv/server.pem'}
@@ -29,7 +29,7 @@ static_resources:
           '@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: norikv
           http2_protocol_options:
-            # The default of 1,024 leaves no room for the topology stream and for cancelled reads.
+            # The default of 1,024 leaves no room for the topology stream and cancelled reads.
             max_concurrent_streams: 2048
             # A client resets each request that times out or is cancelled. By default Envoy closes
             # the connection after 1,000 resets, and allows 33 more each second.
@@ -84,7 +84,11 @@ static_resources:
         explicit_http_config:
           # By default Envoy would speak HTTP/1.1 to the node.
           http2_protocol_options:
+            # Beyond 1,024 requests Envoy would open another connection. A client takes an answer as
+            # proof that the node has accepted its earlier requests, which holds only on one.
             max_concurrent_streams: 100000
+            # By default Envoy closes this connection, which clients share, if more than 1,000
+            # resets or 10,000 frames wait to be sent. A request has two frames, and maybe a reset.
             max_outbound_control_frames: 100000
             max_outbound_frames: 300000
 
@@ -92,4 +96,7 @@ layered_runtime:
   layers:
   - name: norikv
     static_layer:
+      # Envoy also closes a connection if half of its requests are reset unanswered within about a
+      # second. It computes that share over at least this many requests, by default 500. Like the
+      # fields for resets above, this change is acceptable only with client certificates.
       overload.premature_reset_total_stream_count: 1000000000

@@ -2,13 +2,14 @@
 //
 // Each line of input starts an operation: `ID get KEY`, `ID put KEY VALUE`, `ID remove KEY`, `ID append KEY TEXT`,
 // `ID put_many PREFIX COUNT`, `ID remove_many PREFIX COUNT`, `ID count_stored PREFIX COUNT`, `ID breaker_opens`, `ID
-// shards`, `ID streams`, `ID warnings`, `ID get_within KEY MILLISECONDS`. Its end is a line `ID ok [VALUE]`, `ID failed
-// ERROR` or, if a write may have been applied, `ID unknown ERROR`.
+// shards`, `ID streams`, `ID warnings`, `ID get_within KEY MILLISECONDS`, `ID cancel_gets`. Its end is a line `ID ok
+// [VALUE]`, `ID failed ERROR` or, if a write may have been applied, `ID unknown ERROR`.
 #include <algorithm>
 #include <iostream>
 #include <map>
 #include <sstream>
 #include <string>
+#include <vector>
 
 #include <norikv/norikv.hpp>
 #include <norikv/url.hpp>
@@ -22,6 +23,7 @@ norikv::ClientOptions options_from(std::map<std::string, std::string> given) {
   if (given.contains("url")) options = norikv::options_from_url(given["url"]).value();
   if (given["transport"] == "h2") options.connection.transport = norikv::TransportKind::h2;
   if (given.contains("seconds")) options.timeout = std::chrono::seconds{std::stoi(given["seconds"])};
+  if (given["attempts"] == "patient") options.retry.attempt_timeout = options.timeout;
   if (given["writes"] == "pipelined") options.writes.combine = false;
   if (given["writes"] == "ordered") options.writes.in_flight_per_shard = 1;
   if (given["idempotency"] == "automatic") options.writes.automatic_idempotency_keys = true;
@@ -76,7 +78,8 @@ void start_many(norikv::Client& client, const std::string& id, const std::string
   });
 }
 
-void start(norikv::Client& client, const std::string& line, const std::string& warnings) {
+void start(norikv::Client& client, const std::string& line, const std::string& warnings,
+           std::vector<norikv::Operation>& gets) {
   std::string id, verb, key, value;
   std::istringstream{line} >> id >> verb >> key >> value;
   const auto on_write = [id](const auto& result) {
@@ -92,7 +95,12 @@ void start(norikv::Client& client, const std::string& line, const std::string& w
       fail(id, found.error());
   };
   const auto append = [value](const auto& entry) { return norikv::Change::store(value_of(entry) + value); };
-  if (verb == "get") client.get(key, on_read);
+  if (verb == "get") gets.push_back(client.get(key, on_read));
+  if (verb == "cancel_gets") {
+    for (auto& get : gets) get.cancel();
+    gets.clear();
+    succeed(id, "");
+  }
   if (verb == "get_within") client.get(key, {.timeout = std::chrono::milliseconds{std::stoi(value)}}, on_read);
   if (verb == "put") client.put(key, value, on_write);
   if (verb == "remove") client.remove(key, on_write);
@@ -113,6 +121,7 @@ int main(int count, char** arguments) {
   std::map<std::string, std::string> given;
   for (int i = 1; i + 1 < count; i += 2) given[arguments[i]] = arguments[i + 1];
   std::string warnings;
+  std::vector<norikv::Operation> gets;
   auto client = norikv::Client::create(options_from(given));
   if (!client) {
     std::cerr << client.error().describe() << '\n';
@@ -125,6 +134,6 @@ int main(int count, char** arguments) {
   });
   std::cin.tie(nullptr);  // only the loop's thread uses std::cout
   for (std::string line; std::getline(std::cin, line);) {
-    static_cast<void>(client->post([&, line] { start(*client, line, warnings); }));
+    static_cast<void>(client->post([&, line] { start(*client, line, warnings, gets); }));
   }
 }

@@ -41,6 +41,9 @@ endif
 test('real subscribers', python, args: files('subscribers_test.py'),
   env: real_env + {'NORIKV_TEST_TRANSPORTS': h2_enabled ? 'grpc h2' : 'grpc'}, depends: real_programs,
   suite: ['real', 'long'], timeout: 300)
+test('real limits of Envoy', python, args: files('envoy_test.py'),
+  env: real_env + {'NORIKV_TEST_TRANSPORTS': h2_enabled ? 'grpc h2' : 'grpc'}, depends: real_programs,
+  suite: ['real', 'long'], timeout: 300)
 if host_machine.system() == 'linux'
   test('real error pages', python, args: files('error_pages_test.py'),
     env: real_env + {'NORIKV_TEST_GRPC_VERSION': grpc_dep.version()}, depends: [real_host, real_delayed_caller],

@@ -4,7 +4,8 @@ import os
 import signal
 import time
 
-from programs import PATIENCE, Case, client, main, real_server
+from programs import PATIENCE, Caller, Case, Server, client, main, real_server
+from proxies import Envoy
 
 
 def read_for(caller, seconds):
@@ -17,13 +18,10 @@ def read_for(caller, seconds):
 
 
 class Resets(Case):
-    def test_pauses(self):
-        """reads that time out in short pauses of the server cost neither the connection nor the puts of other keys"""
-        server = self.use(real_server(shards=1))
-        caller = self.use(client(server, url=f"norikv://{server.address}?shards=1"))
+    def check_pauses(self, server: Server, caller: Caller, pauses: int) -> None:
         self.expect(caller.call("put", "page", "text"), "ok")
         puts, reads = [], []
-        for pause in range(15):
+        for pause in range(pauses):
             os.kill(server.pid, signal.SIGSTOP)
             try:
                 puts.append(caller.start("put", f"order{pause}", "new"))
@@ -35,6 +33,17 @@ class Resets(Case):
         self.assertEqual(server.log().count("pending-accept streams reached limit"), 0)
         for put in puts:
             self.expect(put.result(PATIENCE), "ok")
+
+    def test_pauses(self):
+        """reads that time out in short pauses of the server cost neither the connection nor the puts of other keys"""
+        server = self.use(real_server(shards=1))
+        self.check_pauses(server, self.use(client(server, url=f"norikv://{server.address}?shards=1")), pauses=15)
+
+    def test_envoy(self) -> None:
+        """the same holds behind Envoy, which forwards the resets"""
+        server = self.use(real_server(shards=1))
+        proxy = self.use(Envoy(server))
+        self.check_pauses(server, self.use(client(proxy, **proxy.credentials)), pauses=5)
 
 
 if __name__ == "__main__":
