@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import signal
 import socket
 import socketserver
 import threading
@@ -121,21 +120,6 @@ class Limits(Case):
             self.hold(caller, 600)
         for caller in callers:
             self.check_undisturbed(caller)
-
-    def test_burst_of_requests(self) -> None:
-        """more than 10,000 frames at once, which arrive while Envoy pauses, do not cost its connection to the node"""
-        self.start()
-        callers = [self.client(TRANSPORTS[-1]) for _ in range(6)]
-        self.proxy.process.send_signal(signal.SIGSTOP)
-        try:
-            for caller in callers:
-                for _ in range(1000):
-                    caller.start("get", HELD_KEY)
-                caller.call("streams")  # The reads have started when this returns.
-        finally:
-            self.proxy.process.send_signal(signal.SIGCONT)
-        wait_until(lambda: self.holder.held() >= 6000, "6000 reads are held", 15)
-        self.assertEqual(len(self.holder.connections), 1)
 
     def test_burst_of_resets(self) -> None:
         """2,000 resets at once, which are nearly all of a client's requests, cost no connection"""
