@@ -74,8 +74,10 @@ class Limits(Case):
         self.proxy = self.use(Envoy(self.holder, changes))
 
     def client(self, transport: str) -> Caller:
-        """It does not send a held read again, so the numbers of requests are exact."""
-        caller = self.use(client(self.proxy, transport=transport, seconds=PATIENCE, attempts="patient", **self.proxy.credentials))
+        """Its numbers of requests and resets are exact: it sends no read again, and leaves none running to open a shard."""
+        url = f"norikvs://{self.proxy.address}?shards=1&pin_shards=true"
+        options = {"transport": transport, "seconds": PATIENCE, "attempts": "patient"}
+        caller = self.use(client(self.proxy, url=url, **options, **self.proxy.credentials))
         self.expect(caller.call("get", "key"), "ok")
         wait_until(lambda: caller.call("streams").text != "0", "the topology stream is open")
         return caller
