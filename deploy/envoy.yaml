@@ -31,8 +31,8 @@ static_resources:
           http2_protocol_options:
             # The default of 1,024 leaves no room for the topology stream and cancelled reads.
             max_concurrent_streams: 2048
-            # A client resets each request that times out or is cancelled. By default Envoy closes
-            # the connection after 1,000 resets, and allows 33 more each second.
+            # A client resets requests that time out or are cancelled. By default Envoy allows
+            # 1,000 resets at once and 33 more each second, and closes the connection beyond that.
             # These two fields need Envoy 1.39. They weaken its defence against rapid resets
             # (CVE-2023-44487), which is acceptable only because a client needs a certificate.
             stream_reset_burst: 100000
@@ -75,7 +75,7 @@ static_resources:
     circuit_breakers:
       thresholds:
       # All clients share these limits, whose default is 1,024. The second one counts the requests
-      # that wait for a connection to the node.
+      # that wait for a connection to the node. 100,000 is enough for about 50 busy clients.
       - max_requests: 100000
         max_pending_requests: 100000
     typed_extension_protocol_options:
@@ -84,11 +84,13 @@ static_resources:
         explicit_http_config:
           # By default Envoy would speak HTTP/1.1 to the node.
           http2_protocol_options:
-            # Beyond 1,024 requests Envoy would open another connection. A client takes an answer as
-            # proof that the node has accepted its earlier requests, which holds only on one.
+            # With more than 1,024 requests in flight, Envoy would open a second connection. A client
+            # takes an answer as proof that the node has accepted its earlier requests. That is true
+            # only if they all use the same connection.
             max_concurrent_streams: 100000
             # By default Envoy closes this connection, which clients share, if more than 1,000
-            # resets or 10,000 frames wait to be sent. A request has two frames, and maybe a reset.
+            # resets or 10,000 frames wait to be sent. A small request has two frames, and
+            # maybe a reset.
             max_outbound_control_frames: 100000
             max_outbound_frames: 300000
 
@@ -96,7 +98,8 @@ layered_runtime:
   layers:
   - name: norikv
     static_layer:
-      # Envoy also closes a connection if half of its requests are reset unanswered within about a
-      # second. It computes that share over at least this many requests, by default 500. Like the
-      # fields for resets above, this change is acceptable only with client certificates.
+      # Envoy also closes a connection if half of its requests are reset within about a second,
+      # before their answer. That takes at least half as many resets as this number, by default
+      # 500, so this value in effect turns the check off. Like the fields for resets above, that is
+      # acceptable only because a client needs a certificate.
       overload.premature_reset_total_stream_count: 1000000000
