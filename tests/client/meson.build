@@ -26,7 +26,7 @@ test('security', security_tests, suite: ['client', 'library'], timeout: 180)
 
 # On their own: small and quickly built.
 client_fault_tests = executable('client_fault_tests', assertions, files('faults_test.cpp', 'opening_test.cpp', 'outage_test.cpp', 'write_outcome_test.cpp',
-        'several_clients_test.cpp', 'slow_link_test.cpp', 'slow_loop_test.cpp', '../transport/raw_peer.cpp'),
+        'slow_link_test.cpp', 'slow_loop_test.cpp', '../transport/raw_peer.cpp'),
   include_directories: tests_include, build_by_default: false, override_options: test_options,
   dependencies: [norikv_client_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('client faults', client_fault_tests, args: '~[slow]', suite: ['client', 'library'], timeout: 180)
@@ -50,9 +50,9 @@ adapter_tests = executable('adapter_tests', assertions,
 test('adapters', adapter_tests, suite: ['client', 'library'], timeout: 180)
 
 # Clients that do not know the number of shards. tests/conformance adds its list to this suite.
-plain_url_tests = executable('plain_url_tests', assertions, 'plain_url_test.cpp',
+plain_url_tests = executable('plain_url_tests', assertions, 'plain_url_test.cpp', 'several_clients_test.cpp',
   include_directories: tests_include, build_by_default: false, override_options: test_options,
-  dependencies: [norikv_url_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
+  dependencies: [norikv_url_dep, norikv_connect_dep, norikv_testing_dep, catch_dep, uv_dep, threads_dep])
 test('plain URL', plain_url_tests, suite: ['client', 'plain-url', 'library'], timeout: 180)
 
 # It reads the masks of all threads in /proc, and a sanitizer has threads of its own.
