@@ -20,6 +20,12 @@ std::optional<std::uint64_t> number_of(std::string_view text) {
   return number;
 }
 
+std::optional<std::uint32_t> shards_of(std::string_view text) {
+  const std::uint64_t shards = number_of(text).value_or(0);
+  if (shards < 1 || shards > ShardSearch::max_shards) return std::nullopt;
+  return static_cast<std::uint32_t>(shards);
+}
+
 void read_field(LockValue& value, std::string_view name, std::string_view text) {
   if (name == "state") {
     if (text == name_of(LockValue::State::free)) value.state = LockValue::State::free;
@@ -29,8 +35,11 @@ void read_field(LockValue& value, std::string_view name, std::string_view text) 
   } else if (name == "write") {
     value.write = number_of(text).value_or(0);
   } else if (name == "max_shards") {
-    const std::uint64_t shards = number_of(text).value_or(0);
-    if (shards >= 1 && shards <= ShardSearch::max_shards) value.record.most = static_cast<std::uint32_t>(shards);
+    value.record.most = shards_of(text);
+  } else if (name == "likely_max_shards") {
+    value.record.likely_most = shards_of(text);
+  } else if (name == "likely_in") {
+    value.record.likely_in = number_of(text);
   } else if (name == "opened_in") {
     value.record.opened_in = number_of(text);
   }
@@ -43,6 +52,8 @@ std::string encode(const LockValue& value) {
                      ";write=" + std::to_string(value.write) + ";";
   if (value.record.most) text += "max_shards=" + std::to_string(*value.record.most) + ";";
   if (value.record.opened_in) text += "opened_in=" + std::to_string(*value.record.opened_in) + ";";
+  if (value.record.likely_most) text += "likely_max_shards=" + std::to_string(*value.record.likely_most) + ";";
+  if (value.record.likely_in) text += "likely_in=" + std::to_string(*value.record.likely_in) + ";";
   return text;
 }
 

@@ -103,7 +103,10 @@ void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& req
     node.found_out.opened_in = node.evidence.epoch();
   } else if (has_view(index) && !unlisted_opening(node)) {
     // The key's shard was open already, so the view lists it. The higher shards that the key could be in do not exist.
-    node.found_out.most = lowest_unlisted(request.key, recorded_most(node));
+    node.found_out = record_of(node);
+    ShardRecord& found = node.found_out;
+    found.likely_most = lowest_unlisted(request.key, found.likely_most.value_or(recorded_most(node)));
+    found.likely_in = std::max(found.likely_in.value_or(0), node.evidence.epoch());
   }
   const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
   if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
@@ -252,15 +255,19 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
 
 // --- numbers that are trusted without a proof ---
 
-/// The epoch of the latest view that may lack an open shard, unless a later one has come.
-std::optional<std::uint64_t> ShardKnowledge::unlisted_opening(const Node& node) {
+/// Whether no view has come after the one with this epoch.
+bool ShardKnowledge::is_current(const Node& node, std::optional<std::uint64_t> epoch) {
   // Another client's view can be a little newer than ours. A much larger epoch is from before a restart.
   constexpr std::uint64_t largest_lead = 5;
-  const std::uint64_t epoch = node.evidence.epoch();
-  const auto if_recent = [epoch](std::optional<std::uint64_t> opened) {
-    return opened >= epoch && *opened - epoch <= largest_lead ? opened : std::nullopt;
+  return epoch >= node.evidence.epoch() && *epoch - node.evidence.epoch() <= largest_lead;
+}
+
+/// The epoch of the latest view that may lack an open shard, unless a later one has come.
+std::optional<std::uint64_t> ShardKnowledge::unlisted_opening(const Node& node) {
+  const auto if_current = [&](std::optional<std::uint64_t> epoch) {
+    return is_current(node, epoch) ? epoch : std::nullopt;
   };
-  return std::max(if_recent(node.found_out.opened_in), if_recent(node.recorded.opened_in));
+  return std::max(if_current(node.found_out.opened_in), if_current(node.recorded.opened_in));
 }
 
 /// The first shard above all listed ones that the key can be in, or else `most`.
@@ -272,29 +279,49 @@ std::uint32_t ShardKnowledge::lowest_unlisted(std::uint64_t key, std::uint32_t m
 /// The smallest upper bound that this client or another one has found, and that views allow.
 std::uint32_t ShardKnowledge::recorded_most(const Node& node) const {
   std::uint32_t most = node.has_total ? total_ : ShardSearch::max_shards;
-  for (const std::optional<std::uint32_t> each : {node.found_out.most, node.recorded.most}) {
-    if (each >= proven_.least) most = std::min(most, *each);
+  for (const ShardRecord* const each : {&node.found_out, &node.recorded}) {
+    if (each->most >= proven_.least) most = std::min(most, *each->most);
+    const bool has_later_view = each->likely_in && *each->likely_in < node.evidence.epoch();
+    if (has_later_view && each->likely_most >= proven_.least) most = std::min(most, *each->likely_most);
   }
   return most;
 }
 
-/// A hint is trusted if views list exactly its shards, unless it is 1, which is what every new server lists.
+/// A hint or a likely bound is trusted if views list exactly its shards, unless it is 1, which is what every new server
+/// lists.
 std::uint32_t ShardKnowledge::trusted_most(const Node& node) const {
-  const bool fits_hint = !is_count_unknown_ && total_ > 1 && node.evidence.lists_exactly(total_);
-  return fits_hint ? total_ : recorded_most(node);
+  const auto fits = [&](std::uint32_t shards) { return shards > 1 && node.evidence.lists_exactly(shards); };
+  if (!is_count_unknown_ && fits(total_)) return total_;
+  const ShardRecord known = record_of(node);
+  if (known.likely_most && fits(*known.likely_most)) return *known.likely_most;
+  return known.most.value_or(ShardSearch::max_shards);
 }
 
-ShardRecord ShardKnowledge::record(std::size_t index) const {
-  const Node& node = node_at(index);
-  const std::uint32_t most = recorded_most(node);
-  return {most < ShardSearch::max_shards ? std::optional{most} : std::nullopt, unlisted_opening(node)};
+ShardRecord ShardKnowledge::record_of(const Node& node) const {
+  ShardRecord merged{.opened_in = unlisted_opening(node)};
+  std::uint32_t most = recorded_most(node);
+  if (most < ShardSearch::max_shards) merged.most = most;
+  for (const ShardRecord* const each : {&node.found_out, &node.recorded}) {
+    if (!is_current(node, each->likely_in) || each->likely_most < proven_.least || each->likely_most >= most) continue;
+    most = *each->likely_most;
+    merged.likely_most = most;
+    merged.likely_in = each->likely_in;
+  }
+  return merged;
+}
+
+bool ShardKnowledge::set_recorded(std::size_t index, ShardRecord record) {
+  Node& node = node_at(index);
+  const std::uint32_t before = trusted_most(node);
+  node.recorded = record;
+  return trusted_most(node) != before;
 }
 
 std::optional<std::string> ShardKnowledge::take_check_key(std::size_t index) {
   Node& node = node_at(index);
   const std::uint32_t listed = proven_.least;
   if (!is_count_unknown_ || listed == 1 || !node.evidence.lists_exactly(listed) || unlisted_opening(node)) return {};
-  if (recorded_most(node) == listed || std::exchange(node.checked, listed) == listed) return {};
+  if (trusted_most(node) == listed || std::exchange(node.checked, listed) == listed) return {};
   return ShardSearch{listed - 1}.key();
 }
 

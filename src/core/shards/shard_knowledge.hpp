@@ -83,16 +83,14 @@ class ShardKnowledge {
   void on_possible_restart(std::size_t node, TimePoint now);
   /// The key to read now, if the client's own requests have not proven the number. Call it after a view.
   [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now);
-  /// What the node's lock for openings holds. Returns whether the number in it has changed.
-  [[nodiscard]] bool set_recorded(std::size_t node, ShardRecord record) {
-    return std::exchange(node_at(node).recorded, record).most != record.most;
-  }
+  /// What the node's lock for openings holds. Returns whether `finds_open` may have changed.
+  [[nodiscard]] bool set_recorded(std::size_t node, ShardRecord record);
   /// For the holder of the lock: the key whose answer confirms the listed number, if that is worth a read now.
   [[nodiscard]] std::optional<std::string> take_check_key(std::size_t node);
 
   // The number of shards.
   /// What to leave in the node's lock for openings.
-  [[nodiscard]] ShardRecord record(std::size_t node) const;
+  [[nodiscard]] ShardRecord record(std::size_t node) const { return record_of(node_at(node)); }
   /// Whether `total` is proven for the node's current process.
   [[nodiscard]] bool has_proof(std::size_t node) const { return node_at(node).has_total; }
   /// Whether the last view has listed several nodes.
@@ -191,6 +189,8 @@ class ShardKnowledge {
   [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
   [[nodiscard]] std::uint32_t recorded_most(const Node& node) const;
   [[nodiscard]] std::uint32_t trusted_most(const Node& node) const;
+  [[nodiscard]] ShardRecord record_of(const Node& node) const;
+  [[nodiscard]] static bool is_current(const Node& node, std::optional<std::uint64_t> epoch);
   [[nodiscard]] static std::optional<std::uint64_t> unlisted_opening(const Node& node);
   [[nodiscard]] std::uint32_t lowest_unlisted(std::uint64_t key, std::uint32_t most) const;
   [[nodiscard]] bool needs_search() const;
