@@ -303,6 +303,7 @@ class Client {
 
   /// Closes the client. New operations are rejected. Pending ones have `grace` to finish, by default the client's
   /// timeout, and then fail with `closed`. As soon as none is left, every handle, connection and stream is released.
+  /// Before that, a client that holds the lock for opening shards takes up to a second to release it.
   /// After the callback the library no longer touches the loop or its memory. May be called repeatedly: each callback
   /// runs once, and the shortest grace period applies (capped at `max_duration`). Do not resubmit from a callback that
   /// received `closed`: that would loop forever.

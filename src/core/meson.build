@@ -49,6 +49,7 @@ norikv_core_sources = files(
     'session_writes.cpp',
     'shards/node_evidence.cpp',
     'shards/shard_knowledge.cpp',
+    'shards/shard_knowledge_records.cpp',
     'shards/shard_search.cpp',
     'timer_queue.cpp',
     'token_cache.cpp',

@@ -52,6 +52,7 @@ void Session::set_deadline_timer(Operation& op) {
 
 /// Processes all work that an input has made ready, until none is left.
 void Session::run(TimePoint now) {
+  if (!delayed_writes_.empty()) start_delayed_writes(now);
   follow_shard_count(now);
   for (;;) {
     if (const std::optional<ClusterChanges> changes = topology_.take_changes()) {

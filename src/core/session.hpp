@@ -274,8 +274,8 @@ class Session {
   void continue_after_lock_read(Operation& op, const CallRecord& call, TimePoint now);
   void on_lock_answer(std::size_t index, CallId id, const OwnAnswer& answer, TimePoint now);
   void on_lock_problem(std::size_t node, OpeningLock::Problem problem, TimePoint now);
-  void show_view_to_lock(std::size_t index);
-  void stop_awaiting_view(OpeningLocks::Node& node);
+  void fail_writes_behind_lock(const CallRecord& read, Reply& reply, TimePoint now);
+  void show_view_to_lock(std::size_t index, bool is_first);
   void resume_lock_waiters(OpeningLocks::Node& node);
   [[nodiscard]] bool try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node, TimePoint now);
   [[nodiscard]] bool run_lock(std::size_t index, OpeningLocks::Node& node, std::optional<TimePoint>& wake,
@@ -286,6 +286,7 @@ class Session {
   // session_own_requests.cpp: requests for the client's own keys
   [[nodiscard]] bool run_own_requests(TimePoint now);
   [[nodiscard]] CallId send_own(std::size_t node, const OwnRequest& request, CallRecord::Own own, TimePoint now);
+  void start_delayed_writes(TimePoint now);
   void on_own_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now);
   [[nodiscard]] bool has_own_work() const;
   void finish_own_work(TimePoint now);
@@ -355,6 +356,12 @@ class Session {
   void assert_progress(TimePoint now);
   [[nodiscard]] bool will_continue(const Operation& op);
 
+  /// A write of an own key that keeps its distance from the user's last write.
+  struct DelayedWrite {
+    Call call;
+    std::uint32_t lane = 0;
+    TimePoint at{};
+  };
   struct Closing {
     bool begun = false;
     bool has_grace_ended = false;
@@ -389,6 +396,7 @@ class Session {
   RetryBudget budget_;
   Closing closing_;
   TimerId own_requests_timer_;
+  std::vector<DelayedWrite> delayed_writes_;
   std::optional<TimePoint> own_requests_due_;  // when that timer fires
   std::optional<std::uint64_t> check_key_;     // the hash of the latest key of `try_check_shard_count`
   bool has_warned_of_lock_ = false;

@@ -37,13 +37,14 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   // A server that is stopping refuses new connections, and goes on sending views on an old one.
   if (outages_.find(*node) != nullptr) return streams_.on_view(*node, now);
   // Only the first view of a stream shows that the token is still accepted.
-  if (!streams_.is(*node, ConnectionState::connected)) readiness_.on_accepted(*node);
+  const bool is_first = !streams_.is(*node, ConnectionState::connected);
+  if (is_first) readiness_.on_accepted(*node);
   topology_.on_view(*node, std::move(view), now);
   after_view(now);
   streams_.on_view(*node, now);
   update_readiness(now);
   openings_.on_view(*node);
-  show_view_to_lock(*node);
+  show_view_to_lock(*node, is_first);
   search_shard_count(now);
   run(now);
 }
@@ -80,6 +81,9 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   topology_.on_stream_end(*node);
   if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
     on_possible_restart(*node, now);
+  if (OpeningLocks::Node* const locked = locks_.find(*node);
+      locked != nullptr && end.status != grpc_status::unavailable)
+    locked->lock.on_stream_refused();
   if (end.status == grpc_status::unauthenticated) {
     tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
     readiness_.on_refused(*node);
@@ -89,9 +93,6 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   if (streams_.is(*node, ConnectionState::connecting) && topology_.cluster().health(*node) == NodeHealth::up) {
     topology_.on_no_stream(*node, now);
     on_no_views(*node);
-    // A broken connection is no refusal: the next stream may bring a view.
-    OpeningLocks::Node* const locked = locks_.find(*node);
-    if (locked != nullptr && end.status != grpc_status::unavailable) stop_awaiting_view(*locked);
     lockouts_.on_refusal(*node, streams_.last_error(*node), now);
   } else {
     topology_.shard_knowledge().on_stream_end(*node);
@@ -114,7 +115,7 @@ void Session::on_possible_restart(std::size_t node, TimePoint now) {
   if (OpeningLocks::Node* const locked = locks_.find(node)) {
     locked->lock.on_possible_restart();
     // A stream that stays silent is replaced every few seconds, and operations must not wait for a view each time.
-    if (!streams_.is(node, ConnectionState::silent)) locked->lacks_views = false;
+    if (!streams_.is(node, ConnectionState::silent)) locked->lock.on_lost_connection();
   }
 }
 

@@ -5,6 +5,7 @@
 #include <norikv/routing.hpp>
 
 #include "core/session.hpp"
+#include "util/earlier.hpp"
 
 // Requests for the client's own keys, which the lock for openings and the measurements of offsets decide on. They wait
 // for no lane and no slot, because the operations that fill those may be waiting for them.
@@ -16,7 +17,9 @@ OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
   if (reply.status != 0) {
     const Verdict verdict = classify(reply, call.method);
     if (verdict.failure == Failure::missing) return {Status::ok};
-    if (verdict.code == ErrorCode::permission_denied) return {Status::denied};
+    // A proxy that permits only certain keys may also call the key invalid.
+    if (verdict.code == ErrorCode::permission_denied || verdict.code == ErrorCode::invalid_argument)
+      return {Status::denied};
     return {comes_from_shard(verdict) ? Status::refused : Status::unreached};
   }
   if (!reply.body) return {};
@@ -38,6 +41,7 @@ bool Session::run_own_requests(TimePoint now) {
     while (const std::optional<MeasuredOffsets::Due> due = offsets_.take_due(wake, now))
       offsets_.on_sent(due->place, send_own(due->place.node, due->request, CallRecord::Own::offset, now), now);
   }
+  for (const DelayedWrite& write : delayed_writes_) wake = util::earlier(wake, std::optional{write.at});
   if (wake == own_requests_due_ && (!wake || env_.timers.pending(own_requests_timer_))) return false;
   own_requests_due_ = wake;
   env_.timers.cancel(own_requests_timer_);
@@ -49,7 +53,7 @@ bool Session::run_own_requests(TimePoint now) {
 CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord::Own own, TimePoint now) {
   const TokenCache::Usable* const token = tokens_.enabled() ? tokens_.use(now) : nullptr;
   if (!cluster_state().present(node) || (tokens_.enabled() && token == nullptr)) return {};
-  auto& call = std::get<Call>(env_.out.actions.emplace_back(std::in_place_type<Call>));
+  Call call;
   call.address = cluster_state().address(node);
   call.method = request.method;
   call.payload = std::make_shared<const std::string>(request.encode());
@@ -67,13 +71,29 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
     call.metadata.emplace_back(tokens_.metadata_key(), token->value);
     record.token = token->generation;
   }
-  if (effect_of(call.method) == Effect::write) {
-    // The user's next write keeps its distance, or the server would lose this one.
-    const std::optional<ShardRange> range = leader_table().queueing_range();
-    writes_.sent(jump_hash(key, range ? range->least : total_shards_), now);
+  const CallId id = call.id = calls_.add(record, false);
+  if (effect_of(call.method) == Effect::read) {
+    env_.out.actions.emplace_back(std::move(call));
+    return id;
   }
-  call.id = calls_.add(record, false);
-  return call.id;
+  // The server would lose one of two writes that are close together.
+  const std::optional<ShardRange> range = leader_table().queueing_range();
+  const std::uint32_t lane = jump_hash(key, range ? range->least : total_shards_);
+  delayed_writes_.push_back({std::move(call), lane, writes_.reserve_gap(lane, now)});
+  start_delayed_writes(now);
+  return id;
+}
+
+/// Comes before the user's writes of the same turn, which then wait.
+void Session::start_delayed_writes(TimePoint now) {
+  const auto is_delayed = [now](const DelayedWrite& write) { return now < write.at; };
+  const auto due = std::ranges::stable_partition(delayed_writes_, is_delayed);
+  for (DelayedWrite& write : due) {
+    static_cast<void>(writes_.reserve_gap(write.lane, now));
+    write.call.decided = now;
+    env_.out.actions.emplace_back(std::move(write.call));
+  }
+  delayed_writes_.erase(due.begin(), due.end());
 }
 
 /// `op`: the operation that the request has stood in for, if any.
@@ -85,6 +105,9 @@ void Session::on_own_reply(Operation* op, const CallRecord& call, Reply& reply, 
   if (call.own == CallRecord::Own::offset) return offsets_.on_answer(reply.id, answer, now);
   on_lock_answer(call.node, reply.id, answer, now);
   op = id ? operations_.find(*id) : nullptr;
+  if (call.number == 0 && call.method == wire::Method::get && answer.status == OwnAnswer::Status::unreached &&
+      reply.status != 0)
+    return fail_writes_behind_lock(call, reply, now);
   if (op == nullptr) return;
   if (fails_operation) return handle_reply(*op, call, reply, now);
   continue_after_lock_read(*op, call, now);
@@ -108,6 +131,7 @@ void Session::finish_own_work(TimePoint now) {
     closing_.has_ended_own_work = true;
     env_.timers.cancel(closing_.own_work_timer);
     env_.timers.cancel(own_requests_timer_);
+    for (const DelayedWrite& write : std::exchange(delayed_writes_, {})) static_cast<void>(calls_.take(write.call.id));
     outages_.stop_reconnecting();
   } else if (!env_.timers.pending(closing_.own_work_timer)) {
     closing_.own_work_timer = env_.timers.schedule(now + longest_time, {TimerKind::own_work_end, 0});

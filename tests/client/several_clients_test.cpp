@@ -78,6 +78,7 @@ TEST_CASE("Short programs stop writing the lock for a key whose shard is open") 
   // The first one opens the shard, and the second one notices that it was open.
   for (int program = 0; program < 2; ++program) CHECK(ended(client_of(cluster).get(key)) == "ok");
   const std::string recorded = lock_of(cluster);
+  std::this_thread::sleep_for(cluster.config().view_interval);  // The record counts from the next view on.
   CHECK(ended(client_of(cluster).get(key)) == "ok");
   CHECK(lock_of(cluster) == recorded);
 }
@@ -122,6 +123,11 @@ TEST_CASE("A client that may not write the lock opens its shard all the same, an
   for (std::uint32_t shard = 1; shard < 4; ++shard) CHECK(ended(guest.get(key_of(shard))) == "ok");
   CHECK(warnings == 1);
   CHECK(fault.hits() == 1);
+}
+
+TEST_CASE("A write that waits for the lock gets the error of the lock's read") {
+  const Cluster cluster = start({.tokens = testing::RequiredTokens{{"secret"}}});
+  CHECK(ended(Guest{cluster}.put(key_of(1), "value", {.precondition = at({0, 1})})) == "unauthenticated");
 }
 
 TEST_CASE("After a restart a watch opens its shard at once, unless its client can't take the lock") {

@@ -86,12 +86,13 @@ TEST_CASE("A poll in flight holds up neither the loop, nor drain, nor close, and
   watcher.expect("end;");
 }
 
-TEST_CASE("After a restart a watch opens no shard, and raises nothing for the unchanged value") {
+TEST_CASE("Without the lock, a watch opens no shard after a restart, and raises nothing for the unchanged value") {
   Cluster cluster = start({.election = 5ms, .view_interval = 10ms});
   const std::string key = key_of(2);
   cluster.seed(key, "a");
   ClientOptions options = cluster.client_options();
   options.connection.reconnect = {10ms, 20ms};
+  options.writes.confirm = Confirm::never;  // Such a client does not take the lock.
   Guest guest{options};
   Watcher watcher{guest, key, 10ms};
   watcher.expect("current a;");
@@ -143,6 +144,7 @@ TEST_CASE("The interruption of a key that is not polled blames no timeout") {
   Cluster cluster = start({.election = 5ms, .view_interval = 10ms});
   ClientOptions options = cluster.client_options();
   options.connection.reconnect = {1ms, 2ms};
+  options.writes.confirm = Confirm::never;  // A client that takes the lock would poll the key.
   Guest guest{options};
   Watcher watcher{guest, key_of(2), 1h};
   watcher.expect("current -;");

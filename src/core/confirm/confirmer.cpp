@@ -199,7 +199,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
     if (sample->offset != 0 && (is_uncertain || measured_.has_measured()) && measured_.can_measure(write.node)) {
       doubt = {{write.node, request.key, sample->offset, write.stream, write.sent, now},
                fate_of(write, found, false, now)};
-      sample.reset();  // It may be wrong, so nothing else is learned from it.
+      if (author_of(*doubt, now) != MeasuredOffsets::Author::self) sample.reset();  // It may be wrong.
     } else {
       own = owner == ShardOffset::Owner::self;
       // With a wrong number of shards, the estimate mixes up the offsets of several shards.

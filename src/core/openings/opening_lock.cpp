@@ -39,7 +39,6 @@ void OpeningLock::note_activity(const Situation& situation, TimePoint now) {
   has_slow_opening_ = has_openings_ && now >= *situation.oldest_opening + lease;
   // A slow opening keeps the lock anyway, so nobody would gain if the client held back its others.
   is_turn_over_ = held_since_ && now >= *held_since_ + longest_turn && !has_slow_opening_;
-  if (!situation.has_waiters || situation.has_view) awaits_view_since_.reset();
   if (!may_own_ && !has_openings_) held_since_.reset();
 }
 
@@ -75,8 +74,13 @@ std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, 
 
 std::optional<OwnRequest> OpeningLock::try_claim(const Situation& situation, TimePoint now) {
   if (!situation.has_view) {
-    awaits_view_since_ = awaits_view_since_.value_or(now);
-    return std::nullopt;
+    viewless_since_ = viewless_since_.value_or(now);
+    const TimePoint wait_ends = *viewless_since_ + longest_wait_for_view;
+    if (now < wait_ends && !is_view_refused_) return wait_until(wait_ends);
+    if (now >= *viewless_since_ + longest_time_without_view && can_take()) {
+      lacks_views_ = true;
+      problem_ = Problem::no_views;
+    }
   }
   if (!can_take()) {
     permit_ends_ = now + unlocked_time;
@@ -132,7 +136,7 @@ void OpeningLock::on_read(const std::optional<Entry>& found, TimePoint now) {
       is_unchanged ? seen_.unchanged_for + std::min(now - seen_.at, longest_counted_gap) : Duration{0};
   seen_ = {found, found ? decode_lock_value(found->value) : LockValue{}, now, unchanged_for};
   is_current_ = true;
-  failed_reads_ = 0;
+  refused_reads_ = 0;
   if (const std::optional<Written> written = std::exchange(written_, std::nullopt)) {
     if (!found && written->is_acknowledged) ++lost_creations_;
     if (found && found->value == written->bytes)
@@ -168,7 +172,8 @@ void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
 void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint now) {
   is_current_ = false;
   next_read_ = now + poll_interval;
-  const bool keeps_failing = status == OwnAnswer::Status::refused && ++failed_reads_ == max_failures;
+  refused_reads_ = status == OwnAnswer::Status::refused ? refused_reads_ + 1 : 0;
+  const bool keeps_failing = refused_reads_ == max_refused_reads;
   if (status == OwnAnswer::Status::denied || keeps_failing) {
     can_read_ = false;
     give_up(keeps_failing ? Problem::failing : Problem::denied);
@@ -183,7 +188,7 @@ void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint now) {
 /// The write was lost, or too slow. The pause keeps the next one from meeting the same other write again.
 void OpeningLock::on_failed_write(TimePoint now) {
   next_write_ = now + random_.jitter(server::contention_jitter);
-  if (++failed_writes_ == max_failures) give_up(Problem::failing);
+  if (++failed_writes_ == max_failed_writes) give_up(Problem::failing);
 }
 
 void OpeningLock::give_up(Problem problem) {
@@ -195,15 +200,25 @@ void OpeningLock::give_up(Problem problem) {
   written_.reset();
 }
 
+void OpeningLock::on_view(bool is_first) {
+  forget_missing_views();
+  if (is_first && !can_read_) on_possible_restart();  // A proxy may have refused the read because the server was down.
+}
+
+void OpeningLock::forget_missing_views() {
+  viewless_since_.reset();
+  is_view_refused_ = false;
+  lacks_views_ = false;
+}
+
 /// The new process may have other data, and another proxy in front of it.
 void OpeningLock::on_possible_restart() {
   is_current_ = false;
   permit_ends_ = {};
   renews_at_ = {};
-  awaits_view_since_.reset();
   can_read_ = true;
   can_write_ = true;
-  failed_reads_ = 0;
+  refused_reads_ = 0;
   failed_writes_ = 0;
   lost_creations_ = 0;
 }

@@ -43,8 +43,15 @@ class OpeningLock {
   static constexpr Duration longest_idle_time = std::chrono::milliseconds{20};
   /// A client that can't take the lock opens shards for so long after it has found it free.
   static constexpr Duration unlocked_time = std::chrono::milliseconds{500};
-  /// After so many failures in a row the client stops writing, or reading.
-  static constexpr std::uint32_t max_failures = server::losses_beyond_doubt;
+  /// After so many failures in a row the client stops writing.
+  static constexpr std::uint32_t max_failed_writes = server::losses_beyond_doubt;
+  /// After so many, one in each `poll_interval`, it stops reading. They outlast a slow election of shard 0.
+  static constexpr std::uint32_t max_refused_reads = 20;
+  /// A stream's first view takes a round trip. After this time the client takes the lock although it may not need it.
+  static constexpr Duration longest_wait_for_view = server::view_interval;
+  /// Without views every shard can look closed, and the client would hold the lock for ever. So it stops after this
+  /// time.
+  static constexpr Duration longest_time_without_view = std::chrono::seconds{5};
 
   /// What the rest of the client does and knows.
   struct Situation {
@@ -57,7 +64,7 @@ class OpeningLock {
   };
   enum class Role : bool { only_obeys, takes };
   /// Why the client opens shards without the lock.
-  enum class Problem : std::uint8_t { denied, failing };
+  enum class Problem : std::uint8_t { denied, failing, no_views };
 
   /// `owner` must differ from that of every other client.
   OpeningLock(std::string owner, Role role, util::Random& random)
@@ -69,6 +76,11 @@ class OpeningLock {
   void on_read_by_operation() { awaits_ = Awaits::read; }
   void on_answer(const OwnAnswer& answer, TimePoint now);
   void on_possible_restart();
+  /// The node has sent a view. `is_first`: of its stream, so the node may have been unreachable until now.
+  void on_view(bool is_first);
+  void on_stream_refused() { is_view_refused_ = viewless_since_.has_value(); }
+  /// The connection has failed, which may be all that has kept the views away.
+  void on_lost_connection() { forget_missing_views(); }
   /// Valid after `next_request`.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const { return deadline_; }
 
@@ -76,16 +88,18 @@ class OpeningLock {
   [[nodiscard]] bool permits(TimePoint now) const { return !can_read_ || (now < permit_ends_ && !is_turn_over_); }
   [[nodiscard]] bool is_held(TimePoint now) const { return held_since_ && permits(now); }
   /// Whether nothing is known about the lock of the server's present process, and nobody is asking.
-  [[nodiscard]] bool awaits_first_read() const { return !is_current_ && awaits_ == Awaits::nothing && !may_own_; }
-  /// Since when it has been waiting for nothing but a view.
-  [[nodiscard]] std::optional<TimePoint> awaits_view_since() const { return awaits_view_since_; }
+  [[nodiscard]] bool awaits_first_read() const {
+    return !is_current_ && awaits_ == Awaits::nothing && !may_own_ && refused_reads_ == 0;
+  }
+  /// Whether it has found the lock free, and waits for nothing but a view.
+  [[nodiscard]] bool awaits_view() const { return viewless_since_ && !is_view_refused_; }
   /// Whether the client has something to finish before it ends.
   [[nodiscard]] bool is_busy() const { return may_own_ || (owes_record_ && awaits_ != Awaits::nothing); }
   /// Whether an opening is in flight that may need a minute. It must not keep the program running.
   [[nodiscard]] bool has_slow_opening() const { return has_slow_opening_; }
   /// Whether `next_request` has nothing to do unless an operation waits. See `Situation::has_proof`.
   [[nodiscard]] bool is_idle(bool has_proof) const { return !may_own_ && !held_since_ && !(may_record_ && has_proof); }
-  [[nodiscard]] bool can_take() const { return role_ == Role::takes && can_write_ && can_read_; }
+  [[nodiscard]] bool can_take() const { return role_ == Role::takes && can_write_ && can_read_ && !lacks_views_; }
   [[nodiscard]] const ShardRecord& recorded() const { return seen_.value.record; }
   /// Once, after `can_take` has become false.
   [[nodiscard]] std::optional<Problem> take_problem() { return std::exchange(problem_, std::nullopt); }
@@ -122,6 +136,7 @@ class OpeningLock {
   void on_failed_read(OwnAnswer::Status status, TimePoint now);
   void on_failed_write(TimePoint now);
   void give_up(Problem problem);
+  void forget_missing_views();
 
   const std::string owner_;
   const Role role_;
@@ -136,7 +151,10 @@ class OpeningLock {
   TimePoint next_read_{};             // at the earliest
   TimePoint next_write_{};            // likewise
   std::optional<TimePoint> deadline_;
-  std::optional<TimePoint> awaits_view_since_;
+
+  std::optional<TimePoint> viewless_since_;  // when the lock was first needed without a view
+  bool is_view_refused_ = false;             // since then
+  bool lacks_views_ = false;                 // for `longest_time_without_view`
 
   bool may_own_ = false;  // the key may name this client, which must then release it
   bool is_takeover_ = false;
@@ -157,7 +175,7 @@ class OpeningLock {
 
   bool can_read_ = true;
   bool can_write_ = true;
-  std::uint32_t failed_reads_ = 0;
+  std::uint32_t refused_reads_ = 0;
   std::uint32_t failed_writes_ = 0;
   std::optional<Problem> problem_;
 };

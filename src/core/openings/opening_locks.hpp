@@ -22,8 +22,6 @@ class OpeningLocks {
     OpeningLock lock;
     std::set<OpId> waiters{};  ///< Some may have ended, or gone on.
     CallId call{};             ///< The lock's request in flight.
-    /// It has answered without sending a view. Every shard then looks closed, so the client would always hold the lock.
-    bool lacks_views = false;
   };
 
   OpeningLocks(Environment& environment, const ClusterState& cluster, OwnKeys own_keys)
@@ -35,7 +33,7 @@ class OpeningLocks {
   [[nodiscard]] bool forbid(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint now) const {
     if (!is_used() || cluster_.shard_knowledge().finds_open(index, shard, key)) return false;
     const Node* const node = find(index);
-    return node == nullptr || !(node->lacks_views || node->lock.permits(now));
+    return node == nullptr || !node->lock.permits(now);
   }
   /// Whether an operation that is forbidden to read its key is to read the lock instead.
   [[nodiscard]] bool awaits_first_read(std::size_t index) const {
@@ -44,7 +42,7 @@ class OpeningLocks {
   }
   /// Whether the client expects to hold the lock whenever it opens a shard.
   [[nodiscard]] bool protect_openings() const {
-    const auto can_take = [](const auto& each) { return each.second.lock.can_take() && !each.second.lacks_views; };
+    const auto can_take = [](const auto& each) { return each.second.lock.can_take(); };
     return is_used() && role() == OpeningLock::Role::takes && std::ranges::all_of(nodes_, can_take);
   }
   /// Whether the client still has to release a lock, or to record a number.
@@ -76,7 +74,9 @@ class OpeningLocks {
 
  private:
   [[nodiscard]] bool is_used() const {
-    return is_enabled_ && !(cluster_.node_count() > 1 && cluster_.shard_knowledge().has_peers());
+    const ShardKnowledge& shards = cluster_.shard_knowledge();
+    const bool is_cluster = shards.has_peers() && (cluster_.node_count() > 1 || !shards.has_leaders());
+    return is_enabled_ && !is_cluster;
   }
   /// A write of the lock could collide with a write of the user, which `Confirm::never` would not notice.
   [[nodiscard]] OpeningLock::Role role() const {

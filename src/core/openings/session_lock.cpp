@@ -12,10 +12,13 @@
 namespace norikv::core {
 namespace {
 
+std::string reason_of(OpeningLock::Problem problem) {
+  if (problem == OpeningLock::Problem::no_views) return "it gets no topology messages";
+  return problem == OpeningLock::Problem::denied ? "its request is refused" : "shard 0 keeps failing";
+}
+
 std::string describe(OpeningLock::Problem problem) {
-  const char* const why =
-      problem == OpeningLock::Problem::denied ? "the permission is denied" : "shard 0 keeps failing";
-  return "the client can't take the lock " + std::string{util::lock_key} + ", because " + why +
+  return "the client can't take the lock " + std::string{util::lock_key} + ", because " + reason_of(problem) +
          ". It opens shards without it, which can lose data if another client opens them too (see "
          "docs/server.md#opening-of-shards)";
 }
@@ -58,6 +61,20 @@ void Session::on_lock_answer(std::size_t index, CallId id, const OwnAnswer& answ
     on_lock_problem(index, *problem, now);
 }
 
+/// A write can't make the first read of the lock, so it takes a lasting failure of the lock's own read as its attempt.
+void Session::fail_writes_behind_lock(const CallRecord& read, Reply& reply, TimePoint now) {
+  OpeningLocks::Node* const node = locks_.find(read.node);
+  if (node == nullptr || classify(reply, read.method).failure != Failure::permanent) return;
+  for (const OpId id : std::set{node->waiters}) {
+    Operation* const op = operations_.find(id);
+    if (op == nullptr || op->waits() != Waits::opening || op->stage_effect() != Effect::write) continue;
+    env_.timers.cancel(op->timers.wake);
+    CallRecord attempt = read;
+    attempt.number = op->in_flight.count_shared();
+    handle_reply(*op, attempt, reply, now);
+  }
+}
+
 void Session::on_lock_problem(std::size_t node, OpeningLock::Problem problem, TimePoint now) {
   // In a cluster the node may only be a follower for shard 0.
   const bool is_expected =
@@ -76,18 +93,11 @@ void Session::on_lock_problem(std::size_t node, OpeningLock::Problem problem, Ti
 }
 
 /// The view may list what the operations wait for.
-void Session::show_view_to_lock(std::size_t index) {
+void Session::show_view_to_lock(std::size_t index, bool is_first) {
   if (OpeningLocks::Node* const node = locks_.find(index)) {
-    node->lacks_views = false;
+    node->lock.on_view(is_first);
     resume_lock_waiters(*node);
   }
-}
-
-/// The node has answered a read of the lock, and its topology stream has then been refused, or has brought nothing.
-void Session::stop_awaiting_view(OpeningLocks::Node& node) {
-  if (!node.lock.awaits_view_since()) return;
-  node.lacks_views = true;
-  resume_lock_waiters(node);
 }
 
 // --- waiting operations ---
@@ -119,7 +129,7 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
   if (node.lock.is_held(now) && try_check_shard_count(index, now)) return true;
   if (try_resume_lock_waiter(index, node, now)) return true;
 
-  const bool awaited_view = node.lock.awaits_view_since().has_value();
+  const bool awaited_view = node.lock.awaits_view();
   const OpeningLock::Situation situation{.has_waiters = !node.waiters.empty(),
                                          .oldest_opening = oldest_opening(index),
                                          .operations = closing_.has_grace_ended ? 0 : operations_.of_user(),
@@ -133,13 +143,10 @@ bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optiona
     return true;
   }
   wake = util::earlier(wake, node.lock.next_deadline());
-  if (const std::optional<TimePoint> since = node.lock.awaits_view_since()) {
-    if (!awaited_view) streams_.end_backoff(index, now);
-    if (now >= *since + server::view_interval) {
-      stop_awaiting_view(node);
-      return true;
-    }
-    wake = util::earlier(wake, std::optional{*since + server::view_interval});
+  if (node.lock.awaits_view() && !awaited_view) streams_.end_backoff(index, now);
+  if (const std::optional<OpeningLock::Problem> problem = node.lock.take_problem()) {
+    on_lock_problem(index, *problem, now);
+    return true;
   }
   return try_resume_lock_waiter(index, node, now);
 }

@@ -101,12 +101,8 @@ void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& req
   if (!request.was_served || !is_prompt) {
     last_opening_ = now;
     node.found_out.opened_in = node.evidence.epoch();
-  } else if (has_view(index) && !unlisted_opening(node)) {
-    // The key's shard was open already, so the view lists it. The higher shards that the key could be in do not exist.
-    node.found_out = record_of(node);
-    ShardRecord& found = node.found_out;
-    found.likely_most = lowest_unlisted(request.key, found.likely_most.value_or(recorded_most(node)));
-    found.likely_in = std::max(found.likely_in.value_or(0), node.evidence.epoch());
+  } else if (has_view(index)) {
+    note_open_shard(node, request.key);
   }
   const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
   if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
@@ -253,78 +249,6 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
   return !has_it_open(new_node_.evidence) && !any_evidence(has_it_open);
 }
 
-// --- numbers that are trusted without a proof ---
-
-/// Whether no view has come after the one with this epoch.
-bool ShardKnowledge::is_current(const Node& node, std::optional<std::uint64_t> epoch) {
-  // Another client's view can be a little newer than ours. A much larger epoch is from before a restart.
-  constexpr std::uint64_t largest_lead = 5;
-  return epoch >= node.evidence.epoch() && *epoch - node.evidence.epoch() <= largest_lead;
-}
-
-/// The epoch of the latest view that may lack an open shard, unless a later one has come.
-std::optional<std::uint64_t> ShardKnowledge::unlisted_opening(const Node& node) {
-  const auto if_current = [&](std::optional<std::uint64_t> epoch) {
-    return is_current(node, epoch) ? epoch : std::nullopt;
-  };
-  return std::max(if_current(node.found_out.opened_in), if_current(node.recorded.opened_in));
-}
-
-/// The first shard above all listed ones that the key can be in, or else `most`.
-std::uint32_t ShardKnowledge::lowest_unlisted(std::uint64_t key, std::uint32_t most) const {
-  while (jump_hash(key, most) >= proven_.least) most = jump_hash(key, most);
-  return most;
-}
-
-/// The smallest upper bound that this client or another one has found, and that views allow.
-std::uint32_t ShardKnowledge::recorded_most(const Node& node) const {
-  std::uint32_t most = node.has_total ? total_ : ShardSearch::max_shards;
-  for (const ShardRecord* const each : {&node.found_out, &node.recorded}) {
-    if (each->most >= proven_.least) most = std::min(most, *each->most);
-    const bool has_later_view = each->likely_in && *each->likely_in < node.evidence.epoch();
-    if (has_later_view && each->likely_most >= proven_.least) most = std::min(most, *each->likely_most);
-  }
-  return most;
-}
-
-/// A hint or a likely bound is trusted if views list exactly its shards, unless it is 1, which is what every new server
-/// lists.
-std::uint32_t ShardKnowledge::trusted_most(const Node& node) const {
-  const auto fits = [&](std::uint32_t shards) { return shards > 1 && node.evidence.lists_exactly(shards); };
-  if (!is_count_unknown_ && fits(total_)) return total_;
-  const ShardRecord known = record_of(node);
-  if (known.likely_most && fits(*known.likely_most)) return *known.likely_most;
-  return known.most.value_or(ShardSearch::max_shards);
-}
-
-ShardRecord ShardKnowledge::record_of(const Node& node) const {
-  ShardRecord merged{.opened_in = unlisted_opening(node)};
-  std::uint32_t most = recorded_most(node);
-  if (most < ShardSearch::max_shards) merged.most = most;
-  for (const ShardRecord* const each : {&node.found_out, &node.recorded}) {
-    if (!is_current(node, each->likely_in) || each->likely_most < proven_.least || each->likely_most >= most) continue;
-    most = *each->likely_most;
-    merged.likely_most = most;
-    merged.likely_in = each->likely_in;
-  }
-  return merged;
-}
-
-bool ShardKnowledge::set_recorded(std::size_t index, ShardRecord record) {
-  Node& node = node_at(index);
-  const std::uint32_t before = trusted_most(node);
-  node.recorded = record;
-  return trusted_most(node) != before;
-}
-
-std::optional<std::string> ShardKnowledge::take_check_key(std::size_t index) {
-  Node& node = node_at(index);
-  const std::uint32_t listed = proven_.least;
-  if (!is_count_unknown_ || listed == 1 || !node.evidence.lists_exactly(listed) || unlisted_opening(node)) return {};
-  if (trusted_most(node) == listed || std::exchange(node.checked, listed) == listed) return {};
-  return ShardSearch{listed - 1}.key();
-}
-
 bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
   const Node& node = node_at(index);
   ShardRange numbers = numbers_for_openings(node);
@@ -336,18 +260,6 @@ bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uin
     is_open = is_open && node.evidence.is_open(each, number);
   });
   return is_open;
-}
-
-std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key, TimePoint served) const {
-  const Node& node = node_at(index);
-  if (numbers_for_openings(node).is_only(total_)) return ShardOfKey{jump_hash(key, total_), total_};
-  // To find a key of a shard takes as many tries as there are shards. A server with more than this would need 4 TiB.
-  constexpr std::uint32_t most_in_practice = 16'384;
-  const std::uint32_t most = std::min(trusted_most(node), std::max(most_in_practice, proven_.least));
-  // The key's shard is open, so a later view lists it.
-  const std::uint32_t total = node.last_view > served ? lowest_unlisted(key, most) : most;
-  const std::uint32_t shard = jump_hash(key, total);
-  return node.evidence.lists(shard) ? std::optional{ShardOfKey{shard, total}} : std::nullopt;
 }
 
 // --- the search ---

@@ -95,6 +95,8 @@ class ShardKnowledge {
   [[nodiscard]] bool has_proof(std::size_t node) const { return node_at(node).has_total; }
   /// Whether the last view has listed several nodes.
   [[nodiscard]] bool has_peers() const { return has_peers_; }
+  /// Whether any view has named a leader.
+  [[nodiscard]] bool has_leaders() const { return has_leaders_; }
   [[nodiscard]] std::uint32_t total() const { return total_; }
   [[nodiscard]] bool is_count_unknown() const { return is_count_unknown_; }
   /// Whether `total` comes neither from the user nor from the server.
@@ -187,6 +189,7 @@ class ShardKnowledge {
   void combine_evidence();
   void adopt();
   [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
+  void note_open_shard(Node& node, std::uint64_t key);
   [[nodiscard]] std::uint32_t recorded_most(const Node& node) const;
   [[nodiscard]] std::uint32_t trusted_most(const Node& node) const;
   [[nodiscard]] ShardRecord record_of(const Node& node) const;

@@ -12,8 +12,8 @@ struct ShardRecord {
   std::optional<std::uint32_t> most{};
   /// A shard has just been opened, which the view with this epoch does not list yet.
   std::optional<std::uint64_t> opened_in{};
-  /// A lower `most` that rests on the view with the epoch `likely_in`. It is wrong if a program that takes no lock had
-  /// just opened a shard, which every later view shows.
+  /// A smaller `most` that rests on the view with the epoch `likely_in`. It is wrong if a program that takes no lock
+  /// had just opened a shard, which every later view shows.
   std::optional<std::uint32_t> likely_most{};
   std::optional<std::uint64_t> likely_in{};
 

@@ -124,6 +124,9 @@ class WritePipeline {
     return std::max(lane_at(lane).next_send, lane_at(shard.value_or(lane)).next_send);
   }
   void sent(std::uint32_t lane, TimePoint now, std::optional<std::uint32_t> shard = {});
+  /// For a write that is in no lane. Returns when it is far enough from the lane's last write, and keeps the next one
+  /// as far from it.
+  [[nodiscard]] TimePoint reserve_gap(std::uint32_t lane, TimePoint now);
   /// Call it for each write request and for each write that ends at its first read, but not for other reads.
   void measure_interval(std::uint32_t lane, TimePoint now);
   /// The total of the time that does not count towards send intervals, up to the given moment. It is the time in

@@ -16,6 +16,8 @@ TEST_CASE("The lock's value has the documented format") {
       {{State::claimed, "4f2a", 1}, "version=1;state=claimed;owner=4f2a;write=1;"},
       {{State::held, "4f2a", 2, {.opened_in = 0}}, "version=1;state=held;owner=4f2a;write=2;opened_in=0;"},
       {{State::free, "4f2a", 3, {1024, 17}}, "version=1;state=free;owner=4f2a;write=3;max_shards=1024;opened_in=17;"},
+      {{State::free, "4f2a", 4, {.likely_most = 4, .likely_in = 9}},
+       "version=1;state=free;owner=4f2a;write=4;likely_max_shards=4;likely_in=9;"},
   }));
   CHECK(encode(value) == text);
   CHECK(decode_lock_value(text) == value);

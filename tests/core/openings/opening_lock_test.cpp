@@ -208,7 +208,7 @@ TEST_CASE("A client that can't take the lock goes on without it, and says so onc
   const bool of_reads = GENERATE(false, true);
   const Status status = problem == OpeningLock::Problem::denied ? Status::denied : Status::refused;
   (of_reads ? world.read_status : world.write_status) = status;
-  world.run(1s);
+  world.run(OpeningLock::max_refused_reads * OpeningLock::poll_interval);
   CHECK(world.lock.permits(world.now));
   CHECK_FALSE(world.lock.is_busy());
   CHECK(world.lock.take_problem() == problem);
@@ -222,7 +222,7 @@ TEST_CASE("A shard 0 that stores nothing delays a client only briefly, even if t
   world.drops_writes = true;
   world.run(OpeningLock::lease + 1s);
   CHECK(world.lock.permits(world.now));
-  CHECK(world.writes.size() == OpeningLock::max_failures);
+  CHECK(world.writes.size() == OpeningLock::max_failed_writes);
 }
 
 TEST_CASE("A holder that can't reach the server lets its program end") {
@@ -236,12 +236,37 @@ TEST_CASE("A holder that can't reach the server lets its program end") {
   CHECK_FALSE(world.lock.next_deadline());
 }
 
-TEST_CASE("Without a view a client writes nothing") {
+TEST_CASE("A slow election of shard 0 does not make a client give up the lock") {
+  World world;
+  world.read_status = Status::refused;
+  world.run(1s);
+  CHECK_FALSE(world.lock.awaits_first_read());  // Operations would repeat the read without a pause.
+  world.read_status = Status::ok;
+  world.run(OpeningLock::poll_interval);
+  CHECK(world.lock.is_held(world.now));
+}
+
+TEST_CASE("A read that was denied before the first view is tried again") {
+  World world;
+  world.read_status = Status::denied;
+  world.run();
+  world.lock.on_view(true);
+  CHECK_FALSE(world.lock.permits(world.now));
+}
+
+TEST_CASE("Without a view a client waits for one, then takes the lock, and in the end only obeys it") {
   World world;
   world.situation.has_view = false;
-  world.run();
+  world.run(OpeningLock::longest_wait_for_view / 2);
   CHECK(world.writes.empty());
-  CHECK(world.lock.awaits_view_since() == world.now);
+  const bool is_refused = GENERATE(false, true);
+  if (is_refused) world.lock.on_stream_refused();
+  world.run(is_refused ? 0s : OpeningLock::longest_wait_for_view / 2);
+  CHECK(world.lock.is_held(world.now));
+  world.run(OpeningLock::longest_time_without_view + OpeningLock::longest_turn);
+  CHECK(world.lock.take_problem() == OpeningLock::Problem::no_views);
+  CHECK(world.stored().state == State::free);
+  CHECK(world.lock.permits(world.now));
 }
 
 TEST_CASE("A number that is proven later is recorded once, and only by a client that has held the lock") {

@@ -23,7 +23,8 @@ constexpr WriteOptions unconfirmed{.in_flight_per_shard = 1, .confirm = Confirm:
 class OneShard {
  public:
   explicit OneShard(WriteOptions writes = unconfirmed)
-      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1) {
+      : session_({.nodes = {"a:1"}, .total_shards = 16, .timeout = 1min, .writes = writes}, 1, {},
+                 core::OwnKeys::unused) {
     session_.start(now_);
     settle();
     show_view();
@@ -32,7 +33,8 @@ class OneShard {
   /// A client from a URL, whose only view has not shown the shard count.
   struct UnknownCount {};
   explicit OneShard(UnknownCount /*tag*/)
-      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::automatic}}, 1) {
+      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = {.confirm = Confirm::automatic}}, 1, {},
+                 core::OwnKeys::unused) {
     session_.start(now_);
     settle();
     show_view();
@@ -40,13 +42,14 @@ class OneShard {
 
   /// A client without a number of shards, which has not received a view.
   struct WithoutView {};
-  explicit OneShard(WithoutView /*tag*/) : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = unconfirmed}, 1) {
+  explicit OneShard(WithoutView /*tag*/)
+      : session_({.nodes = {"a:1"}, .timeout = 1min, .writes = unconfirmed}, 1, {}, core::OwnKeys::unused) {
     session_.start(now_);
     settle();
   }
   /// A client from a URL, which gets no views.
   enum class Stream { refused, silent, turned_off };
-  explicit OneShard(Stream stream) : session_(from_url(stream), 1) {
+  explicit OneShard(Stream stream) : session_(from_url(stream), 1, {}, core::OwnKeys::unused) {
     session_.start(now_);
     settle();
     if (stream == Stream::refused) refuse_stream();

@@ -407,7 +407,7 @@ TEST_CASE("A key finds its shard open if views list the one that it has with the
   world.open.insert(3);
   world.show(2);
   const auto [most, is_open] = GENERATE(table<std::uint32_t, bool>({{4, true}, {37, true}, {38, false}, {2, false}}));
-  CHECK(world.number.set_recorded(0, {most}));
+  static_cast<void>(world.number.set_recorded(0, {most}));
   CHECK(world.number.finds_open(0, jump_hash(key, 1024), key) == is_open);
 }
 
@@ -418,8 +418,13 @@ TEST_CASE("A prompt answer lowers the recorded number, unless the view may lack 
   const bool is_view_newer = GENERATE(true, false);
   static_cast<void>(world.number.set_recorded(0, {.opened_in = is_view_newer ? world.epoch - 1 : world.epoch}));
   world.number.on_opening_end(0, {key_hash("user:123"), world.now, false, true}, world.now);
-  CHECK(world.number.record(0) ==
-        (is_view_newer ? core::ShardRecord{37} : core::ShardRecord{.opened_in = world.epoch}));
+  CHECK(world.number.record(0) == (is_view_newer ? core::ShardRecord{.likely_most = 37, .likely_in = world.epoch}
+                                                 : core::ShardRecord{.opened_in = world.epoch}));
+
+  // A program that takes no lock may have just opened a shard, so the number counts only after the next view.
+  CHECK_FALSE(world.number.finds_open(0, 928, key_hash("user:123")));
+  world.show();
+  CHECK(world.number.finds_open(0, 928, key_hash("user:123")) == is_view_newer);
 }
 
 }  // namespace norikv::shard_knowledge_test
