@@ -43,7 +43,7 @@ export class Codec {
     if (this.encoding === 'buffer') return;
     if (!isUtf8(stored)) throw lossError(key, "is not valid UTF-8; update it with { encoding: 'buffer' }");
     if (this.encoding === 'json' && hasInexactNumber(stored.toString())) {
-      throw lossError(key, "has a number that JavaScript would round; update it with { encoding: 'utf8' } and a JSON " +
+      throw lossError(key, "has a number that JavaScript would change; update it with { encoding: 'utf8' } and a JSON " +
                            'parser that keeps such numbers, or store them as strings');
     }
   }

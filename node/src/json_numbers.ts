@@ -23,11 +23,11 @@ export function hasInexactNumber(json: string): boolean {
 function isExact(given: string): boolean {
   const number = Number(given);
   if (String(number) === given) return true;
-  if (!Number.isFinite(number)) return false;
+  // From 1e21 an integer would get an exponent, with which other languages read it as a double, or not at all.
+  const isInteger = /^-?[1-9]\d*$/.test(given);
+  if (isInteger || !Number.isFinite(number)) return false;
   const value = decimal(given);
-  if (isSame(value, decimal(String(number)))) return true;
-  const isInteger = /^-?\d+$/.test(given);
-  return !isInteger && isPrinted(value, number);
+  return isSame(value, decimal(String(number))) || isPrinted(value, number);
 }
 
 /** Whether the decimal is this double, rounded to its own number of digits, as 0.10000000000000001 is for 0.1. */

@@ -68,7 +68,7 @@ test('a message escapes the control characters of a key or a property', async (t
 test('an update fails instead of storing what its decoding has damaged', async (t) => {
   const client = support.client(t, plainUrl);
   for (const [stored, encoding, remedy] of [
-    [Buffer.from('{"id":1234567890123456789}'), 'json', /round.*\{ encoding: 'utf8' \}/],
+    [Buffer.from('{"id":1234567890123456789}'), 'json', /would change.*\{ encoding: 'utf8' \}/],
     [Buffer.from('{"name":"caf\xe9"}', 'latin1'), 'json', /UTF-8.*\{ encoding: 'buffer' \}/],
     [Buffer.from('caf\xe9', 'latin1'), 'utf8', /UTF-8.*\{ encoding: 'buffer' \}/],
   ]) {
@@ -82,12 +82,13 @@ test('an update fails instead of storing what its decoding has damaged', async (
   await client.update('lossy', (old) => old, { encoding: 'utf8' });
 });
 
-test('a number of JSON is inexact only if writing it back would change its value', async () => {
+test('a number of JSON is inexact only if writing it back would change its value, or give an integer an exponent', async () => {
   const { hasInexactNumber } = await import('./node_modules/norikv/dist/json_numbers.js');
-  const exact = ['0', '-0', '-0.0', '1.0', '-1.50', '100', '1E2', '1e+21', '1000000000000000000000', '0.00000001', '0.1', '5e-324',
+  const exact = ['0', '-0', '-0.0', '1.0', '-1.50', '100', '1E2', '1e+21', '100000000000000000000', '0.00000001', '0.1', '5e-324',
     '0e999', '9007199254740992', '0.10000000000000001', '0.30000000000000004', '"9007199254740993"', '"\\"9007199254740993"',
     '8.300000000000001', '1.000000000000000056e-01', '0.6666666666666666297', '3.725290298461914062e-09', '3.725290298461914063e-09'];
   const inexact = ['9007199254740993', '-9007199254740993', `${2n ** 60n}`, `${2n ** 55n}`, '0.12345678901234567890', '1e400', '1e-400',
-    '0.333333333333333333', '0.6666666666666666296', '3e-324', `0.${'1'.repeat(101)}`, '9007199254740993.0', '"\\\\",9007199254740993'];
+    '0.333333333333333333', '0.6666666666666666296', '3e-324', `0.${'1'.repeat(101)}`, '9007199254740993.0', '"\\\\",9007199254740993',
+    `${10n ** 21n}`, `${10n ** 23n}`];
   assert.deepEqual([...exact, ...inexact].filter((text) => hasInexactNumber(`{"a":[true,${text}]}`)), inexact);
 });
