@@ -28,7 +28,9 @@ std::string to_text(Duration duration) {
 }
 
 std::string one_line(std::string_view text, std::size_t limit) {
-  std::string line(text);
+  // Escaping never shortens a text, so nothing is needed after the character that passes the limit.
+  constexpr std::size_t longest_character = 4;
+  std::string line(text.substr(0, std::min(text.size(), limit) + longest_character));
   std::replace_if(
       line.begin(), line.end(), [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; }, ' ');
   line = escaped(line);

@@ -53,7 +53,10 @@ TEST_CASE("A long text is cut, and says so") {
   CHECK(one_line("\xff\xff", 4) == R"(\xff...)");
 }
 
-TEST_CASE("A text is not cut inside a character") { CHECK(one_line("ab世界", 4) == "ab..."); }
+TEST_CASE("A text is not cut inside a character") {
+  CHECK(one_line("ab世界", 4) == "ab...");
+  CHECK(one_line("ab\U0001f680\U0001f680", 3) == "ab...");
+}
 
 TEST_CASE("UTF-8 is told from what only looks like it") {
   using namespace std::string_view_literals;
