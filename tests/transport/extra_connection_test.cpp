@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "support/catch.hpp"
+#include "transport/frames.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/test_client.hpp"
 
@@ -12,14 +13,8 @@
 namespace norikv::test::extra_connection_test {
 namespace {
 
+using namespace frames;
 using namespace std::chrono_literals;
-
-constexpr int data = 0;
-constexpr int headers = 1;
-constexpr int settings = 4;
-constexpr int ping = 6;
-constexpr int ack = 1;
-constexpr int end_headers = 4;
 
 constexpr Duration silence = 100ms;
 

@@ -1,6 +1,7 @@
 #include <string>
 
 #include "support/catch.hpp"
+#include "transport/frames.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
@@ -9,6 +10,7 @@
 namespace norikv::test::incident_test {
 namespace {
 
+using namespace frames;
 using core::Incident;
 
 Incident after_frame(int type, unsigned stream, const std::string& payload) {
@@ -47,12 +49,10 @@ TEST_CASE("incident: a server that passes on the text of a refused connection wa
 }
 
 TEST_CASE("incident: a reset stream is reported") {
-  constexpr int rst_stream = 3;
   CHECK(after_frame(rst_stream, 1, {"\0\0\0\x02", 4}) == Incident::stream_reset);  // INTERNAL_ERROR
 }
 
 TEST_CASE("incident: a GOAWAY that excludes the call is reported") {
-  constexpr int goaway = 7;
   CHECK(after_frame(goaway, 0, std::string(8, '\0')) == Incident::goaway);  // last stream 0, NO_ERROR
 }
 

@@ -12,14 +12,14 @@
 #include <system_error>
 
 #include "support/system_calls.hpp"
+#include "transport/frames.hpp"
 
 namespace norikv::test {
 namespace {
 
+using namespace frames;
+
 constexpr std::size_t preface_size = 24;
-constexpr int settings = 4;
-constexpr int headers = 1;
-constexpr int data = 0;
 
 struct Address {
   sockaddr_storage storage{};
@@ -250,8 +250,6 @@ std::string header_block(const std::vector<std::pair<std::string, std::string>>&
 }
 
 void answer_ok(RawConnection& connection, unsigned stream) {
-  constexpr int end_headers = 4;
-  constexpr int end_stream = 1;
   connection.write_frame(headers, end_headers, stream,
                          header_block({{":status", "200"}, {"content-type", "application/grpc"}}));
   connection.write_frame(data, 0, stream, std::string(5, '\0'));
@@ -271,7 +269,6 @@ void answer_all(RawConnection& connection) {
 
 RawPeer::Script answering(const std::vector<std::pair<std::string, std::string>>& headers, const std::string& page) {
   return [headers, page](RawConnection& connection) {
-    constexpr int end_stream = 1, end_headers = 4;
     connection.write_frame(4, 0, 0);
     while (connection.read_until_frame(1)) {
       connection.write_together([&] {

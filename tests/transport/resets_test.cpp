@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "support/catch.hpp"
+#include "transport/frames.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/tcp/resets.hpp"
 #include "transport/test_client.hpp"
@@ -15,15 +16,8 @@
 namespace norikv::test::resets_test {
 namespace {
 
+using namespace frames;
 using namespace std::chrono_literals;
-
-constexpr int data = 0;
-constexpr int headers = 1;
-constexpr int rst_stream = 3;
-constexpr int settings = 4;
-constexpr int window_update = 8;
-constexpr int end_stream = 1;
-constexpr int end_headers = 4;
 
 /// A peer that allows 127 streams, and answers only bodies that end with "answer". For "begin" it sends only the
 /// headers. Like nginx, it sends a window update for each request, and nothing else by itself.

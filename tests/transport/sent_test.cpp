@@ -6,6 +6,7 @@
 #include <string>
 
 #include "support/catch.hpp"
+#include "transport/frames.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
@@ -16,6 +17,7 @@
 namespace norikv::test::sent_test {
 namespace {
 
+using namespace frames;
 using namespace std::chrono_literals;
 using core::Sent;
 
@@ -23,8 +25,6 @@ constexpr int cancelled = 1;
 constexpr int deadline_exceeded = 4;
 constexpr int unavailable = 14;
 
-constexpr int rst_stream = 3;
-constexpr int goaway = 7;
 const std::string goaway_of_all{"\0\0\0\0\0\0\0\0", 8};  // last stream 0, NO_ERROR
 const std::string refused_stream{"\0\0\0\x07", 4};
 
@@ -167,7 +167,7 @@ TEST_CASE("sent: REFUSED_STREAM is unknown, and the call is not repeated") {
 
 TEST_CASE("sent: a call that a GOAWAY names as taken is unknown, and is not repeated") {
   // Up to 1.80 gRPC reports the stray CONTINUATION frame exactly like a call that was not taken.
-  static constexpr int none = -1, continuation = 9;
+  static constexpr int none = -1;
   const int frame = GENERATE(as<int>{}, none, rst_stream, continuation);
   check_not_repeated([frame](RawConnection& connection) {
     connection.write_frame(goaway, 0, 0, {"\0\0\0\1\0\0\0\0", 8});

@@ -9,6 +9,7 @@
 
 #include "support/catch.hpp"
 #include "support/lateness.hpp"
+#include "transport/frames.hpp"
 #include "transport/plain_kernel.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/test_client.hpp"
@@ -17,10 +18,8 @@
 namespace norikv::test::silence_test {
 namespace {
 
+using namespace frames;
 using namespace std::chrono_literals;
-
-constexpr int data = 0;
-constexpr int settings = 4;
 
 void answer_until(RawConnection& connection, const std::atomic<bool>& silent) {
   if (!take_request(connection)) return;
@@ -89,7 +88,6 @@ TEST_CASE("without the kernel's statistics a connection with a full send buffer 
   RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
     if (connections++ > 0) return answer_until(connection, never);
     if (!take_request(connection)) return;
-    constexpr int window_update = 8;
     connection.write_frame(settings, 0, 0, std::string{"\0\x04\x40\0\0\0", 6});  // windows of 1 GiB
     connection.write_frame(window_update, 0, 0, std::string{"\x40\0\0\0", 4});
     answer_ok(connection, connection.stream());
@@ -180,7 +178,6 @@ TEST_CASE("a peer that is frozen for a while keeps its connection and the calls 
 
 // With gRPC the guard is a grace period, which a longer pause of gRPC's threads defeats.
 TEST_CASE("a call that ends right after its start is not reset before its headers, which would end the connection") {
-  constexpr int headers = 1, rst_stream = 3;
   constexpr Duration grace = 25ms;  // `time_to_write_headers`
   std::atomic<TimePoint> began{};
   std::atomic<int> early_resets{0}, early_resets_after_grace{0};

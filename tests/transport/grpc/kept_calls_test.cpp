@@ -5,6 +5,7 @@
 #include <string>
 
 #include "support/catch.hpp"
+#include "transport/frames.hpp"
 #include "transport/raw_peer.hpp"
 #include "transport/scripted_server.hpp"
 #include "transport/test_client.hpp"
@@ -14,6 +15,7 @@
 namespace norikv::test::kept_calls_test {
 namespace {
 
+using namespace frames;
 using namespace std::chrono_literals;
 
 RawPeer::Script error_page() { return answering({{":status", "502"}}, "<html>Down</html>"); }
@@ -21,7 +23,6 @@ RawPeer::Script error_page() { return answering({{":status", "502"}}, "<html>Dow
 /// Answers with a message of 100 bytes that is marked as compressed, but is not. The stream stays open, because gRPC
 /// 1.83 can report its end without the failure to decompress.
 void answer_with_broken_gzip(RawConnection& connection) {
-  constexpr int data = 0, headers = 1, settings = 4, end_headers = 4;
   const std::string block =
       header_block({{":status", "200"}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"}});
   const std::string prefix("\1\0\0\0\x64", 5);

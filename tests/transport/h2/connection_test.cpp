@@ -16,6 +16,7 @@
 #include "support/lateness.hpp"
 #include "support/patience.hpp"
 #include "support/system_calls.hpp"
+#include "transport/frames.hpp"
 #include "transport/h2/h2_transport.hpp"
 #include "transport/names.hpp"
 #include "transport/raw_peer.hpp"
@@ -26,6 +27,7 @@
 namespace norikv::test::h2_connection_test {
 namespace {
 
+using namespace frames;
 using namespace std::chrono_literals;
 using core::Sent;
 
@@ -33,19 +35,6 @@ constexpr int cancelled = 1;
 constexpr int internal = 13;
 constexpr int unavailable = 14;
 
-// HTTP/2 frame types.
-constexpr int data = 0;
-constexpr int headers = 1;
-constexpr int rst_stream = 3;
-constexpr int settings = 4;
-constexpr int ping = 6;
-constexpr int goaway = 7;
-constexpr int window_update = 8;
-constexpr int continuation = 9;
-constexpr int end_stream = 1;
-constexpr int ack = 1;
-constexpr int end_headers = 4;
-constexpr int padded = 8;
 // The client's flow-control windows: per stream (in its SETTINGS) and per connection (before its first request).
 constexpr std::size_t stream_window = 4 * 1024 * 1024;
 constexpr std::size_t connection_window = 16 * 1024 * 1024;
