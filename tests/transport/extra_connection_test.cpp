@@ -140,6 +140,27 @@ TEST_CASE("a stream gets no extra connection to a peer that has not answered the
   CHECK_FALSE(client.run_until([&] { return frozen.accepted() > 2 && frozen.finished() == 0; }, 300ms));
 }
 
+// With its stream on an extra connection, nothing else makes the client check the usual one.
+TEST_CASE("a peer that freezes while it sends the replies to cancelled calls is checked") {
+  constexpr int count = 10;
+  std::atomic<int> requests{0};
+  std::atomic<RawConnection*> usual{nullptr};
+  RawPeer peer(Form::ipv4, [&](RawConnection& connection) {
+    if (RawConnection* none = nullptr; usual.compare_exchange_strong(none, &connection))
+      connection.write_frame(settings, 0, 0);
+    while (connection.read_until_frame(headers)) ++requests;
+  });
+  TestClient client(each_kind(), {peer.address()});
+  std::vector<core::CallId> calls(count);
+  for (core::CallId& call : calls) call = client.start(peer.address(), {.timeout = 60s, .method = wire::Method::get});
+  REQUIRE(client.run_until([&] { return requests >= count; }));
+  for (const core::CallId call : calls) client.transport().cancel(call);
+  // This takes real time, because the last data must come well after the requests, and before the first check.
+  (void)client.run_until([] { return false; }, 300ms);
+  usual.load()->write_frame(settings, 0, 0);
+  CHECK(client.run_until([&] { return peer.accepted() > 1; }));
+}
+
 TEST_CASE("a transport closes while a stream waits for its extra connection") {
   BusyClient busy([](RawConnection& connection) { connection.read_to_end(); });
   busy.replace_silent_stream();

@@ -78,6 +78,8 @@ class Link {
   [[nodiscard]] bool has_proxy() const noexcept { return has_proxy_; }
   [[nodiscard]] ChannelSockets& sockets() const noexcept { return *sockets_; }
   [[nodiscard]] bool connected() const;
+  /// The calls in flight, including those that were abandoned but not reset yet.
+  [[nodiscard]] std::size_t awaited_replies() const noexcept { return waiting + resets.postponed(); }
   /// An upper bound for the number of the socket that a call which starts now will use, among those of this link.
   [[nodiscard]] std::uint64_t socket_of_next_call() const;
   /// Whether new calls no longer use the connection on that socket. gRPC reports no GOAWAY, but after one the channel

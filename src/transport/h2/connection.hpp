@@ -85,9 +85,9 @@ class Connection final : private SocketOwner, private SessionListener {
   [[nodiscard]] Dialled dialled() const noexcept { return dialled_; }
   /// Whether no request or stream is in flight.
   [[nodiscard]] bool unused() const noexcept { return exchanges_.empty(); }
-  /// Whether calls are in flight, including those that were abandoned but not reset yet.
-  [[nodiscard]] bool expects_replies() const noexcept {
-    return exchanges_.calls() > 0 || session_.has_postponed_resets();
+  /// The calls in flight, including those that were abandoned but not reset yet.
+  [[nodiscard]] std::size_t awaited_replies() const noexcept {
+    return exchanges_.calls() + session_.postponed_resets();
   }
   /// Whether it has older TLS material than new connections get, including material that is still being loaded.
   [[nodiscard]] bool is_outdated() const noexcept { return shared_.awaits_security || security_ != shared_.security; }

@@ -59,7 +59,7 @@ void Line::take_back(Exchange& exchange) {
 
 bool Line::is_busy() const noexcept {
   if (current_ == nullptr || current_->has_missed_ping()) return false;
-  return current_->expects_replies() || waiting_.calls() > 0;
+  return current_->awaited_replies() + waiting_.calls() > 0;
 }
 
 void Line::fail(Exchange& exchange) {

@@ -68,7 +68,7 @@ class Session {
   void reset(Exchange& exchange, TimePoint now);
   /// When to call `send_due_resets`; nullopt = never. `reset` and `receive` can make it earlier.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept { return resets_.next_deadline(); }
-  [[nodiscard]] bool has_postponed_resets() const noexcept { return resets_.has_postponed(); }
+  [[nodiscard]] std::size_t postponed_resets() const noexcept { return resets_.postponed(); }
   void send_due_resets(TimePoint now);
   /// Releases the flow-control window for the consumed bytes of a topology stream.
   void release_window(Exchange& exchange);

@@ -49,6 +49,7 @@ class ResetSchedule {
   [[nodiscard]] bool try_postpone(RequestId request, Urgency urgency, TimePoint now, std::uint64_t received);
 
   [[nodiscard]] bool has_postponed() const noexcept { return !postponed_.empty(); }
+  [[nodiscard]] std::size_t postponed() const noexcept { return postponed_.size(); }
   /// When to call `take_due`; nullopt = never.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const noexcept;
   /// The next request to reset now. The owner may leave some for a later turn.

@@ -62,7 +62,8 @@ SilenceDetector::Step SilenceDetector::advance_to(TimePoint now, const std::opti
     case Stage::listening:
       // The kernel's time is in milliseconds and imprecise, hence the tolerance.
       if (!traffic->unreachable && traffic->quiet_for < limit_ - limit_ / 16) {
-        listen(waiting > 0 ? std::optional{now - traffic->quiet_for} : std::nullopt);
+        // This also holds if nobody waits any more, because requests that were given up are still unanswered.
+        listen(now - traffic->quiet_for);
         return Step::none;
       }
       stage_ = Stage::asked;

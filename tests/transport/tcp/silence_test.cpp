@@ -100,6 +100,18 @@ TEST_CASE("Requests that were given up count as unanswered") {
   CHECK(world.next() == Step::dial);
 }
 
+TEST_CASE("A peer that falls silent after its requests were given up is asked once") {
+  World world;
+  world.request();
+  world.now += 500ms;
+  REQUIRE(world.hear() == Step::none);
+  world.waiting = 0;
+  REQUIRE(world.next() == Step::ask);
+  CHECK(world.now - world.heard == SilenceDetector::shortest_limit);
+  CHECK(world.hear() == Step::none);
+  CHECK_FALSE(world.detector.next_deadline());
+}
+
 TEST_CASE("A connection on which nobody waits is never looked at") {
   World world;
   CHECK_FALSE(world.detector.next_deadline());
