@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "testing/server/messages.hpp"
+#include "util/own_keys.hpp"
 
 namespace norikv::simulation {
 
@@ -57,6 +58,12 @@ std::optional<std::uint64_t> traced_in(const core::Metadata& metadata) {
     if (std::from_chars(digits, digits + 16, operation, 16).ec == std::errc{}) return operation - 1;
   }
   return std::nullopt;
+}
+
+bool is_for_own_key(const core::Call& call) {
+  // The search spares most requests the decoding.
+  if (call.payload->find(util::own_key_prefix) == std::string::npos) return false;
+  return decode_request(call.method, *call.payload + call.suffix).value().write.key.starts_with(util::own_key_prefix);
 }
 
 std::chrono::milliseconds kept_for(Duration ttl) {

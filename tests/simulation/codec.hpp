@@ -43,6 +43,9 @@ struct ServerRequest {
 [[nodiscard]] std::string trace_of(std::uint64_t operation);
 [[nodiscard]] std::optional<std::uint64_t> traced_in(const core::Metadata& metadata);
 
+/// Whether the call is for one of the keys that a client writes for itself.
+[[nodiscard]] bool is_for_own_key(const core::Call& call);
+
 /// The time to live as the server applies it: rounded up to whole milliseconds, because 0 means no expiry.
 [[nodiscard]] std::chrono::milliseconds kept_for(Duration ttl);
 

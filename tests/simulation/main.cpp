@@ -18,22 +18,26 @@ struct Arguments {
   std::uint64_t seed = 0;  // run only this seed
   std::uint64_t jobs = processors();
   bool trace = false;
-  bool session = false, flow = false, service = false;  // the scenarios to run; none = all
+  bool session = false, flow = false, service = false, shared = false;  // the scenarios to run; none = all
 };
 
 // A service scenario is much longer than the others, so only one of so many seeds runs it unless it is asked for.
 constexpr std::uint64_t seeds_per_service = 100;
+// The same for the shared scenario. It is prime, so that those seeds have all situations.
+constexpr std::uint64_t seeds_per_shared = 11;
 
 /// The reports of a seed's scenarios, each with the option that selects it.
 using Reports = std::vector<std::pair<const char*, Report>>;
 
 Reports run_scenarios(std::uint64_t seed, const Arguments& arguments, Tracing tracing) {
   Reports reports;
-  const bool all = !arguments.session && !arguments.flow && !arguments.service;
+  const bool all = !arguments.session && !arguments.flow && !arguments.service && !arguments.shared;
   if (all || arguments.session) reports.emplace_back("--session", run_seed(seed, tracing));
   if (all || arguments.flow) reports.emplace_back("--flow", run_flow_seed(seed, tracing));
   if (arguments.service || (all && seed % seeds_per_service == 0))
     reports.emplace_back("--service", run_service_seed(seed, tracing));
+  if (arguments.shared || (all && seed % seeds_per_shared == 0))
+    reports.emplace_back("--shared", run_shared_seed(seed, tracing));
   return reports;
 }
 
@@ -109,10 +113,11 @@ int main(int count, char** words) {
                       {{"--trace", &arguments.trace},
                        {"--session", &arguments.session},
                        {"--flow", &arguments.flow},
-                       {"--service", &arguments.service}})) {
+                       {"--service", &arguments.service},
+{"--shared", &arguments.shared}})) {
     std::fputs(
-        "usage: simulate [--session | --flow | --service] [--seeds N] [--first SEED] [--jobs N] | --seed SEED "
-        "[--trace]\n",
+        "usage: simulate [--session | --flow | --service | --shared] [--seeds N] [--first SEED] [--jobs N] | "
+        "--seed SEED [--trace]\n",
         stderr);
     return 2;
   }

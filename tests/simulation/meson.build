@@ -2,7 +2,8 @@
 guarantees = static_library('guarantees', 'guarantees/combined_writes.cpp', 'guarantees/concurrent_writes.cpp',
   'guarantees/effects.cpp', 'guarantees/fail_fast.cpp', 'guarantees/failed_writes.cpp',
   'guarantees/flow_guarantees.cpp', 'guarantees/guarantees.cpp', 'guarantees/history.cpp', 'guarantees/limits.cpp',
-  'guarantees/linearizability.cpp', 'guarantees/results.cpp', 'guarantees/shard_number.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp',
+  'guarantees/linearizability.cpp', 'guarantees/results.cpp', 'guarantees/shard_number.cpp',
+  'guarantees/shared_guarantees.cpp', 'guarantees/stored_writes.cpp', 'guarantees/timeouts.cpp',
   'guarantees/topology_events.cpp', 'guarantees/warnings.cpp', include_directories: tests_include,
   build_by_default: false,
   cpp_args: ['-include', meson.current_source_dir() / 'guarantees/no_client_state.hpp'],
@@ -24,7 +25,14 @@ flow_simulation = static_library('flow_simulation', 'flow/host.cpp', 'flow/mutat
   include_directories: tests_include, build_by_default: false,
   override_options: target_options + ['optimization=g', 'unity_size=36'],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
-simulation_dep = declare_dependency(link_with: [flow_simulation, simulation, guarantees],
+
+# The shared scenario.
+shared_simulation = static_library('shared_simulation', 'shared/deployment.cpp', 'shared/crowd.cpp',
+  'shared/costs.cpp', 'shared/counter.cpp', 'shared/world.cpp',
+  include_directories: tests_include, build_by_default: false,
+  override_options: target_options + ['optimization=g', 'unity_size=36'],
+  dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep])
+simulation_dep = declare_dependency(link_with: [shared_simulation, flow_simulation, simulation, guarantees],
   dependencies: [norikv_flow_dep, norikv_testing_dep, proto_dep, fmt_dep, threads_dep])
 
 simulate = executable('simulate', 'main.cpp', include_directories: tests_include, build_by_default: false,

@@ -14,6 +14,7 @@ using core::Sent;
 
 constexpr int cancelled = 1;
 constexpr int deadline_exceeded = 4;
+constexpr int permission_denied = 7;
 constexpr int unavailable = 14;
 constexpr int unauthenticated = 16;
 
@@ -88,6 +89,8 @@ void Network::start(core::Call call, std::size_t node, std::shared_ptr<ServerRec
     return end_later(id, scenario_.options.connection.connect_timeout, unavailable, "no connection", Sent::not_sent);
   if (misbehave(faults.not_sent)) return end_later(id, latency(), unavailable, "no connection", Sent::not_sent);
   link.connected = true;
+  if (!scenario_.may_write && writes(call.method))
+    return end_later(id, latency() + latency(), permission_denied, "only reads are allowed");
   if (misbehave(faults.refused_unprocessed))
     return end_later(id, latency(), unavailable, "GOAWAY", Sent::refused_unprocessed);
   if (misbehave(faults.broken_before)) return end_later(id, latency(), unavailable, "connection reset");

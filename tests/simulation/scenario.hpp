@@ -10,6 +10,7 @@
 #include <norikv/options.hpp>
 #include <norikv/testing/cluster.hpp>
 
+#include "core/own_request.hpp"
 #include "util/random.hpp"
 
 namespace norikv::simulation {
@@ -93,6 +94,8 @@ struct Scenario {
   testing::ClusterConfig cluster;
   ClientOptions options;
   bool from_url = false;  ///< The options are those of a URL, with or without a hint at the number of shards.
+  core::OwnKeys own_keys = core::OwnKeys::used;  ///< Of a client with a `FlowHost`.
+  bool may_write = true;                         ///< Otherwise a proxy denies the client's writes.
   Faults faults;
   Dialects dialects;
   TokenBehaviour tokens;  ///< In use if the options have a source.

@@ -116,7 +116,10 @@ void Servers::serve(std::size_t node, const Shared& server_call) {
   const auto opening = openings_.try_begin(static_cast<testing::NodeIndex>(node), request->write.key, agenda_.now());
   if (!opening) return serve_key(node, server_call, std::move(*request));
   trace_("node {} begins to open shard {}", node, opening->shard);
-  if (server_call->record) server_call->record->is_opening = true;
+  if (server_call->record) {
+    server_call->record->is_opening = true;
+    server_call->record->opening_began = agenda_.now();
+  }
   poll_opening(*opening, nodes_[node].process, server_call, *request);
 }
 
@@ -125,14 +128,17 @@ void Servers::poll_opening(const testing::Opening& opening, std::uint64_t proces
   const Node& node = nodes_[opening.node];
   if (!node.running || node.process != process || server_call->client_gone) {
     trace_("node {} aborts an opening of shard {}", opening.node, opening.shard);
+    if (server_call->record) server_call->record->opening_ended = agenda_.now();
     return openings_.abort(opening);
   }
   if (node.frozen || agenda_.now() < opening.ends)
     return agenda_.after(20ms, [=, this] { poll_opening(opening, process, server_call, request); });
+  trace_("node {} has opened shard {}", opening.node, opening.shard);
   openings_.finish(opening, agenda_.now());
   if (server_call->record) {
     server_call->record->served = agenda_.now();
     server_call->record->is_opening = false;
+    server_call->record->opening_ended = agenda_.now();
   }
   serve_key(opening.node, server_call, request);
 }

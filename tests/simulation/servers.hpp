@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/transport.hpp"
@@ -58,6 +59,7 @@ class Servers {
   [[nodiscard]] const std::vector<std::uint64_t>& kills() const { return kills_; }
 
   [[nodiscard]] const testing::Openings& openings() const { return openings_; }
+  [[nodiscard]] std::optional<std::string> stored(std::string_view key) { return model_->stored(key, agenda_.now()); }
   [[nodiscard]] wire::View view(std::size_t node);
   [[nodiscard]] std::uint64_t view_epoch(std::size_t node);
   [[nodiscard]] TimePoint next_view(std::size_t node);

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "core/own_request.hpp"
 #include "simulation/violation.hpp"
 
 namespace norikv::simulation {
@@ -30,5 +31,9 @@ struct FlowMutation;
                                    const FlowMutation* mutation = nullptr);
 /// A longer run that checks bounded load, recovery and progress. [any thread]
 [[nodiscard]] Report run_service_seed(std::uint64_t seed, Tracing tracing = Tracing::off);
+/// Several programs on one server that opens its shards slowly. Without own keys they neither take the lock for
+/// openings nor measure offsets, which is a defect. [any thread]
+[[nodiscard]] Report run_shared_seed(std::uint64_t seed, Tracing tracing = Tracing::off,
+                                     core::OwnKeys own_keys = core::OwnKeys::used);
 
 }  // namespace norikv::simulation

@@ -13,15 +13,16 @@
 
 namespace norikv::simulation {
 
-FlowHost::FlowHost(const FlowScenario& scenario, Agenda& agenda, Trace& trace, Servers& servers,
-                   FlowGuarantees& guarantees, const FlowMutation* mutation)
+FlowHost::FlowHost(const Scenario& scenario, Agenda& agenda, Trace& trace, Servers& servers,
+                   FlowChecks& guarantees, const FlowMutation* mutation, std::size_t client)
     : scenario_(scenario),
+      client_(client),
       agenda_(agenda),
       trace_(trace),
       guarantees_(guarantees),
       mutation_(mutation),
-      network_(scenario, 0, agenda, trace, servers, *this),
-      session_(scenario.options, scenario.seed),
+      network_(scenario, client, agenda, trace, servers, *this),
+      session_(scenario.options, scenario.seed + (std::uint64_t{client} << 40U), {}, scenario.own_keys),
       admission_(scenario.options.limits, session_.leader_table(), scenario.options.nodes.size()),
       flow_(
           scenario.options, session_, admission_, [&agenda] { return agenda.now(); },
@@ -115,7 +116,7 @@ void FlowHost::start(flow::BulkOrder order) {
 }
 
 void FlowHost::close(Duration grace) {
-  trace_("the client is closed, with a grace of {}", util::to_text(grace));
+  trace_("client {} is closed, with a grace of {}", client_, util::to_text(grace));
   flow_.close(grace, agenda_.now());
 }
 
@@ -132,14 +133,18 @@ void FlowHost::check_released() {
 void FlowHost::on_reply(core::Reply reply) {
   guarantees_.on_reply(reply);
   driver_.forget_deadline(reply.id);
+  own_calls_.erase(reply.id);
   post([this, reply = std::move(reply)]() mutable {
-    trace_("call {} is answered: status {} {}", number(reply.id), reply.status, reply.message);
+    trace_("client {}: call {} is answered: status {} {}", client_, number(reply.id), reply.status, reply.message);
     session_.on_reply(std::move(reply), agenda_.now());
   });
 }
 
 void FlowHost::on_view(core::WatchId id, wire::View view) {
-  post([this, id, view = std::move(view)] { session_.on_view(id, view, agenda_.now()); });
+  post([this, id, view = std::move(view)] {
+    trace_("client {}: a view lists {} shards", client_, view.shards.size());
+    session_.on_view(id, view, agenda_.now());
+  });
 }
 
 void FlowHost::on_stream_end(core::StreamEnd end) {
@@ -154,7 +159,7 @@ void FlowHost::on_outage(std::size_t node, std::optional<core::Outage> outage) {
 }
 
 void FlowHost::pause(Duration time) {
-  trace_("the client pauses for {}", util::to_text(time));
+  trace_("client {} pauses for {}", client_, util::to_text(time));
   loop_.pause(time);
 }
 
@@ -184,18 +189,31 @@ void FlowHost::execute(core::Action& action) {
 
 void FlowHost::send(core::Call call) {
   const std::size_t node = node_of_address(call.address).value();
-  if (trace_.on()) {
-    const std::optional<std::uint64_t> operation = traced_in(call.metadata);
-    trace_("call {} to node {}: {} {}", number(call.id), node, wire::path(call.method),
-           operation ? fmt::format("for operation {}", *operation) : "as a probe");
-  }
+  if (trace_.on()) trace_("client {}: call {} to node {}: {}", client_, number(call.id), node, describe(call));
+  if (is_for_own_key(call)) own_calls_.emplace(call.id, node);
   driver_.time_out_at(call.id, call.deadline);
   call.deadline = call.server_deadline();
   std::shared_ptr<ServerRecord> record = guarantees_.on_call(call);
   network_.start(std::move(call), node, std::move(record));
-  const std::size_t limit = scenario_.options.limits.in_flight_per_node;
-  if (network_.open() > limit && network_.calls_to(node) > limit)
+  check_calls_to(node);
+}
+
+// Beyond the limit there may be one request for the lock, and one for each shard whose offset is being measured.
+void FlowHost::check_calls_to(std::size_t node) {
+  const auto own = static_cast<std::size_t>(
+      std::ranges::count_if(own_calls_, [node](const auto& each) { return each.second == node; }));
+  const std::size_t limit = scenario_.options.limits.in_flight_per_node + own;
+  if (own > 1 + scenario_.cluster.total_shards || (network_.open() > limit && network_.calls_to(node) > limit))
     guarantees_.fail("limit", "too many requests are in flight to " + address_of_node(node));
+}
+
+std::string FlowHost::describe(const core::Call& call) const {
+  const testing::Write write = decode_request(call.method, *call.payload + call.suffix).value().write;
+  const std::string request = fmt::format("{} {}", wire::path(call.method), write.key);
+  if (is_for_own_key(call)) return request + ' ' + write.value;
+  const std::optional<std::uint64_t> operation = traced_in(call.metadata);
+  return fmt::format("{} (shard {}) {}", request, shard_of(write.key, scenario_.cluster.total_shards),
+                     operation ? fmt::format("for operation {}", *operation) : "as a probe");
 }
 
 void FlowHost::on_overdue(core::CallId id) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,8 +20,8 @@ namespace norikv::simulation {
 /// they have given to `post`, and inside callbacks.
 class FlowHost final : private NetworkSink, private test::Driver::Host {
  public:
-  FlowHost(const FlowScenario& scenario, Agenda& agenda, Trace& trace, Servers& servers, FlowGuarantees& guarantees,
-           const FlowMutation* mutation);
+  FlowHost(const Scenario& scenario, Agenda& agenda, Trace& trace, Servers& servers, FlowChecks& guarantees,
+           const FlowMutation* mutation, std::size_t client = 0);
   FlowHost(const FlowHost&) = delete;
   FlowHost& operator=(const FlowHost&) = delete;
 
@@ -31,7 +32,7 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
   /// User code keeps the loop's thread for this time, while the servers and the network continue.
   void compute(Duration time);
 
-  /// Starts the operation with this number in `FlowGuarantees`, and returns its id for `Flow::cancel`.
+  /// Starts the operation with this number in `FlowChecks::asked`, and returns its id for `Flow::cancel`.
   std::uint64_t submit(std::uint64_t number, const std::string& value, Duration timeout, core::Callback callback,
                        UpdateFunction update = {});
   void snapshot(std::uint32_t shard, ShardInfoCallback callback);
@@ -64,6 +65,8 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
   [[nodiscard]] core::Request request_of(std::uint64_t number, const std::string& value);
   void submit(core::Request request, Duration timeout, core::Callback callback);
   void send(core::Call call);
+  void check_calls_to(std::size_t node);
+  [[nodiscard]] std::string describe(const core::Call& call) const;
   template <class What>
   What mutated(What what) const {
     const auto* const change = mutation_ == nullptr ? nullptr : std::get_if<void (*)(What&)>(&mutation_->change);
@@ -71,10 +74,11 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
     return what;
   }
 
-  const FlowScenario& scenario_;
+  const Scenario& scenario_;
+  const std::size_t client_;
   Agenda& agenda_;
   Trace& trace_;
-  FlowGuarantees& guarantees_;
+  FlowChecks& guarantees_;
   const FlowMutation* mutation_;
   Network network_;
   core::Session session_;
@@ -83,6 +87,7 @@ class FlowHost final : private NetworkSink, private test::Driver::Host {
   test::Driver driver_{*this, scenario_.options, session_, &flow_, [this] { return agenda_.now(); }};
   Loop loop_{agenda_, driver_, [this] { guarantees_.on_idle(); }};
   std::uint64_t next_id_ = 1;
+  std::map<core::CallId, std::size_t> own_calls_;  // the nodes of the calls in flight that are for own keys
 };
 
 }  // namespace norikv::simulation

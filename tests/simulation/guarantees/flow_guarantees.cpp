@@ -207,7 +207,7 @@ void FlowGuarantees::check_success(std::size_t number, const BulkResult& result)
 
 std::shared_ptr<ServerRecord> FlowGuarantees::on_call(const core::Call& call) {
   ++requests_;
-  if (call.method == wire::Method::snapshot_shard) return nullptr;
+  if (call.method == wire::Method::snapshot_shard || is_for_own_key(call)) return nullptr;
   const std::optional<std::uint64_t> number = traced_in(call.metadata);
   const bool writes = call.method != wire::Method::get;
   auto record = std::make_shared<ServerRecord>();

@@ -17,38 +17,22 @@
 #include "core/transport.hpp"
 #include "simulation/agenda.hpp"
 #include "simulation/flow/scenario.hpp"
-#include "simulation/guarantees/observed.hpp"
+#include "simulation/guarantees/flow_checks.hpp"
 #include "simulation/violation.hpp"
 
 namespace norikv::simulation {
 
-/// The operations that have made a value: a put, if any, and the updates after it. Empty for a missing key.
-using Authors = std::vector<std::uint64_t>;
 /// A value lists the numbers of its authors, each followed by a comma. Dots may follow, to make it large.
 [[nodiscard]] Authors authors_of(std::string_view value);
 
 /// The error of a source that fails. No server of a healthy cluster causes it.
 inline constexpr ErrorCode source_failure = ErrorCode::permission_denied;
 
-/// What the user has asked for and was told: a single operation, or an entry of a bulk call.
-struct Asked {
-  enum class Outcome : std::uint8_t { pending, succeeded, maybe_applied, not_applied };
-
-  OperationKind kind{};
-  std::string key;
-  bool repeatable = false;
-  bool valid = true;
-  std::optional<std::size_t> bulk{};  ///< The number of its bulk call.
-  TimePoint submitted{}, deadline{}, told{};
-  Outcome outcome = Outcome::pending;
-  Authors found{};  ///< By a get.
-};
-
 /// The guarantees of the flow scenario, from what users and servers saw. Operations are numbered in the order in which
 /// they were asked for. A key is written either by single operations, or by one bulk call at a time.
 ///
 /// Most checks run inside the client's callbacks, which must not throw. So the first violation is stored.
-class FlowGuarantees {
+class FlowGuarantees final : public FlowChecks {
  public:
   FlowGuarantees(const FlowScenario& scenario, Agenda& agenda) : scenario_(scenario), agenda_(agenda) {}
 
@@ -72,24 +56,22 @@ class FlowGuarantees {
   /// The user has given the bulk call a reason to stop with `code`, and if there is a time, to end by then.
   void expect_stop(std::size_t bulk, ErrorCode code, std::optional<TimePoint> by);
   void on_result(std::size_t bulk, const BulkResult& result, const std::vector<Result<std::optional<Entry>>>& found);
-  /// The loop has nothing left to do at this time.
-  void on_idle();
+  void on_idle() override;
 
   // --- what the network and the servers see ---
 
-  /// Returns the record that the server fills in; null unless the call writes.
-  std::shared_ptr<ServerRecord> on_call(const core::Call& call);
-  void on_reply(const core::Reply& reply);
+  std::shared_ptr<ServerRecord> on_call(const core::Call& call) override;
+  void on_reply(const core::Reply& reply) override;
 
   void at_end();
 
   // The number of shards (shard_number.cpp).
-  void on_topology(const TopologyEvent& event);
-  void on_warning(const WarningEvent& event);
-  void fail(std::string check, std::string detail);
+  void on_topology(const TopologyEvent& event) override;
+  void on_warning(const WarningEvent& event) override;
+  void fail(std::string check, std::string detail) override;
 
   [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
-  [[nodiscard]] const std::deque<Asked>& asked() const { return asked_; }
+  [[nodiscard]] const std::deque<Asked>& asked() const override { return asked_; }
   [[nodiscard]] const std::deque<Bulk>& bulks() const { return bulks_; }
   [[nodiscard]] std::size_t requests() const { return requests_; }
 

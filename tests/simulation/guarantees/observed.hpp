@@ -29,6 +29,8 @@ struct ServerRecord : testing::WriteFate {
   /// Overwritten in the same commit, so never visible.
   bool unseen = false;
   bool is_opening = false;  ///< It has begun to open its shard, and has not finished.
+  /// When it began to open its shard, and when it finished or aborted that.
+  std::optional<TimePoint> opening_began{}, opening_ended{};
 
   /// Whether it is a write that others may have seen.
   [[nodiscard]] bool took_effect() const { return applied > 0 && !unseen; }

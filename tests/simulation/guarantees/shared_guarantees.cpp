@@ -1,0 +1,138 @@
+#include "simulation/guarantees/shared_guarantees.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <norikv/routing.hpp>
+
+#include "simulation/codec.hpp"
+#include "util/own_keys.hpp"
+#include "util/text.hpp"
+
+namespace norikv::simulation {
+namespace {
+
+// As the manual says.
+constexpr std::size_t measuring_keys_per_shard = 64;
+// The others take the lock from a client that is frozen for longer, whose openings go on in the server.
+constexpr Duration harmless_freeze = std::chrono::seconds{1};
+// A client that may not write relies on a read of the lock for half a second. The rest is for two round trips.
+constexpr Duration time_to_notice_lock = std::chrono::milliseconds{750};
+
+}  // namespace
+
+bool is_taken(const std::optional<std::string>& lock) { return lock && lock->find("state=free;") == std::string::npos; }
+
+void SharedGuarantees::fail(std::string check, std::string detail) {
+  if (!violation_) violation_ = Violation{Violation::Kind::guarantee, std::move(check), std::move(detail)};
+}
+
+// --- one client ---
+
+std::uint64_t SharedGuarantees::OfClient::on_asked(OperationKind kind, std::string key,
+                                                   std::optional<std::size_t> bulk) {
+  const bool updates = kind == OperationKind::update;
+  if (updates) all_.updated_shards_.insert(shard_of(key, all_.scenario_.cluster.total_shards));
+  asked_.push_back({.kind = kind, .key = std::move(key), .repeatable = !updates, .bulk = bulk});
+  return asked_.size() - 1;
+}
+
+std::shared_ptr<ServerRecord> SharedGuarantees::OfClient::on_call(const core::Call& call) {
+  testing::Write write = decode_request(call.method, *call.payload + call.suffix).value().write;
+  const Request& request =
+      all_.requests_.emplace_back(Request{client_, traced_in(call.metadata), writes(call.method), std::move(write.key),
+                                          std::move(write.value), std::make_shared<ServerRecord>()});
+  if (!request.writes || (request.operation && asked_.at(*request.operation).key == request.key)) return request.record;
+  all_.check_own_write(request);
+  if (const std::size_t owner = request.value.find("owner="); owner != std::string::npos)
+    owner_field_ = request.value.substr(owner, request.value.find(';', owner) + 1 - owner);
+  return request.record;
+}
+
+void SharedGuarantees::OfClient::on_warning(const WarningEvent& event) {
+  if (event.kind != WarningKind::opening_without_lock) return;
+  if (may_write_) fail("without-lock", fmt::format("client {} may write, but has given up the lock", client_));
+  if (std::exchange(was_warned_, true)) fail("warning", fmt::format("client {} warns twice of the lock", client_));
+}
+
+// --- own keys ---
+
+void SharedGuarantees::check_own_write(const Request& write) {
+  if (write.key == util::lock_key) return;
+  if (!write.key.starts_with(util::own_key_prefix))
+    return fail("request", "no user has asked for this write of " + write.key);
+  const std::uint32_t shard = shard_of(write.key, scenario_.cluster.total_shards);
+  if (!updated_shards_.contains(shard))
+    fail("own-keys", fmt::format("client {} measures shard {}, which has no conditional write", write.client, shard));
+  std::set<std::string>& keys = measuring_keys_[shard];
+  keys.insert(write.key);
+  if (keys.size() > measuring_keys_per_shard) fail("own-keys", fmt::format("shard {} has too many own keys", shard));
+}
+
+std::set<std::string> SharedGuarantees::measuring_keys(std::size_t client) const {
+  std::set<std::string> keys;
+  for (const Request& request : requests_) {
+    if (request.client == client && request.key.starts_with(util::own_key_prefix)) keys.insert(request.key);
+  }
+  keys.erase(std::string{util::lock_key});
+  return keys;
+}
+
+void SharedGuarantees::check_is_removed(std::size_t client, const std::string& key,
+                                        const std::optional<std::string>& value) {
+  const auto has_stored_it = [&](const Request& each) {
+    return each.client == client && each.writes && each.key == key && each.value == value;
+  };
+  if (std::ranges::any_of(requests_, has_stored_it))
+    fail("own-key-left", fmt::format("client {} was closed, and has left the key {}", client, key));
+}
+
+void SharedGuarantees::check_lock_is_left(std::size_t client, const std::optional<std::string>& lock) {
+  const std::string& owner = clients_[client].owner_field_;
+  if (is_taken(lock) && !owner.empty() && lock->find(owner) != std::string::npos)
+    fail("lock-left", fmt::format("client {} was closed, and has left the lock at {}", client, *lock));
+}
+
+// --- openings ---
+
+void SharedGuarantees::on_freeze(std::size_t client, Duration time) {
+  clients_[client].freezes_[agenda_.now()] = agenda_.now() + time;
+}
+
+void SharedGuarantees::check_openings() {
+  std::vector<const Request*> openings;
+  for (const Request& request : requests_) {
+    if (request.record->opening_began) openings.push_back(&request);
+  }
+  std::ranges::stable_sort(openings, {}, [](const Request* each) { return *each->record->opening_began; });
+  std::map<std::uint32_t, std::vector<const Request*>> earlier;  // by shard
+  for (const Request* const second : openings) {
+    const std::uint32_t shard = shard_of(second->key, scenario_.cluster.total_shards);
+    const TimePoint began = *second->record->opening_began;
+    for (const Request* const first : earlier[shard]) {
+      if (first->record->opening_ended.value_or(TimePoint::max()) <= began || may_overlap(*first, *second)) continue;
+      return fail("opened-twice", fmt::format("client {} opens shard {} with {}, {} after client {} has begun that",
+                                              second->client, shard, second->key,
+                                              util::to_text(began - *first->record->opening_began), first->client));
+    }
+    earlier[shard].push_back(second);
+  }
+}
+
+/// The two cases in which no lock can help.
+bool SharedGuarantees::may_overlap(const Request& first, const Request& second) const {
+  if (first.client == second.client) return false;
+  const TimePoint first_began = *first.record->opening_began;
+  const TimePoint second_began = *second.record->opening_began;
+  if (!clients_[first.client].may_write_) return true;
+  if (!clients_[second.client].may_write_ && second_began < first_began + time_to_notice_lock) return true;
+  return std::ranges::any_of(clients_[first.client].freezes_, [&](const auto& freeze) {
+    const auto& [from, to] = freeze;
+    return to > first_began && std::min(to, second_began) > from + harmless_freeze;
+  });
+}
+
+}  // namespace norikv::simulation

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "simulation/agenda.hpp"
+#include "simulation/guarantees/flow_checks.hpp"
+#include "simulation/scenario.hpp"
+#include "simulation/violation.hpp"
+
+namespace norikv::simulation {
+
+/// The guarantees of the shared scenario that hold in each of its situations, from what users and the server saw.
+/// Checks run inside the clients' callbacks, which must not throw. So the first violation is stored.
+class SharedGuarantees {
+ public:
+  struct Request {
+    std::size_t client = 0;
+    std::optional<std::uint64_t> operation;
+    bool writes = false;
+    std::string key, value;
+    std::shared_ptr<ServerRecord> record;
+  };
+
+  /// What one client shows.
+  class OfClient final : public FlowChecks {
+   public:
+    OfClient(SharedGuarantees& all, std::size_t client, bool may_write)
+        : all_(all), client_(client), may_write_(may_write) {}
+
+    /// Returns the number of the operation.
+    std::uint64_t on_asked(OperationKind kind, std::string key, std::optional<std::size_t> bulk = {});
+
+    [[nodiscard]] const std::deque<Asked>& asked() const override { return asked_; }
+    std::shared_ptr<ServerRecord> on_call(const core::Call& call) override;
+    void on_reply(const core::Reply&) override {}
+    void on_topology(const TopologyEvent&) override {}
+    void on_warning(const WarningEvent& event) override;
+    void on_idle() override {}
+    void fail(std::string check, std::string detail) override { all_.fail(std::move(check), std::move(detail)); }
+
+   private:
+    friend SharedGuarantees;
+    SharedGuarantees& all_;
+    const std::size_t client_;
+    const bool may_write_;
+    std::deque<Asked> asked_;
+    std::string owner_field_;  // of the values that it writes to the lock
+    bool was_warned_ = false;
+    std::map<TimePoint, TimePoint> freezes_;  // from their beginning to their end
+  };
+
+  SharedGuarantees(const Scenario& scenario, const Agenda& agenda) : scenario_(scenario), agenda_(agenda) {}
+
+  OfClient& add_client(bool may_write) { return clients_.emplace_back(*this, clients_.size(), may_write); }
+  void on_freeze(std::size_t client, Duration time);
+  /// The client was closed while the server was running, and its last requests have been served since.
+  void check_lock_is_left(std::size_t client, const std::optional<std::string>& lock);
+  /// The keys that the client has written to measure offsets.
+  [[nodiscard]] std::set<std::string> measuring_keys(std::size_t client) const;
+  void check_is_removed(std::size_t client, const std::string& key, const std::optional<std::string>& value);
+  void check_openings();
+  void fail(std::string check, std::string detail);
+
+  [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
+  [[nodiscard]] const std::deque<Request>& requests() const { return requests_; }
+
+ private:
+  void check_own_write(const Request& write);
+  [[nodiscard]] bool may_overlap(const Request& first, const Request& second) const;
+
+  const Scenario& scenario_;
+  const Agenda& agenda_;
+  std::deque<OfClient> clients_;
+  std::deque<Request> requests_;
+  std::map<std::uint32_t, std::set<std::string>> measuring_keys_;  // by shard
+  std::set<std::uint32_t> updated_shards_;
+  std::optional<Violation> violation_;
+};
+
+/// Whether the value of the lock for openings says that a client has it, or is about to.
+[[nodiscard]] bool is_taken(const std::optional<std::string>& lock);
+
+}  // namespace norikv::simulation

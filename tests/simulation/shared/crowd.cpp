@@ -1,0 +1,156 @@
+#include <algorithm>
+#include <deque>
+#include <numeric>
+#include <string>
+#include <vector>
+
+#include "simulation/shared/situations.hpp"
+#include "util/own_keys.hpp"
+
+namespace norikv::simulation {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// The user of one program. In each round it uses each of its keys, and repeats what fails.
+class Worker {
+ public:
+  enum class Style : std::uint8_t { one_result, in_sequence, at_once, in_bulk };
+
+  /// It begins no round after `until`.
+  Worker(Deployment& deployment, const std::vector<std::uint32_t>& shards, Deployment::Access access, TimePoint until,
+         Dice& dice)
+      : deployment_(deployment),
+        dice_(dice),
+        program_(deployment.start(some_number(dice), access)),
+        style_(static_cast<Style>(dice.below(access == Deployment::Access::writes ? 4 : 3))),
+        until_(until) {
+    const std::size_t first = dice.below(shards.size());
+    for (std::size_t each = 0; each < shards.size(); ++each) {
+      const std::string prefix = fmt::format("key-{}-{}-", program_.index, each);
+      keys_.push_back(deployment.key_in(shards[(first + each) % shards.size()], prefix));
+    }
+    begin_round();
+  }
+
+  [[nodiscard]] bool is_done() const { return is_done_ || program_.state == Deployment::Program::State::ended; }
+
+ private:
+  void begin_round() {
+    left_ = style_ == Style::in_bulk ? 1 : keys_.size();
+    for (std::size_t key = 0; key < (style_ == Style::at_once ? keys_.size() : 1); ++key) use(key);
+  }
+
+  void use(std::size_t key) {
+    const auto then = [this, key](const Deployment::Outcome& outcome) { on_outcome(key, outcome); };
+    if (style_ == Style::in_bulk) return deployment_.put_many(program_, keys_, then);
+    const bool puts = program_.scenario.may_write && dice_.chance(0.7);
+    deployment_.submit(program_, puts ? OperationKind::put : OperationKind::get, keys_[key], then);
+  }
+
+  void on_outcome(std::size_t key, const Deployment::Outcome& outcome) {
+    const bool must_succeed =
+        deployment_.scenario().cluster.opening <= quick_opening && outcome.began >= deployment_.calm_since();
+    if (outcome.error && must_succeed) {
+      deployment_.guarantees().fail("fails", fmt::format("operation {} of client {} of {} with {} keys fails: {}", outcome.operation,
+                                                         program_.index, deployment_.programs().size(), keys_.size(), outcome.error->describe()));
+    }
+    if (style_ == Style::one_result) return deployment_.close(program_);
+    if (outcome.error) return deployment_.agenda().after(dice_.up_to(100ms), [this, key] { use(key); });
+    if (--left_ == 0) return end_round();
+    if (style_ == Style::in_sequence) use(key + 1);
+  }
+
+  void end_round() {
+    is_done_ = deployment_.now() >= until_;
+    if (!is_done_) return deployment_.agenda().after(dice_.up_to(1s), [this] { begin_round(); });
+    if (dice_.chance(0.5)) deployment_.close(program_);
+  }
+
+  Deployment& deployment_;
+  Dice& dice_;
+  Deployment::Program& program_;
+  const Style style_;
+  const TimePoint until_;
+  std::vector<std::string> keys_;
+  std::size_t left_ = 0;  // of this round's operations
+  bool is_done_ = false;
+};
+
+/// Mostly the client that has last written the lock, which is the one whose fault matters.
+Deployment::Program& some_victim(Deployment& deployment, Dice& dice) {
+  std::size_t victim = dice.below(deployment.programs().size());
+  if (dice.chance(0.2)) return deployment.programs()[victim];
+  const std::optional<std::string> lock = deployment.stored(util::lock_key);
+  for (const SharedGuarantees::Request& request : deployment.guarantees().requests()) {
+    if (request.key == util::lock_key && request.value == lock) victim = request.client;
+  }
+  return deployment.programs()[victim];
+}
+
+void cause_trouble(Deployment& deployment, Trouble trouble, Dice& dice) {
+  if (trouble == Trouble::restarts) return deployment.restart_server(500ms + dice.up_to(1500ms));
+  if (deployment.programs().empty()) return;
+  if (dice.chance(0.5)) return deployment.kill(some_victim(deployment, dice));
+  deployment.freeze(some_victim(deployment, dice), dice.up_to(dice.chance(0.5) ? 1s : 6s));
+}
+
+}  // namespace
+
+void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
+  const Duration opening = deployment.scenario().cluster.opening;
+  std::vector<std::uint32_t> shards(dice.between(1, opening > 5s ? 2 : 4));
+  for (std::uint32_t& shard : shards) shard = some_closed_shard(deployment, dice);
+  if (dice.chance(0.3)) shards.push_back(0);
+  if (const std::uint32_t total = deployment.scenario().cluster.total_shards; total <= 16 && dice.chance(0.4)) {
+    shards.resize(total);
+    std::iota(shards.begin(), shards.end(), 0U);
+  }
+
+  const Duration troubled = trouble == Trouble::none ? 0s : dice.up_to(dice.chance(0.5) ? 2s : 8s);
+  const TimePoint until = deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s);
+  const Duration spread = dice.chance(0.4) ? dice.up_to(5ms) : dice.up_to(troubled + 2s);
+  const double readers = dice.chance(0.2) ? 0.3 : 0;
+  const std::size_t count = dice.between(2, dice.chance(0.6) ? 5 : 16);
+  std::deque<Worker> workers;
+  for (std::size_t each = 0; each < count; ++each) {
+    const auto access = dice.chance(readers) ? Deployment::Access::reads : Deployment::Access::writes;
+    deployment.agenda().after(dice.up_to(spread),
+                              [&, access] { workers.emplace_back(deployment, shards, access, until, dice); });
+  }
+  for (std::uint64_t left = trouble == Trouble::none ? 0 : dice.between(1, 2); left > 0; --left)
+    deployment.agenda().after(dice.up_to(troubled), [&] { cause_trouble(deployment, trouble, dice); });
+  deployment.pass(std::max(spread, troubled));
+
+  // The search for the number of shards opens some too.
+  constexpr int most_openings_in_a_row = 20;
+  deployment.await(most_openings_in_a_row * (opening + 2s), "the programs to finish their work",
+                   [&] { return std::ranges::all_of(workers, &Worker::is_done); });
+  deployment.finish();
+}
+
+void run_dead_holder(Deployment& deployment, Dice& dice) {
+  const std::uint32_t shard = some_closed_shard(deployment, dice);
+  Deployment::Program& holder = deployment.start(some_number(dice));
+  deployment.submit(holder, OperationKind::put, deployment.key_in(shard, "holder"), [](const auto&) {});
+  deployment.pass(dice.up_to(700ms));
+  if (dice.chance(0.3))
+    deployment.freeze(holder, 1s + dice.up_to(8s));
+  else
+    deployment.kill(holder);
+  if (dice.chance(0.4)) {
+    deployment.restart_server(500ms);
+    deployment.pass(500ms);
+  }
+  deployment.pass(dice.up_to(500ms));
+
+  const bool writes = dice.chance(0.8);
+  Deployment::Program& next =
+      deployment.start(some_number(dice), writes ? Deployment::Access::writes : Deployment::Access::reads);
+  const std::string key = deployment.key_in(dice.chance(0.5) ? shard : some_closed_shard(deployment, dice), "next");
+  deployment.expect_success(next, writes && dice.chance(0.6) ? OperationKind::put : OperationKind::get, key,
+                            "dead-holder");
+  deployment.finish();
+}
+
+}  // namespace norikv::simulation
