@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
@@ -24,7 +25,12 @@ constexpr Duration time_to_notice_lock = std::chrono::milliseconds{750};
 
 }  // namespace
 
-bool is_taken(const std::optional<std::string>& lock) { return lock && lock->find("state=free;") == std::string::npos; }
+std::optional<std::uint32_t> recorded_in(const std::string& lock) {
+  constexpr std::string_view field = "max_shards=";
+  const std::size_t found = lock.find(field);
+  if (found == std::string::npos) return std::nullopt;
+  return static_cast<std::uint32_t>(std::stoul(lock.substr(found + field.size())));
+}
 
 void SharedGuarantees::fail(std::string check, std::string detail) {
   if (!violation_) violation_ = Violation{Violation::Kind::guarantee, std::move(check), std::move(detail)};
@@ -61,7 +67,12 @@ void SharedGuarantees::OfClient::on_warning(const WarningEvent& event) {
 // --- own keys ---
 
 void SharedGuarantees::check_own_write(const Request& write) {
-  if (write.key == util::lock_key) return;
+  if (write.key == util::lock_key) {
+    // Clients open shards without the lock if they rely on a number that is too small.
+    if (recorded_in(write.value).value_or(UINT32_MAX) < scenario_.cluster.total_shards)
+      fail("wrong-record", fmt::format("client {} writes {}", write.client, write.value));
+    return;
+  }
   if (!write.key.starts_with(util::own_key_prefix))
     return fail("request", "no user has asked for this write of " + write.key);
   const std::uint32_t shard = shard_of(write.key, scenario_.cluster.total_shards);
@@ -92,7 +103,7 @@ void SharedGuarantees::check_is_removed(std::size_t client, const std::string& k
 
 void SharedGuarantees::check_lock_is_left(std::size_t client, const std::optional<std::string>& lock) {
   const std::string& owner = clients_[client].owner_field_;
-  if (is_taken(lock) && !owner.empty() && lock->find(owner) != std::string::npos)
+  if (lock && lock->find("state=free;") == std::string::npos && !owner.empty() && lock->find(owner) != std::string::npos)
     fail("lock-left", fmt::format("client {} was closed, and has left the lock at {}", client, *lock));
 }
 

@@ -85,7 +85,7 @@ class SharedGuarantees {
   std::optional<Violation> violation_;
 };
 
-/// Whether the value of the lock for openings says that a client has it, or is about to.
-[[nodiscard]] bool is_taken(const std::optional<std::string>& lock);
+/// The upper bound of the number of shards in a value of the lock for openings.
+[[nodiscard]] std::optional<std::uint32_t> recorded_in(const std::string& lock);
 
 }  // namespace norikv::simulation

@@ -1,10 +1,13 @@
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "simulation/shared/situations.hpp"
+#include "util/own_keys.hpp"
 #include "util/text.hpp"
 
 namespace norikv::simulation {
@@ -70,23 +73,23 @@ void run_open_server(Deployment& deployment, Dice& dice) {
     deployment.expect_success(program, OperationKind::put, deployment.key_in(shard, "key"), "fails");
     if (has_short_programs || shard + 1 == total) deployment.close(program);
   }
-  // Without a recorded number the first client may write.
-  deployment.pass(2s);
-  deployment.expect_success(deployment.start(Deployment::Number::none), OperationKind::get, "first", "fails");
   deployment.finish();
+  deployment.pass(1s);
 
-  for (int left = 3; left > 0; --left) {
-    const std::size_t before = deployment.guarantees().requests().size();
+  // Unless the number is recorded, one client may write.
+  bool may_write = recorded_in(deployment.stored(util::lock_key).value_or("")) != total;
+  for (int left = 4; left > 0; --left) {
+    const std::deque<SharedGuarantees::Request>& requests = deployment.guarantees().requests();
+    const auto before = std::ssize(requests);
     Deployment::Program& program = deployment.start(some_number(dice));
     deployment.expect_success(program, OperationKind::get, fmt::format("key{}", dice.below(1000)), "fails");
     deployment.finish();
-    const auto& requests = deployment.guarantees().requests();
-    const bool has_written = std::any_of(requests.begin() + static_cast<std::ptrdiff_t>(before), requests.end(),
-                                         [](const auto& request) { return request.writes; });
-    if (!has_written && requests.size() - before <= 3) continue;
+    const bool has_written = std::any_of(requests.begin() + before, requests.end(), [](auto& it) { return it.writes; });
+    const auto extra = std::ssize(requests) - before - 1;
+    if (has_written ? std::exchange(may_write, false) : extra <= 2) continue;
     throw Violation{Violation::Kind::guarantee, "needless",
-                    fmt::format("client {} makes {} requests for a get on an open server{}", program.index,
-                                requests.size() - before, has_written ? ", and writes" : "")};
+                    fmt::format("client {} makes {} extra requests on an open server{}", program.index, extra,
+                                has_written ? ", and writes" : "")};
   }
 }
 
