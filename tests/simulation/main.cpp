@@ -114,7 +114,7 @@ int main(int count, char** words) {
                        {"--session", &arguments.session},
                        {"--flow", &arguments.flow},
                        {"--service", &arguments.service},
-{"--shared", &arguments.shared}})) {
+                       {"--shared", &arguments.shared}})) {
     std::fputs(
         "usage: simulate [--session | --flow | --service | --shared] [--seeds N] [--first SEED] [--jobs N] | "
         "--seed SEED [--trace]\n",

@@ -1,5 +1,6 @@
 #include "simulation/world.hpp"
 
+#include <map>
 #include <string>
 
 #include "simulation/scenario.hpp"
@@ -68,6 +69,25 @@ TEST_CASE("A service keeps its load bounded, recovers and makes progress in each
   }
 }
 
+TEST_CASE("Programs that share a server open no shard twice, get their turns and lose no increment") {
+  for (std::uint64_t seed = 1; seed <= 700; ++seed) {
+    const Report report = run_shared_seed(seed);
+    if (report.violation)
+      FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --shared --trace");
+  }
+}
+
+TEST_CASE("Without their own keys such programs open shards twice and lose increments") {
+  std::map<std::string, int> violations;
+  for (std::uint64_t seed = 1; seed <= 140; ++seed) {
+    const Report report = run_shared_seed(seed, Tracing::off, core::OwnKeys::unused);
+    if (report.violation) ++violations[report.violation->check];
+  }
+  // Of these seeds, 60 have a crowd and 20 a counter.
+  CHECK(violations["opened-twice"] >= 20);
+  CHECK(violations["lost-increment"] >= 5);
+}
+
 // For `./dev test`. It is hidden, because the cases above cover its seeds.
 TEST_CASE("The first seeds of each scenario violate nothing", "[.][short]") {
   const auto check = [](const Report& report, std::uint64_t seed, const char* option) {
@@ -77,6 +97,7 @@ TEST_CASE("The first seeds of each scenario violate nothing", "[.][short]") {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) check(run_seed(seed), seed, " --session");
   for (std::uint64_t seed = 1; seed <= 20; ++seed) check(run_flow_seed(seed), seed, " --flow");
   check(run_service_seed(1), 1, " --service");
+  for (std::uint64_t seed = 1; seed <= 21; ++seed) check(run_shared_seed(seed), seed, " --shared");
 }
 
 TEST_CASE("A seed replays exactly") {
@@ -87,6 +108,7 @@ TEST_CASE("A seed replays exactly") {
     CHECK(first.steps == run_seed(seed).steps);
     CHECK(first.trace != run_seed(seed + 1, Tracing::on).trace);
     CHECK(run_flow_seed(seed, Tracing::on).trace == run_flow_seed(seed, Tracing::on).trace);
+    CHECK(run_shared_seed(seed, Tracing::on).trace == run_shared_seed(seed, Tracing::on).trace);
   }
 }
 

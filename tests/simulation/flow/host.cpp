@@ -13,8 +13,8 @@
 
 namespace norikv::simulation {
 
-FlowHost::FlowHost(const Scenario& scenario, Agenda& agenda, Trace& trace, Servers& servers,
-                   FlowChecks& guarantees, const FlowMutation* mutation, std::size_t client)
+FlowHost::FlowHost(const Scenario& scenario, Agenda& agenda, Trace& trace, Servers& servers, FlowChecks& guarantees,
+                   const FlowMutation* mutation, std::size_t client)
     : scenario_(scenario),
       client_(client),
       agenda_(agenda),
@@ -208,6 +208,7 @@ void FlowHost::check_calls_to(std::size_t node) {
 }
 
 std::string FlowHost::describe(const core::Call& call) const {
+  if (call.method == wire::Method::snapshot_shard) return std::string{wire::path(call.method)};
   const testing::Write write = decode_request(call.method, *call.payload + call.suffix).value().write;
   const std::string request = fmt::format("{} {}", wire::path(call.method), write.key);
   if (is_for_own_key(call)) return request + ' ' + write.value;

@@ -23,14 +23,15 @@ constexpr Duration harmless_freeze = std::chrono::seconds{1};
 // A client that may not write relies on a read of the lock for half a second. The rest is for two round trips.
 constexpr Duration time_to_notice_lock = std::chrono::milliseconds{750};
 
-}  // namespace
-
+/// The upper bound of the number of shards in a value of the lock.
 std::optional<std::uint32_t> recorded_in(const std::string& lock) {
-  constexpr std::string_view field = "max_shards=";
+  constexpr std::string_view field = ";max_shards=";
   const std::size_t found = lock.find(field);
   if (found == std::string::npos) return std::nullopt;
   return static_cast<std::uint32_t>(std::stoul(lock.substr(found + field.size())));
 }
+
+}  // namespace
 
 void SharedGuarantees::fail(std::string check, std::string detail) {
   if (!violation_) violation_ = Violation{Violation::Kind::guarantee, std::move(check), std::move(detail)};
@@ -103,7 +104,8 @@ void SharedGuarantees::check_is_removed(std::size_t client, const std::string& k
 
 void SharedGuarantees::check_lock_is_left(std::size_t client, const std::optional<std::string>& lock) {
   const std::string& owner = clients_[client].owner_field_;
-  if (lock && lock->find("state=free;") == std::string::npos && !owner.empty() && lock->find(owner) != std::string::npos)
+  if (lock && lock->find("state=free;") == std::string::npos && !owner.empty() &&
+      lock->find(owner) != std::string::npos)
     fail("lock-left", fmt::format("client {} was closed, and has left the lock at {}", client, *lock));
 }
 
@@ -125,9 +127,9 @@ void SharedGuarantees::check_openings() {
     const TimePoint began = *second->record->opening_began;
     for (const Request* const first : earlier[shard]) {
       if (first->record->opening_ended.value_or(TimePoint::max()) <= began || may_overlap(*first, *second)) continue;
-      return fail("opened-twice", fmt::format("client {} opens shard {} with {}, {} after client {} has begun that",
-                                              second->client, shard, second->key,
-                                              util::to_text(began - *first->record->opening_began), first->client));
+      return fail("opened-twice",
+                  fmt::format("client {} opens shard {} with {}, {} after client {} has begun that", second->client,
+                              shard, second->key, util::to_text(began - *first->record->opening_began), first->client));
     }
     earlier[shard].push_back(second);
   }

@@ -85,7 +85,4 @@ class SharedGuarantees {
   std::optional<Violation> violation_;
 };
 
-/// The upper bound of the number of shards in a value of the lock for openings.
-[[nodiscard]] std::optional<std::uint32_t> recorded_in(const std::string& lock);
-
 }  // namespace norikv::simulation

@@ -29,7 +29,7 @@ Load run_load(Deployment& deployment, Dice dice) {
   std::set<std::uint32_t> shards;
   std::vector<std::string> keys(dice.chance(0.5) ? 1 : dice.between(10, 24));
   for (std::size_t each = 0; each < keys.size(); ++each) {
-    const std::uint32_t shard = some_closed_shard(deployment, dice);
+    const std::uint32_t shard = some_closed_shard(deployment.scenario().cluster, dice);
     shards.insert(shard);
     keys[each] = deployment.key_in(shard, fmt::format("key-{}-", each));
   }
@@ -77,7 +77,8 @@ void run_open_server(Deployment& deployment, Dice& dice) {
   deployment.pass(1s);
 
   // Unless the number is recorded, one client may write.
-  bool may_write = recorded_in(deployment.stored(util::lock_key).value_or("")) != total;
+  const std::string lock = deployment.stored(util::lock_key).value_or("");
+  bool may_write = lock.find(fmt::format("max_shards={};", total)) == std::string::npos;
   for (int left = 4; left > 0; --left) {
     const std::deque<SharedGuarantees::Request>& requests = deployment.guarantees().requests();
     const auto before = std::ssize(requests);

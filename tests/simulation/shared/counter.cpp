@@ -18,7 +18,8 @@ class Counter {
   Counter(Deployment& deployment, Dice& dice)
       : deployment_(deployment),
         dice_(dice),
-        key_(deployment.key_in(dice.chance(0.2) ? 0 : some_closed_shard(deployment, dice), "counter")),
+        key_(deployment.key_in(dice.chance(0.2) ? 0 : some_closed_shard(deployment.scenario().cluster, dice),
+                               "counter")),
         writers_(dice.chance(0.3) ? 1 : dice.between(2, 4)) {}
 
   /// Each writer adds 1. Some of them are new programs.
@@ -40,9 +41,9 @@ class Counter {
   void check_total() {
     const std::uint64_t total = std::stoull(deployment_.stored(key_).value_or("0"));
     if (total >= stored_at_.size() && total <= succeeded_ + unknown_) return;
-    throw Violation{Violation::Kind::guarantee, "counter",
-                    fmt::format("the counter is {} after {} successes and {} unknown outcomes", total, succeeded_,
-                                unknown_)};
+    throw Violation{
+        Violation::Kind::guarantee, "counter",
+        fmt::format("the counter is {} after {} successes and {} unknown outcomes", total, succeeded_, unknown_)};
   }
 
  private:
@@ -71,8 +72,8 @@ class Counter {
     }
     const auto [other, is_first] = stored_at_.emplace(outcome.stored, arrived);
     if (is_first || std::chrono::abs(arrived - other->second) < distinguishable) return;
-    deployment_.guarantees().fail(
-        "lost-increment", fmt::format("client {} is the second that succeeds in storing {}", program.index, other->first));
+    deployment_.guarantees().fail("lost-increment", fmt::format("client {} is the second that succeeds in storing {}",
+                                                                program.index, other->first));
   }
 
   Deployment& deployment_;

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <deque>
-#include <numeric>
 #include <string>
 #include <vector>
 
@@ -12,19 +11,26 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// What all programs of a crowd do.
+struct Plan {
+  std::vector<std::uint32_t> shards;  ///< Each program has a key in each.
+  std::size_t programs = 0;
+  TimePoint until{};       ///< No round begins later.
+  bool turns_fit = false;  ///< The turns of all programs fit into the default timeout, so no operation may fail.
+};
+
 /// The user of one program. In each round it uses each of its keys, and repeats what fails.
 class Worker {
  public:
   enum class Style : std::uint8_t { one_result, in_sequence, at_once, in_bulk };
 
-  /// It begins no round after `until`.
-  Worker(Deployment& deployment, const std::vector<std::uint32_t>& shards, Deployment::Access access, TimePoint until,
-         Dice& dice)
+  Worker(Deployment& deployment, const Plan& plan, Deployment::Access access, Dice& dice)
       : deployment_(deployment),
         dice_(dice),
         program_(deployment.start(some_number(dice), access)),
         style_(static_cast<Style>(dice.below(access == Deployment::Access::writes ? 4 : 3))),
-        until_(until) {
+        plan_(plan) {
+    const std::vector<std::uint32_t>& shards = plan.shards;
     const std::size_t first = dice.below(shards.size());
     for (std::size_t each = 0; each < shards.size(); ++each) {
       const std::string prefix = fmt::format("key-{}-{}-", program_.index, each);
@@ -49,11 +55,9 @@ class Worker {
   }
 
   void on_outcome(std::size_t key, const Deployment::Outcome& outcome) {
-    const bool must_succeed =
-        deployment_.scenario().cluster.opening <= quick_opening && outcome.began >= deployment_.calm_since();
-    if (outcome.error && must_succeed) {
-      deployment_.guarantees().fail("fails", fmt::format("operation {} of client {} of {} with {} keys fails: {}", outcome.operation,
-                                                         program_.index, deployment_.programs().size(), keys_.size(), outcome.error->describe()));
+    if (outcome.error && plan_.turns_fit && outcome.began >= deployment_.calm_since()) {
+      deployment_.guarantees().fail("fails", fmt::format("operation {} of client {} fails: {}", outcome.operation,
+                                                         program_.index, outcome.error->describe()));
     }
     if (style_ == Style::one_result) return deployment_.close(program_);
     if (outcome.error) return deployment_.agenda().after(dice_.up_to(100ms), [this, key] { use(key); });
@@ -62,7 +66,7 @@ class Worker {
   }
 
   void end_round() {
-    is_done_ = deployment_.now() >= until_;
+    is_done_ = deployment_.now() >= plan_.until;
     if (!is_done_) return deployment_.agenda().after(dice_.up_to(1s), [this] { begin_round(); });
     if (dice_.chance(0.5)) deployment_.close(program_);
   }
@@ -71,7 +75,7 @@ class Worker {
   Dice& dice_;
   Deployment::Program& program_;
   const Style style_;
-  const TimePoint until_;
+  const Plan& plan_;
   std::vector<std::string> keys_;
   std::size_t left_ = 0;  // of this round's operations
   bool is_done_ = false;
@@ -95,28 +99,33 @@ void cause_trouble(Deployment& deployment, Trouble trouble, Dice& dice) {
   deployment.freeze(some_victim(deployment, dice), dice.up_to(dice.chance(0.5) ? 1s : 6s));
 }
 
+Plan draw_plan(const testing::ClusterConfig& cluster, TimePoint until, Dice& dice) {
+  Plan plan{.shards = {}, .programs = dice.between(2, dice.chance(0.6) ? 4 : 16), .until = until};
+  if (cluster.total_shards <= 16 && dice.chance(0.3)) {
+    for (std::uint32_t shard = 0; shard < cluster.total_shards; ++shard) plan.shards.push_back(shard);
+  } else {
+    for (std::uint64_t left = dice.between(1, cluster.opening > 5s ? 2 : 4); left > 0; --left)
+      plan.shards.push_back(some_closed_shard(cluster, dice));
+    if (dice.chance(0.3)) plan.shards.push_back(0);
+  }
+  // A turn can take 3 s. With four shards, the openings are over before a second program has had such a turn.
+  plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= (cluster.total_shards == 4 ? 4 : 2);
+  return plan;
+}
+
 }  // namespace
 
 void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
-  const Duration opening = deployment.scenario().cluster.opening;
-  std::vector<std::uint32_t> shards(dice.between(1, opening > 5s ? 2 : 4));
-  for (std::uint32_t& shard : shards) shard = some_closed_shard(deployment, dice);
-  if (dice.chance(0.3)) shards.push_back(0);
-  if (const std::uint32_t total = deployment.scenario().cluster.total_shards; total <= 16 && dice.chance(0.4)) {
-    shards.resize(total);
-    std::iota(shards.begin(), shards.end(), 0U);
-  }
-
+  const testing::ClusterConfig& cluster = deployment.scenario().cluster;
   const Duration troubled = trouble == Trouble::none ? 0s : dice.up_to(dice.chance(0.5) ? 2s : 8s);
-  const TimePoint until = deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s);
+  const Plan plan = draw_plan(cluster, deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s), dice);
   const Duration spread = dice.chance(0.4) ? dice.up_to(5ms) : dice.up_to(troubled + 2s);
   const double readers = dice.chance(0.2) ? 0.3 : 0;
-  const std::size_t count = dice.between(2, dice.chance(0.6) ? 5 : 16);
   std::deque<Worker> workers;
-  for (std::size_t each = 0; each < count; ++each) {
+  for (std::size_t each = 0; each < plan.programs; ++each) {
     const auto access = dice.chance(readers) ? Deployment::Access::reads : Deployment::Access::writes;
     deployment.agenda().after(dice.up_to(spread),
-                              [&, access] { workers.emplace_back(deployment, shards, access, until, dice); });
+                              [&, access] { workers.emplace_back(deployment, plan, access, dice); });
   }
   for (std::uint64_t left = trouble == Trouble::none ? 0 : dice.between(1, 2); left > 0; --left)
     deployment.agenda().after(dice.up_to(troubled), [&] { cause_trouble(deployment, trouble, dice); });
@@ -124,13 +133,13 @@ void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
 
   // The search for the number of shards opens some too.
   constexpr int most_openings_in_a_row = 20;
-  deployment.await(most_openings_in_a_row * (opening + 2s), "the programs to finish their work",
+  deployment.await(most_openings_in_a_row * (cluster.opening + 2s), "the programs to finish their work",
                    [&] { return std::ranges::all_of(workers, &Worker::is_done); });
   deployment.finish();
 }
 
 void run_dead_holder(Deployment& deployment, Dice& dice) {
-  const std::uint32_t shard = some_closed_shard(deployment, dice);
+  const std::uint32_t shard = some_closed_shard(deployment.scenario().cluster, dice);
   Deployment::Program& holder = deployment.start(some_number(dice));
   deployment.submit(holder, OperationKind::put, deployment.key_in(shard, "holder"), [](const auto&) {});
   deployment.pass(dice.up_to(700ms));
@@ -147,7 +156,8 @@ void run_dead_holder(Deployment& deployment, Dice& dice) {
   const bool writes = dice.chance(0.8);
   Deployment::Program& next =
       deployment.start(some_number(dice), writes ? Deployment::Access::writes : Deployment::Access::reads);
-  const std::string key = deployment.key_in(dice.chance(0.5) ? shard : some_closed_shard(deployment, dice), "next");
+  const std::string key =
+      deployment.key_in(dice.chance(0.5) ? shard : some_closed_shard(deployment.scenario().cluster, dice), "next");
   deployment.expect_success(next, writes && dice.chance(0.6) ? OperationKind::put : OperationKind::get, key,
                             "dead-holder");
   deployment.finish();

@@ -163,7 +163,8 @@ void Deployment::await(Duration limit, const char* what, const std::function<boo
   const TimePoint end_time = now() + limit;
   while (!done() && advance(end_time)) continue;
   if (!done())
-    throw Violation{Violation::Kind::guarantee, "progress", fmt::format("waited {} for {}", util::to_text(limit), what)};
+    throw Violation{Violation::Kind::guarantee, "progress",
+                    fmt::format("waited {} for {}", util::to_text(limit), what)};
 }
 
 void Deployment::pass(Duration time) {

@@ -16,8 +16,8 @@ inline constexpr Duration quick_opening = std::chrono::milliseconds{200};
   return dice.chance(0.6) ? Deployment::Number::hint : Deployment::Number::pinned;
 }
 
-[[nodiscard]] inline std::uint32_t some_closed_shard(const Deployment& deployment, Dice& dice) {
-  return static_cast<std::uint32_t>(dice.between(1, deployment.scenario().cluster.total_shards - 1));
+[[nodiscard]] inline std::uint32_t some_closed_shard(const testing::ClusterConfig& cluster, Dice& dice) {
+  return static_cast<std::uint32_t>(dice.between(1, cluster.total_shards - 1));
 }
 
 // crowd.cpp
