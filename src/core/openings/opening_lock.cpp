@@ -165,6 +165,8 @@ void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
       return;
     case State::free:
       released_at_ = now;
+      // The last claim of a commit wins, so one that followed at once would beat the clients that have been waiting.
+      next_write_ = std::max(next_write_, now + poll_interval + server::commit_interval);
       return;
   }
 }
