@@ -99,7 +99,8 @@ void cause_trouble(Deployment& deployment, Trouble trouble, Dice& dice) {
   deployment.freeze(some_victim(deployment, dice), dice.up_to(dice.chance(0.5) ? 1s : 6s));
 }
 
-Plan draw_plan(const testing::ClusterConfig& cluster, TimePoint until, Dice& dice) {
+Plan draw_plan(const Scenario& scenario, TimePoint until, Dice& dice) {
+  const testing::ClusterConfig& cluster = scenario.cluster;
   Plan plan{.shards = {}, .programs = dice.between(2, dice.chance(0.6) ? 4 : 16), .until = until};
   if (cluster.total_shards <= 16 && dice.chance(0.3)) {
     for (std::uint32_t shard = 0; shard < cluster.total_shards; ++shard) plan.shards.push_back(shard);
@@ -108,8 +109,9 @@ Plan draw_plan(const testing::ClusterConfig& cluster, TimePoint until, Dice& dic
       plan.shards.push_back(some_closed_shard(cluster, dice));
     if (dice.chance(0.3)) plan.shards.push_back(0);
   }
-  // A turn can take 3 s. With four shards, the openings are over before a second program has had such a turn.
-  plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= (cluster.total_shards == 4 ? 4 : 2);
+  // A turn can take 3 s. Nearby, four shards are open before a second program has had such a turn.
+  const bool is_soon_open = cluster.total_shards == 4 && scenario.latency < 1ms;
+  plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= (is_soon_open ? 4 : 2);
   return plan;
 }
 
@@ -118,7 +120,8 @@ Plan draw_plan(const testing::ClusterConfig& cluster, TimePoint until, Dice& dic
 void run_crowd(Deployment& deployment, Trouble trouble, Dice& dice) {
   const testing::ClusterConfig& cluster = deployment.scenario().cluster;
   const Duration troubled = trouble == Trouble::none ? 0s : dice.up_to(dice.chance(0.5) ? 2s : 8s);
-  const Plan plan = draw_plan(cluster, deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s), dice);
+  const Plan plan =
+      draw_plan(deployment.scenario(), deployment.now() + (trouble == Trouble::restarts ? troubled + 2s : 0s), dice);
   const Duration spread = dice.chance(0.4) ? dice.up_to(5ms) : dice.up_to(troubled + 2s);
   const double readers = dice.chance(0.2) ? 0.3 : 0;
   std::deque<Worker> workers;
@@ -144,7 +147,7 @@ void run_dead_holder(Deployment& deployment, Dice& dice) {
   deployment.submit(holder, OperationKind::put, deployment.key_in(shard, "holder"), [](const auto&) {});
   deployment.pass(dice.up_to(700ms));
   if (dice.chance(0.3))
-    deployment.freeze(holder, 1s + dice.up_to(8s));
+    deployment.freeze(holder, 6s + dice.up_to(3s));  // one that returns earlier takes its turn first
   else
     deployment.kill(holder);
   if (dice.chance(0.4)) {
