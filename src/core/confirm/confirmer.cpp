@@ -194,8 +194,8 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
     ShardOffset& offset = conditional_offset(request);
     offset.learn(*sample);
     const ShardOffset::Owner owner = offset.owner_of(*sample);
-    const bool is_uncertain =
-        offset.certainty() == ShardOffset::Certainty::unknown || owner == ShardOffset::Owner::unknown;
+    // A likely offset is too small if this write was lost, and the entry is that of the write before it.
+    const bool is_uncertain = offset.certainty() != ShardOffset::Certainty::certain;
     if (sample->offset != 0 && (is_uncertain || measured_.has_measured()) && measured_.can_measure(write.node)) {
       doubt = {{write.node, request.key, sample->offset, write.stream, write.sent, now},
                fate_of(write, found, false, now)};
