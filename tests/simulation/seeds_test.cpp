@@ -219,4 +219,12 @@ TEST_CASE("Seed 77880: views do not name the leaders of assumed shards") { check
 // The network delivered a view that a cut link had held back, before it reported the end of the outage.
 TEST_CASE("Seed 8175: the end of an outage precedes the node's views") { check_seed(8175); }
 
+// A write was lost, and took the same bytes of the write before it for its own, because their offset seemed likely.
+TEST_CASE("Seeds 13691, 19508 and 26018: an offset that is only likely is measured") {
+  for (const std::uint64_t seed : {13691U, 19508U, 26018U}) {
+    const Report report = run_shared_seed(seed);
+    if (report.violation) FAIL_CHECK("seed " << seed << ": " << report.violation->describe());
+  }
+}
+
 }  // namespace norikv::simulation_seeds_test

@@ -186,6 +186,7 @@ void Servers::serve_read(std::size_t node, const Shared& server_call, ServerRequ
   if (!entry) return refuse(server_call, node, entry.error());
   const std::optional<Entry> told = stale_or(request, *entry);
   if (!told && scenario_.dialects.missing_is_not_found) return reply(server_call, 5, "no such key");
+  if (told) trace_("node {} finds {} with index {}", node, request.write.key, told->version.index);
   core::Reply made;
   made.body = encode_get_response(told);
   reply(server_call, std::move(made));
@@ -277,6 +278,7 @@ void Servers::poll_write(const std::shared_ptr<UnderWay>& write) {
 }
 
 void Servers::finish_write(const Shared& server_call, Version version) {
+  trace_("a write is acknowledged with index {}", version.index);
   core::Reply made;
   made.body = server_call->method == wire::Method::put ? encode_put_response(version) : encode_remove_response(version);
   if (scenario_.dialects.says_it_keeps_writes) made.body->append(wire::keeps_writes_field);

@@ -109,9 +109,9 @@ Plan draw_plan(const Scenario& scenario, TimePoint until, Dice& dice) {
       plan.shards.push_back(some_closed_shard(cluster, dice));
     if (dice.chance(0.3)) plan.shards.push_back(0);
   }
-  // A turn can take 3 s. Nearby, four shards are open before a second program has had such a turn.
-  const bool is_soon_open = cluster.total_shards == 4 && scenario.latency < 1ms;
-  plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= (is_soon_open ? 4 : 2);
+  // A turn can take 3 s, which leaves time for one more only nearby. Turns are short if there are only four shards.
+  const std::size_t fitting = (scenario.latency < 1ms ? 2 : 1) * (cluster.total_shards == 4 ? 2 : 1);
+  plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= fitting;
   return plan;
 }
 
