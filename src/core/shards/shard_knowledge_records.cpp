@@ -90,7 +90,9 @@ std::optional<std::string> ShardKnowledge::take_check_key(std::size_t index) {
 std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key, TimePoint served) const {
   const Node& node = node_at(index);
   if (numbers_for_openings(node).is_only(total_)) return ShardOfKey{jump_hash(key, total_), total_};
-  if (unlisted_opening(node)) return std::nullopt;
+  // A larger epoch may be from before a restart, and a write can't wait until the views have caught up with it.
+  const std::uint64_t epoch = node.evidence.epoch();
+  if (node.found_out.opened_in == epoch || node.recorded.opened_in == epoch) return std::nullopt;
   // To find a key of a shard takes as many tries as there are shards. A server with more than this would need 4 TiB.
   constexpr std::uint32_t most_in_practice = 16'384;
   const std::uint32_t most = std::min(trusted_most(node), std::max(most_in_practice, proven_.least));
