@@ -26,9 +26,23 @@ void check_service_seed(std::uint64_t seed) {
     FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --service --trace");
 }
 
+void check_shared_seed(std::uint64_t seed) {
+  const simulation::Report report = simulation::run_shared_seed(seed);
+  if (report.violation)
+    FAIL_CHECK(report.violation->describe() << "\n  replay: ./dev simulate --seed " << seed << " --shared --trace");
+}
+
 }  // namespace
 
 // --- Faults of the client ---
+
+// A write was lost, and took the same bytes of the write before it for its own, because their offset seemed likely.
+TEST_CASE("Seeds 13691, 19508 and 26018: an offset that is only likely is measured") {
+  for (const std::uint64_t seed : {13691U, 19508U, 26018U}) check_shared_seed(seed);
+}
+
+// The lock named an epoch from before a restart, and a measurement waited for the view with that epoch.
+TEST_CASE("Seed 27684: a lone writer's update succeeds after an early restart") { check_shared_seed(27684); }
 
 // The loop was blocked beyond the deadline of an entry, which sent nothing more although that deadline was postponed.
 TEST_CASE("Seed 22177: an entry goes on when its deadline is postponed late") { check_seed(22177); }
@@ -218,13 +232,5 @@ TEST_CASE("Seed 77880: views do not name the leaders of assumed shards") { check
 
 // The network delivered a view that a cut link had held back, before it reported the end of the outage.
 TEST_CASE("Seed 8175: the end of an outage precedes the node's views") { check_seed(8175); }
-
-// A write was lost, and took the same bytes of the write before it for its own, because their offset seemed likely.
-TEST_CASE("Seeds 13691, 19508 and 26018: an offset that is only likely is measured") {
-  for (const std::uint64_t seed : {13691U, 19508U, 26018U}) {
-    const Report report = run_shared_seed(seed);
-    if (report.violation) FAIL_CHECK("seed " << seed << ": " << report.violation->describe());
-  }
-}
 
 }  // namespace norikv::simulation_seeds_test
