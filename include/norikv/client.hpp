@@ -105,7 +105,8 @@ class Client {
 
   /// Finds the server's number of shards: reads a few keys, and sees which shards the topology views list afterwards.
   /// That takes a few seconds, and can create shards (256 MiB of disk each with NoriKV 0.1.0): at most 4 if the number
-  /// is a power of two up to 65,536. Each address must lead to one node, not to a balancer over several.
+  /// is a power of two up to 65,536. Each address must lead to one node, not to a balancer over several. It can
+  /// write the lock for opening shards, in which it records the number.
   ///
   /// [loop thread, or while the loop does not run] The search keeps the loop alive, with handles that the application
   /// must not close. The callback runs after they are released; inside this call only if `loop` is null. The log and

@@ -50,7 +50,7 @@ class World : private test::Driver::Host {
 
   const ClientOptions options;
   TimePoint now{1h};
-  core::Session session{options, 1};
+  core::Session session{options, 1, {}, core::OwnKeys::unused};
   flow::Admission admission{options.limits, session.leader_table(), 1};
   flow::Flow flow{options, session, admission, [this] { return now; }, [this](const auto&) { return traffic(); }};
 

@@ -344,7 +344,7 @@ interface ConnectionEvent { node: string; state: 'connecting' | 'connected' | 'l
 (value: ConnectionEvent): norikv.ConnectionEvent => value;
 (key: keyof ConnectionEvent): keyof norikv.ConnectionEvent => key;
 
-interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream' | 'shard_count_unchecked' | norikv.WarningEvent['kind']; message: string; node: string | null; shard: number; }
+interface WarningEvent { kind: 'write_collision' | 'shard_count_mismatch' | 'writes_dropped' | 'rival_leaders' | 'no_topology_stream' | 'shard_count_unchecked' | 'opening_without_lock' | norikv.WarningEvent['kind']; message: string; node: string | null; shard: number; }
 (value: WarningEvent): norikv.WarningEvent => value;
 (key: keyof WarningEvent): keyof norikv.WarningEvent => key;
 

@@ -92,9 +92,10 @@ Examples:
 inline constexpr const char* import_more =
     R"(A table needs a header with the columns key and value, or --key-field and --value-field, or
 --no-header. A column or field whose name ends in _base64 is decoded, and so is the value of an entry
-whose column or field base64 is true, unless you pass --base64 none. A JSON value that is no string is stored as its source text. With --base64 a
-null value is empty, and so is a missing one if no other field could be the value. Nothing is
-trimmed. Of equal keys the last wins. A table whose quotes or backslashes are ambiguous needs --format.
+whose column or field base64 is true, unless you pass --base64 none. A JSON value that is no string is
+stored as its source text. With --base64 a null value is empty, and so is a missing one if no other
+field could be the value. Nothing is trimmed. Of equal keys the last wins.
+A table whose quotes or backslashes are ambiguous needs --format.
 
 Formats:
   csv          quotes enclose cells, as in RFC 4180

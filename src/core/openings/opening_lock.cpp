@@ -10,8 +10,6 @@ namespace {
 // Each read adds at most this to the time for which the value has not changed. A server that delays the reads of the
 // waiting clients delays the holder's writes too.
 constexpr Duration longest_counted_gap = std::chrono::milliseconds{400};
-// After its turn a client leaves the lock free for so long that the others notice, also at a distance.
-constexpr Duration pause_after_turn = 3 * OpeningLock::poll_interval;
 
 }  // namespace
 
@@ -100,7 +98,6 @@ std::optional<OwnRequest> OpeningLock::read_at(TimePoint at, TimePoint now) {
 std::optional<OwnRequest> OpeningLock::write(State state, const Situation& situation, TimePoint now) {
   if (state == State::free) permit_ends_ = {};
   if (now < next_write_) return wait_until(next_write_);
-  if (state == State::free && is_turn_over_) next_write_ = now + server::slowest_prompt_answer + pause_after_turn;
   OwnRequest request{wire::Method::put, std::string{util::lock_key},
                      encode({state, owner_, ++writes_, situation.record})};
   if (seen_.entry)

@@ -34,7 +34,7 @@ class Openings {
   /// Registers the opening request, or replaces its shards.
   void set_shards(CallId call, std::size_t node, Shards shards) {
     const auto [entry, is_new] = openings_.try_emplace(call);
-    if (is_new) ++nodes_[node].openings;
+    if (is_new) nodes_[node].openings.insert(call);
     Opening& opening = entry->second;
     for (const std::uint32_t shard : opening.shards) {
       const auto place = places_.find(place_of(shard, opening.node));
@@ -68,7 +68,7 @@ class Openings {
     }
     env_.timers.cancel(opening.timer);
     set_shards(call, opening.node, {});
-    --nodes_[opening.node].openings;
+    nodes_[opening.node].openings.erase(call);
     openings_.erase(call);
     return waiters;
   }
@@ -105,7 +105,12 @@ class Openings {
     const auto found = nodes_.find(index);
     if (found == nodes_.end()) return false;
     const Node& node = found->second;
-    return node.openings >= server::max_openings && (node.has_sent_view || !node.has_failed_stream);
+    return node.openings.size() >= server::max_openings && (node.has_sent_view || !node.has_failed_stream);
+  }
+  [[nodiscard]] std::optional<CallId> oldest(std::size_t index) const {
+    const auto found = nodes_.find(index);
+    if (found == nodes_.end() || found->second.openings.empty()) return std::nullopt;
+    return *found->second.openings.begin();
   }
   [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
 
@@ -117,7 +122,7 @@ class Openings {
   };
 
   struct Node {
-    std::size_t openings = 0;
+    std::set<CallId> openings;
     std::set<std::pair<TimePoint, OpId>> waiters;
     bool has_sent_view = false;
     bool has_failed_stream = false;

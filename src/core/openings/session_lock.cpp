@@ -163,10 +163,8 @@ bool Session::try_check_shard_count(std::size_t node, TimePoint now) {
 }
 
 std::optional<TimePoint> Session::oldest_opening(std::size_t node) const {
-  for (const CallId id : openings_.calls()) {
-    if (const CallRecord& call = calls_.at(id); call.node == node) return call.started;
-  }
-  return std::nullopt;
+  const std::optional<CallId> oldest = openings_.oldest(node);
+  return oldest ? std::optional{calls_.at(*oldest).started} : std::nullopt;
 }
 
 }  // namespace norikv::core

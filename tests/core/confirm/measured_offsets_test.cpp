@@ -16,7 +16,7 @@ namespace {
 
 /// A server with one offset for all shards, which answers at once.
 struct World {
-  explicit World(GivenShards given = {4, true}) : shards(given) {}
+  explicit World(GivenShards given = {4, true}) : shards(given) { shards.on_answer(0, 3, key_hash("user:123"), now); }
 
   OwnAnswer serve(const OwnRequest& request) {
     if (request.method == wire::Method::get) {
