@@ -66,6 +66,7 @@ std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, 
     return wait_until(read_expires);
   }
   if (situation.has_waiters) return try_claim(situation, now);
+  if (now < next_write_) return wait_until(next_write_);
   may_record_ = false;
   return is_free() && can_write_ ? write(State::free, situation, now) : std::nullopt;
 }
@@ -163,7 +164,9 @@ void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
     case State::free:
       released_at_ = now;
       // The last claim of a commit wins, so one that followed at once would beat the clients that have been waiting.
-      next_write_ = std::max(next_write_, now + poll_interval + server::commit_interval);
+      // A server that answers at once, such as a test's, has no such race.
+      if (is_turn_over_ || now - sent >= server::fastest_commit)
+        next_write_ = std::max(next_write_, now + poll_interval + server::commit_interval);
       return;
   }
 }
