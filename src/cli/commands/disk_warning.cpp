@@ -11,6 +11,9 @@ namespace norikv::cli {
 
 DiskWarning::DiskWarning(const Client& client, const Target& target, Work& work)
     : client_(client), target_(target), work_(work) {
+  views_ = client.topology().subscribe([at_start = open_at_start_](const TopologyEvent& event) {
+    if (*at_start == 0) *at_start = open_shards_of(*event.after).value_or(ShardSet{}).size();
+  });
   work_.on_draw = [this] {
     if (TimePoint::clock::now() >= next_check_) check();
   };
@@ -33,9 +36,8 @@ void DiskWarning::finish() {
 void DiskWarning::check() {
   if (is_done_) return;
   std::optional<ShardSet> open = open_shards_of(*client_.cluster());
-  if (!open) return;
+  if (!open || *open_at_start_ == 0) return;
   next_check_ = TimePoint::clock::now() + Work::redraw_interval;
-  if (!open_at_start_) open_at_start_ = open->size();
   known_shards_ = *open->rbegin() + 1;
   for (const std::string& key : keys_) open->insert(shard_of(key, known_shards_));
   if (open->size() <= std::max<std::size_t>(*open_at_start_, max_shards_unasked)) return;

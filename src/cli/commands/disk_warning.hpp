@@ -1,8 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -36,7 +37,9 @@ class DiskWarning {
   const TimePoint started_ = TimePoint::clock::now();
   TimePoint next_check_{};
   std::vector<std::string> keys_;  // the first ones, with their prefix
-  std::optional<std::size_t> open_at_start_;
+  // By the first view. The client's thread sets it, because a later view may list the import's own shards.
+  std::shared_ptr<std::atomic<std::size_t>> open_at_start_ = std::make_shared<std::atomic<std::size_t>>(0);
+  Subscription views_;
   std::uint32_t known_shards_ = 0;  // so many exist for certain
   bool is_done_ = false;
 };
