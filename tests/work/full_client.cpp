@@ -8,6 +8,7 @@
 
 #include "norikv.pb.h"
 #include "support/session_script.hpp"
+#include "util/own_keys.hpp"
 #include "work/counter.hpp"
 
 namespace norikv::work_test {
@@ -240,9 +241,13 @@ void FullClient::receive(core::Call call) {
   v1::PutRequest message;  // A get has its key in the same field.
   static_cast<void>(message.ParseFromString(*call.payload));
   open_.insert(jump_hash(key_hash(message.key()), shards_));
-  if (call.method == wire::Method::put) return reply(call.id, test::written(indices_[message.key()] = ++last_index_));
+  const bool is_lock = message.key() == util::lock_key;
+  if (call.method == wire::Method::put) {
+    if (is_lock) lock_ = message.value();
+    return reply(call.id, test::written(indices_[message.key()] = ++last_index_));
+  }
   const auto index = indices_.find(message.key());
-  reply(call.id, index == indices_.end() ? test::missing() : test::found("", index->second));
+  reply(call.id, index == indices_.end() ? test::missing() : test::found(is_lock ? lock_ : "", index->second));
 }
 
 void FullClient::reply(core::CallId id, core::Reply reply) {

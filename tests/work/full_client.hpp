@@ -93,6 +93,7 @@ class FullClient : private test::Driver::Host, private watch::Server {
 
   State state_ = State::answers;
   std::uint32_t shards_ = 4;
+  std::string lock_;  // The values of all other keys are empty.
   std::set<std::uint32_t> open_{0};
   std::map<std::string, std::uint64_t> indices_;  // of the stored keys
   std::map<core::CallId, core::Call> held_;
