@@ -1,5 +1,6 @@
 // What keeps several clients of one server from losing writes. These tests take real time for openings and commits.
 #include <algorithm>
+#include <array>
 #include <list>
 #include <thread>
 
@@ -150,18 +151,30 @@ TEST_CASE("After a restart a watch opens its shard at once, unless its client ca
   CHECK(guest.loop().run_until([&] { return value == "new"; }, 4s) == !is_denied);
 }
 
-TEST_CASE("Of two new clients that put the same value with absent, one succeeds") {
-  Cluster cluster = start({.commit_delay = true, .election = 5ms});
-  const std::vector<std::string> keys = keys_of(1, 2);
-  cluster.seed(keys[0], "so that reads and acknowledgements have different indexes");
-  blocking::Client first = client_of(cluster);
-  blocking::Client second = client_of(cluster);
-  REQUIRE(first.put(keys[0], "the next commit is 150 ms away when this ends"));
-  REQUIRE(second.put(keys[0], "likewise"));
-  auto earlier = future::put(first.client(), keys[1], "taken", {.precondition = absent});
-  std::this_thread::sleep_for(30ms);  // The server gives writes that are much closer the same index.
-  const Result<Written> later = second.put(keys[1], "taken", {.precondition = absent});
-  CHECK(earlier.get().has_value() != later.has_value());
+// With three keys or more, equal wrong samples could make an estimate of the offset certain.
+TEST_CASE("Of two new clients that put the same values with absent, at most one succeeds for each key") {
+  // Without a window of overlap, no two writes get the same index.
+  Cluster cluster = start({.commit_delay = true, .election = 5ms, .overlap_window = 0ms});
+  std::vector<std::string> keys = keys_of(1, 5);
+  const std::string other_key = keys.back();
+  keys.pop_back();
+  cluster.seed(other_key, "so that reads and acknowledgements have different indexes");
+  ClientOptions options = cluster.client_options();
+  options.pin_shards = true;
+  std::array clients{blocking::Client::create(options).value(), blocking::Client::create(options).value()};
+  for (blocking::Client& client : clients) REQUIRE(client.put(other_key, "the next commit is now 150 ms away"));
+
+  std::array<std::vector<std::future<Result<Written>>>, 2> puts;
+  for (std::size_t number = 0; number < clients.size(); ++number) {
+    for (const std::string& key : keys)
+      puts[number].push_back(future::put(clients[number].client(), key, "taken", {.precondition = absent}));
+    std::this_thread::sleep_for(45ms);  // The writes of a shard are 10 ms apart.
+  }
+  for (std::size_t key = 0; key < keys.size(); ++key) {
+    const bool first_succeeds = puts[0][key].get().has_value();
+    CHECK_FALSE((puts[1][key].get().has_value() && first_succeeds));
+    CHECK(cluster.stored(keys[key]) == "taken");
+  }
 }
 
 TEST_CASE("A lone writer gets no error after a restart") {

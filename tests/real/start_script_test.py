@@ -124,14 +124,18 @@ class Deployment(Case):
                 self.restart_under_load(self.kill)
 
     def test_without_script(self):
-        """without the script the lock keeps the same services from opening a shard twice"""
+        """without the script the lock keeps the same services from opening a shard twice, and from losing puts"""
         for number in range(ROUNDS):
             with self.subTest(number), real_server() as server:
                 with Services(server) as services:
                     services.await_successes()
                     server.do("restart")
+                    restarted = time.monotonic()
                     services.await_successes()
                 self.assertEqual(server.openings(), ONCE_EACH)
+                time.sleep(2 * UNSYNCED)
+                server.do("restart")  # The loss from a second opening shows only now.
+                self.assertEqual([key for key in services.missing(server) if services.confirmed[key] > restarted], [])
 
     def test_control(self):
         """without the script, services that do not take the lock open a shard twice"""
