@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include <norikv/routing.hpp>
@@ -87,13 +88,13 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
 /// Comes before the user's writes of the same turn, which then wait.
 void Session::start_delayed_writes(TimePoint now) {
   const auto is_delayed = [now](const DelayedWrite& write) { return now < write.at; };
-  const auto due = std::ranges::stable_partition(delayed_writes_, is_delayed);
-  for (DelayedWrite& write : due) {
+  const auto due = std::stable_partition(delayed_writes_.begin(), delayed_writes_.end(), is_delayed);
+  for (DelayedWrite& write : std::span{due, delayed_writes_.end()}) {
     static_cast<void>(writes_.reserve_gap(write.lane, now));
     write.call.decided = now;
     env_.out.actions.emplace_back(std::move(write.call));
   }
-  delayed_writes_.erase(due.begin(), due.end());
+  delayed_writes_.erase(due, delayed_writes_.end());
 }
 
 /// `op`: the operation that the request has stood in for, if any.

@@ -196,7 +196,7 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
     const ShardOffset::Owner owner = offset.owner_of(*sample);
     // A likely offset is too small if this write was lost, and the entry is that of the write before it.
     const bool is_uncertain = offset.certainty() != ShardOffset::Certainty::certain;
-    if (sample->offset != 0 && (is_uncertain || measured_.has_measured()) && measured_.can_measure(write.node)) {
+    if (sample->offset != 0 && (is_uncertain || measured_.is_in_use()) && measured_.can_measure(write.node)) {
       doubt = {{write.node, request.key, sample->offset, write.stream, write.sent, now},
                fate_of(write, found, false, now)};
       if (author_of(*doubt, now) != MeasuredOffsets::Author::self) sample.reset();  // It may be wrong.

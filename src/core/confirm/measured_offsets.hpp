@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "core/confirm/offset_measurement.hpp"
 #include "core/ids.hpp"
@@ -35,8 +36,9 @@ class MeasuredOffsets {
   };
   /// False if the client will never know which of its own keys shares a shard with a given key.
   [[nodiscard]] bool can_measure(std::size_t node) const { return is_enabled_ && shards_.can_locate(node); }
-  /// Whether any offset has been measured, which is then better evidence than an estimate.
-  [[nodiscard]] bool has_measured() const { return has_measured_; }
+  /// Whether an offset has been measured, or is about to be. An estimate must not be used then, because the samples
+  /// that were in doubt may have made it certain.
+  [[nodiscard]] bool is_in_use() const { return is_in_use_; }
   /// Starts a measurement if one is needed.
   [[nodiscard]] Author author_of(const Question& question, TimePoint now);
 
@@ -44,7 +46,9 @@ class MeasuredOffsets {
   struct Place {
     std::size_t node = 0;
     std::uint32_t shard = 0;
-    friend auto operator<=>(const Place&, const Place&) = default;
+    friend bool operator<(Place one, Place other) {
+      return std::pair{one.node, one.shard} < std::pair{other.node, other.shard};
+    }
   };
   struct Due {
     Place place;
@@ -76,7 +80,7 @@ class MeasuredOffsets {
   std::map<Place, Measured> measured_;
   std::set<Place> running_;
   std::map<CallId, Place> calls_;
-  bool has_measured_ = false;
+  bool is_in_use_ = false;  // until a measurement fails
 };
 
 }  // namespace norikv::core

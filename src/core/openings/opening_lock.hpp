@@ -68,7 +68,7 @@ class OpeningLock {
 
   /// `owner` must differ from that of every other client.
   OpeningLock(std::string owner, Role role, util::Random& random)
-      : owner_(std::move(owner)), role_(role), random_(random) {}
+      : owner_(std::move(owner)), random_(random), role_(role) {}
 
   /// The request to send now, if any. `on_answer` must follow before there is another.
   [[nodiscard]] std::optional<OwnRequest> next_request(const Situation& situation, TimePoint now);
@@ -139,17 +139,17 @@ class OpeningLock {
   void forget_missing_views();
 
   const std::string owner_;
-  const Role role_;
   util::Random& random_;
+  const Role role_;
 
   Awaits awaits_ = Awaits::nothing;
+  bool is_current_ = false;           // `seen_` is from the server's present process
+  std::uint32_t lost_creations_ = 0;  // each has used up an idempotency key
   Seen seen_;
-  bool is_current_ = false;  // `seen_` is from the server's present process
   std::optional<Written> written_;
   std::uint64_t writes_ = 0;
-  std::uint32_t lost_creations_ = 0;  // each has used up an idempotency key
-  TimePoint next_read_{};             // at the earliest
-  TimePoint next_write_{};            // likewise
+  TimePoint next_read_{};   // at the earliest
+  TimePoint next_write_{};  // likewise
   std::optional<TimePoint> deadline_;
 
   std::optional<TimePoint> viewless_since_;  // when the lock was first needed without a view

@@ -110,7 +110,7 @@ Plan draw_plan(const Scenario& scenario, TimePoint until, Dice& dice) {
     if (dice.chance(0.3)) plan.shards.push_back(0);
   }
   // A turn can take 3 s, which leaves time for one more only nearby. Turns are short if there are only four shards.
-  const std::size_t fitting = (scenario.latency < 1ms ? 2 : 1) * (cluster.total_shards == 4 ? 2 : 1);
+  const std::size_t fitting = std::size_t{scenario.latency < 1ms ? 2U : 1U} * (cluster.total_shards == 4 ? 2U : 1U);
   plan.turns_fit = cluster.opening <= quick_opening && plan.programs <= fitting;
   return plan;
 }
