@@ -171,11 +171,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   record.opens = !closed.empty() && !reads_lock;
   if (record.runs_on())
     call.deadline = call.latest = now + std::max(server::longest_opening, env_.options.retry.attempt_timeout);
-  if (tokens_.enabled()) {
-    const TokenCache::Usable& token = *tokens_.use(now);  // not null: callers have checked `may_send`
-    call.metadata.emplace_back(tokens_.metadata_key(), token.value);
-    record.token = token.generation;
-  }
+  if (tokens_.enabled()) attach_token(*tokens_.use(now), call, record);  // not null: callers have checked `may_send`
   record.bytes = call.payload->size();
   record.deadline = call.deadline;
   record.latest = call.latest;

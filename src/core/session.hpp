@@ -235,6 +235,7 @@ class Session {
 
   // session_tokens.cpp: operations that wait for a token
   [[nodiscard]] bool may_send(const Operation& op, TimePoint now);
+  void attach_token(const TokenCache::Usable& token, Call& call, CallRecord& record) const;
   void await_token(Operation& op);
   void poll_token_cache(TimePoint now);
   void resume_token_waiters(TimePoint now);
@@ -300,6 +301,7 @@ class Session {
   void search_shard_count(TimePoint now);
   [[nodiscard]] OpId add_search_read(const std::string& key, TimePoint now);
   void follow_shard_count(TimePoint now);
+  [[nodiscard]] std::uint32_t lane_count() const;
   void move_operations(TimePoint now);
   void move_to_new_shard(Operation& op, TimePoint now);
   void leave_former_lane(Operation& op, const Place& former, TimePoint now);

@@ -68,18 +68,14 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
   record.has_level_text = true;
   record.bytes = call.payload->size();
   record.deadline = record.latest = call.deadline;
-  if (token != nullptr) {
-    call.metadata.emplace_back(tokens_.metadata_key(), token->value);
-    record.token = token->generation;
-  }
+  if (token != nullptr) attach_token(*token, call, record);
   const CallId id = call.id = calls_.add(record, false);
   if (effect_of(call.method) == Effect::read) {
     env_.out.actions.emplace_back(std::move(call));
     return id;
   }
   // The server would lose one of two writes that are close together.
-  const std::optional<ShardRange> range = leader_table().queueing_range();
-  const std::uint32_t lane = jump_hash(key, range ? range->least : total_shards_);
+  const std::uint32_t lane = jump_hash(key, lane_count());
   delayed_writes_.push_back({std::move(call), lane, writes_.reserve_gap(lane, now)});
   start_delayed_writes(now);
   return id;

@@ -10,6 +10,11 @@ bool Session::may_send(const Operation& op, TimePoint now) {
   return !tokens_.enabled() || tokens_.use(now, op.retries.refused_token()) != nullptr;
 }
 
+void Session::attach_token(const TokenCache::Usable& token, Call& call, CallRecord& record) const {
+  call.metadata.emplace_back(tokens_.metadata_key(), token.value);
+  record.token = token.generation;
+}
+
 void Session::await_token(Operation& op) {
   // The pending reply continues the operation.
   if (op.in_flight.any()) return;

@@ -94,10 +94,8 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
 bool Session::has_only_recent_openings(std::size_t node, const Request& request) const {
   const TimePoint half_time = request.submitted + (request.deadline - request.submitted) / 2;
   if (calls_.last_success(node) <= half_time) return false;
-  return std::ranges::all_of(openings_.calls(), [&](CallId id) {
-    const CallRecord& call = calls_.at(id);
-    return call.node != node || call.started > half_time;
-  });
+  const std::optional<TimePoint> oldest = oldest_opening(node);
+  return !oldest || *oldest > half_time;
 }
 
 /// The node that is probably opening the shard. A node that does not seem to be alive, or has a successor, is not.

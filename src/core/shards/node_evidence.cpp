@@ -88,9 +88,7 @@ void NodeEvidence::begin(TimePoint now) {
 /// False if the views lack the key's shard under every number, as an outdated view may.
 bool NodeEvidence::try_prove(std::uint64_t key) {
   if (!lists(jump_hash(key, *highest_ + 1))) return false;
-  std::uint32_t most = most_.value_or(ShardSearch::max_shards);
-  while (jump_hash(key, most) > *highest_) most = jump_hash(key, most);
-  most_ = most;
+  most_ = most_shards_for(key, *highest_ + 1, most_.value_or(ShardSearch::max_shards));
   return true;
 }
 

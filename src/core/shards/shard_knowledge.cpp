@@ -107,7 +107,7 @@ void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& req
   const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
   if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
   const std::uint32_t before = likely_most_;
-  while (jump_hash(request.key, likely_most_) >= total_) likely_most_ = jump_hash(request.key, likely_most_);
+  likely_most_ = most_shards_for(request.key, total_, likely_most_);
   if (likely_most_ != before) ++revision_;
 }
 

@@ -195,7 +195,6 @@ class ShardKnowledge {
   [[nodiscard]] ShardRecord record_of(const Node& node) const;
   [[nodiscard]] static bool is_current(const Node& node, std::optional<std::uint64_t> epoch);
   [[nodiscard]] static std::optional<std::uint64_t> unlisted_opening(const Node& node);
-  [[nodiscard]] std::uint32_t lowest_unlisted(std::uint64_t key, std::uint32_t most) const;
   [[nodiscard]] bool needs_search() const;
 
   const GivenShards given_;

@@ -23,18 +23,12 @@ std::optional<std::uint64_t> ShardKnowledge::unlisted_opening(const Node& node) 
   return std::max(if_current(node.found_out.opened_in), if_current(node.recorded.opened_in));
 }
 
-/// The first shard above all listed ones that the key can be in, or else `most`.
-std::uint32_t ShardKnowledge::lowest_unlisted(std::uint64_t key, std::uint32_t most) const {
-  while (jump_hash(key, most) >= proven_.least) most = jump_hash(key, most);
-  return most;
-}
-
 /// The key's shard was open already. If the view is complete, the higher shards that the key could be in do not exist.
 void ShardKnowledge::note_open_shard(Node& node, std::uint64_t key) {
   if (unlisted_opening(node)) return;
   node.found_out = record_of(node);
   ShardRecord& found = node.found_out;
-  found.likely_most = lowest_unlisted(key, found.likely_most.value_or(recorded_most(node)));
+  found.likely_most = most_shards_for(key, proven_.least, found.likely_most.value_or(recorded_most(node)));
   found.likely_in = std::max(found.likely_in.value_or(0), node.evidence.epoch());
 }
 
@@ -97,7 +91,7 @@ std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_
   constexpr std::uint32_t most_in_practice = 16'384;
   const std::uint32_t most = std::min(trusted_most(node), std::max(most_in_practice, proven_.least));
   // The key's shard is open, so a later view lists it.
-  const std::uint32_t total = node.last_view > served ? lowest_unlisted(key, most) : most;
+  const std::uint32_t total = node.last_view > served ? most_shards_for(key, proven_.least, most) : most;
   const std::uint32_t shard = jump_hash(key, total);
   return node.evidence.lists(shard) ? std::optional{ShardOfKey{shard, total}} : std::nullopt;
 }

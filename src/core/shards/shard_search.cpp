@@ -39,6 +39,11 @@ std::uint32_t likeliest(std::uint32_t least, std::uint32_t most) {
 
 }  // namespace
 
+std::uint32_t most_shards_for(std::uint64_t key, std::uint32_t listed, std::uint32_t most) {
+  while (jump_hash(key, most) >= listed) most = jump_hash(key, most);
+  return most;
+}
+
 ShardSearch::ShardSearch(std::uint32_t highest, std::uint32_t most, std::uint32_t hint)
     : at_least_(highest + 1), hint_(hint) {
   existing_.insert(highest);

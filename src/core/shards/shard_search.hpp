@@ -11,6 +11,9 @@ namespace norikv::core {
 /// This key is in shard 0 for any number of shards up to 2^20, so a read of it opens no shard.
 inline constexpr std::string_view key_of_shard_0 = "vectors 266448";
 
+/// The largest number of shards, up to `most`, with which the key is in one of the first `listed` shards.
+[[nodiscard]] std::uint32_t most_shards_for(std::uint64_t key, std::uint32_t listed, std::uint32_t most);
+
 /// Chooses the keys whose reads reveal the server's number of shards. Pure.
 ///
 /// As the number of shards grows, jump hash moves a key through a fixed ascending sequence of shards; the key is in the
