@@ -7,11 +7,9 @@
 namespace norikv::core {
 
 MeasuredOffsets::Author MeasuredOffsets::author_of(const Question& question, TimePoint now) {
+  was_asked_ = true;
   const std::optional<ShardOfKey> shard = shards_.locate(question.node, question.key, question.sent);
-  if (!shard) {
-    is_in_use_ = can_measure(question.node);
-    return is_in_use_ ? Author::pending : Author::unknown;
-  }
+  if (!shard) return can_measure(question.node) ? Author::pending : Author::unknown;
   const Place place{question.node, shard->shard};
   if (const auto found = measured_.find(place); found != measured_.end()) {
     const Measured& measured = found->second;
@@ -28,7 +26,6 @@ MeasuredOffsets::Author MeasuredOffsets::author_of(const Question& question, Tim
   }
   measured_.emplace(place, Measured{{*shard, random_, now}, now, question.stream});
   running_.insert(place);
-  is_in_use_ = true;
   return Author::pending;
 }
 
@@ -66,7 +63,8 @@ void MeasuredOffsets::on_answer(CallId call, const OwnAnswer& own_answer, TimePo
 void MeasuredOffsets::answer(Place place, const OwnAnswer& own_answer, TimePoint now) {
   OffsetMeasurement& measurement = measured_.at(place).measurement;
   measurement.on_answer(own_answer, now);
-  if (measurement.has_result()) is_in_use_ = measurement.offset().has_value();
+  if (own_answer.status == OwnAnswer::Status::denied) is_denied_ = true;
+  if (measurement.offset()) is_denied_ = false;
   if (measurement.is_over()) running_.erase(place);
 }
 

@@ -36,9 +36,9 @@ class MeasuredOffsets {
   };
   /// False if the client will never know which of its own keys shares a shard with a given key.
   [[nodiscard]] bool can_measure(std::size_t node) const { return is_enabled_ && shards_.can_locate(node); }
-  /// Whether an offset has been measured, or is about to be. An estimate must not be used then, because the samples
-  /// that were in doubt may have made it certain.
-  [[nodiscard]] bool is_in_use() const { return is_in_use_; }
+  /// Whether a write has needed a measurement. An estimate must not be used then, because the samples that were in
+  /// doubt may have made it certain. Only a client that may not use its own keys has nothing better.
+  [[nodiscard]] bool is_in_use() const { return was_asked_ && !is_denied_; }
   /// Starts a measurement if one is needed.
   [[nodiscard]] Author author_of(const Question& question, TimePoint now);
 
@@ -80,7 +80,8 @@ class MeasuredOffsets {
   std::map<Place, Measured> measured_;
   std::set<Place> running_;
   std::map<CallId, Place> calls_;
-  bool is_in_use_ = false;  // until a measurement fails
+  bool was_asked_ = false;
+  bool is_denied_ = false;  // until a measurement succeeds
 };
 
 }  // namespace norikv::core

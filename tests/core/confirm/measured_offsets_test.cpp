@@ -113,6 +113,30 @@ TEST_CASE("The author is unknown if the measurement fails, or finds a larger off
   CHECK_FALSE(world.offsets.is_busy());
 }
 
+// The estimate may have become certain of a wrong offset, and two clients would then both succeed.
+TEST_CASE("A measurement that has failed by chance does not bring the estimate back") {
+  World world;
+  CHECK_FALSE(world.offsets.is_in_use());
+  world.loses = {1, 2, 3, 4, 5};
+  CHECK(world.author_of(world.question(15)) == Author::unknown);
+  CHECK(world.offsets.is_in_use());
+}
+
+// Otherwise each refused measurement would make the next write start another, and all of them would fail.
+TEST_CASE("After a denied measurement the estimate is used until a measurement succeeds") {
+  World world;
+  world.is_denied = true;
+  CHECK(world.author_of(world.question(15)) == Author::unknown);
+  CHECK_FALSE(world.offsets.is_in_use());
+
+  const MeasuredOffsets::Question later = world.question(15);
+  REQUIRE(world.offsets.author_of(later, world.now) == Author::pending);
+  CHECK_FALSE(world.offsets.is_in_use());
+  world.is_denied = false;
+  world.run();
+  CHECK(world.offsets.is_in_use());
+}
+
 TEST_CASE("A measurement that is stopped removes what it has written") {
   World world;
   REQUIRE(world.offsets.author_of(world.question(14), world.now) == Author::pending);
