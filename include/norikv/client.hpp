@@ -185,7 +185,7 @@ class Client {
   /// Several clients may write one key, but NoriKV 0.1.0 does not compare and write atomically. What remains of that:
   /// - If a commit falls between the comparison and the write, the update overwrites an entry that `function` has not
   ///   seen. It then fails with `precondition_failed`, `maybe_applied` and the cause `concurrent_write`.
-  /// - Two updates that store identical bytes within about 3 ms, as plain counters can, both succeed, and one is lost.
+  /// - Two updates that store identical bytes within about 5 ms, as plain counters can, both succeed, and one is lost.
   ///   Let each value name its writer.
   /// - After a pause of the server an update can be applied twice: the client takes a stored write for lost, and calls
   ///   `function` again. Where that matters, record an id of the change in the value, and keep a value that has it.

@@ -175,7 +175,7 @@ export class Client<in out Default extends DefaultEncoding> extends EventEmitter
    * key is missing. It fails instead of writing if the encoding can't decode the old value without loss.
    *
    * With NoriKV 0.1.0 an update can be applied twice after a pause of the server. And two updates that store identical
-   * bytes within about 3 ms, as plain counters can, both succeed, and one is lost. Let each value name its writer.
+   * bytes within about 5 ms, as plain counters can, both succeed, and one is lost. Let each value name its writer.
    */
   update(key: Bytes, change: (value: string | null) => Bytes | undefined,
          options: TextOptions<UpdateOptions>): Promise<Entry<string> | null>;

@@ -127,8 +127,8 @@ class Writers(unittest.TestCase):
             self.assertLessEqual(counted, succeeded + unsure)
             self.assertGreaterEqual(succeeded, 0.9 * len(PROGRAMS) * UPDATES)
             missed.append(succeeded - counted)
-        # An update is missed if the random pauses of two programs end together, or if a client has not yet learned the
-        # shard's offset. A round misses about 6, with a standard deviation of 2.5. The mean may be 8 plus four standard errors.
+        # An update is missed if the random pauses of two programs end together.
+        # A round misses about 6, with a standard deviation of 2.5. The mean may be 8 plus four standard errors.
         self.assertLessEqual(statistics.mean(missed), 8 + 4 * 2.5 / math.sqrt(ROUNDS), missed)
         # The mean would hide a single round in which the programs do not notice their conflicts.
         self.assertLessEqual(max(missed), 24, missed)
