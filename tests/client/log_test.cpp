@@ -102,7 +102,6 @@ TEST_CASE("The log names no shard that the server does not have, while the clien
   const Cluster cluster = start();
   Lines lines;
   ClientOptions options = logging(cluster, lines, LogLevel::debug);
-  options.total_shards = 1024;
   options.total_shards.reset();
   Guest guest{options};
   for (int i = 0; i < 20; ++i) REQUIRE(guest.get("key" + std::to_string(i)));

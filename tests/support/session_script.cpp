@@ -4,6 +4,7 @@
 
 #include <norikv/routing.hpp>
 
+#include "core/shards/given_shards.hpp"
 #include "norikv.pb.h"
 #include "wire/vectors.hpp"
 
@@ -164,7 +165,7 @@ Submitted Script::submit(core::Request request, Duration timeout, std::string ke
   request.trace = trace;
   if (request.key == 0) request.key = key_hash(key);
   // The session takes the hash of a served key as evidence of the number of shards, so it must fit the shard.
-  while (jump_hash(request.key, *options_.total_shards) != request.shard) ++request.key;
+  while (jump_hash(request.key, core::first_shard_count(options_.total_shards)) != request.shard) ++request.key;
   submitted_.push_back(submitted);
   core::Callback callback = callback_of(submitted);
   if (request.is_update()) {
@@ -397,7 +398,7 @@ core::OpId Script::about(const core::Call& call) const {
   const std::string& key = request.key();
   if (!key.empty() && key.find_first_not_of("0123456789") == std::string::npos) return core::OpId{std::stoull(key)};
   REQUIRE(call.method == a_get);
-  REQUIRE(shard_of(key, *options_.total_shards) == 0);
+  REQUIRE(shard_of(key, core::first_shard_count(options_.total_shards)) == 0);
   return core::OpId{};
 }
 

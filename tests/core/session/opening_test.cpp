@@ -209,7 +209,6 @@ TEST_CASE("A node that has never answered is not said to open a shard") {
 TEST_CASE("Gets that wait because the number of shards is unknown say so, unless an opening is slow") {
   const bool is_answered = GENERATE(true, false);
   ClientOptions options = watched_nodes(1);
-  options.total_shards = 1024;
   options.total_shards.reset();
   Led script{options};
   for (std::uint32_t shard = 100; shard < 400; ++shard) script.get(shard, {.timeout = 900ms});
