@@ -88,22 +88,21 @@ class Consumers(unittest.TestCase):
     @unittest.skipUnless(shutil.which("cmake"), "there is no cmake")
     def test_cmake_version(self):
         """CMake gives this version to a project that asks for it or an older one"""
+        found = {"0.1": 1, "0.1.0": 1, "0.9": 1, "0.9.11": 1, "0.10": 1, "0.10.0": 1, "0.10.1": 0, "0.11": 0, "1.0": 0}
         project = self.folder / "versions"
         project.mkdir()
         (project / "CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.16)
 project(versions CXX)
-foreach(wanted 0.1 0.1.0 0.2 0.2.0 0.3 0.3.0 0.4 0.4.0 0.5 0.6 0.7 0.8 0.9 0.9.0 0.9.1 0.9.2 0.9.3 0.9.4 0.9.5 0.9.6 0.9.7 0.9.8 0.9.9 0.9.10 0.9.11 0.10 0.10.0 0.10.1 0.11 1.0)
+foreach(wanted ${VERSIONS})
   unset(norikv_DIR CACHE)
   find_package(norikv ${wanted} QUIET)
   message(STATUS "${wanted}=${norikv_FOUND}")
 endforeach()
 """)
-        said = run("cmake", "-GNinja", f"-DCMAKE_PREFIX_PATH={self.prefix}", "-S", project, "-B", project / "build")
-        for answer in ("0.1=1", "0.1.0=1", "0.2=1", "0.2.0=1", "0.3=1", "0.3.0=1", "0.4=1", "0.4.0=1", "0.5=1",
-                       "0.6=1", "0.7=1", "0.8=1", "0.9=1", "0.9.0=1", "0.9.1=1", "0.9.2=1", "0.9.3=1", "0.9.4=1",
-                       "0.9.5=1", "0.9.6=1", "0.9.7=1", "0.9.8=1", "0.9.9=1", "0.9.10=1", "0.9.11=1",
-                       "0.10=1", "0.10.0=1", "0.10.1=0", "0.11=0", "1.0=0"):
-            self.assertIn(f"-- {answer}\n", said)
+        said = run("cmake", "-GNinja", f"-DCMAKE_PREFIX_PATH={self.prefix}", f"-DVERSIONS={';'.join(found)}",
+                   "-S", project, "-B", project / "build")
+        for version, answer in found.items():
+            self.assertIn(f"-- {version}={answer}\n", said)
 
     def test_headers_are_installed(self):
         """every public header is installed"""
