@@ -22,8 +22,9 @@ foreach transport : h2_enabled ? ['grpc', 'h2'] : ['grpc']
       depends: real_programs + (part == 'conformance' ? [conformance_tests] : []), suite: ['real', 'long'], timeout: 300)
   endforeach
   # Alone, because gRPC can send a reset before its request if its threads are short of CPU time.
+  # It comes last, so that no parallel test has to wait for it.
   test('real resets over ' + transport, python, args: files('resets_test.py'), env: over, is_parallel: false,
-    depends: real_programs, suite: ['real', 'long'], timeout: 300)
+    priority: -1, depends: real_programs, suite: ['real', 'long'], timeout: 300)
   test('real histories over ' + transport, python, args: files('histories_test.py'), env: over,
     depends: real_programs + real_recorder, suite: ['real', 'long'], timeout: 400)
 endforeach
