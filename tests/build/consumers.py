@@ -88,7 +88,10 @@ class Consumers(unittest.TestCase):
     @unittest.skipUnless(shutil.which("cmake"), "there is no cmake")
     def test_cmake_version(self):
         """CMake gives this version to a project that asks for it or an older one"""
-        found = {"0.1": 1, "0.1.0": 1, "0.9": 1, "0.9.11": 1, "0.10": 1, "0.10.0": 1, "0.10.1": 0, "0.11": 0, "1.0": 0}
+        found = {"0.1": 1, "0.1.0": 1, "0.2": 1, "0.2.0": 1, "0.3": 1, "0.3.0": 1, "0.4": 1, "0.4.0": 1, "0.5": 1,
+                 "0.6": 1, "0.7": 1, "0.8": 1, "0.9": 1, "0.9.0": 1, "0.9.1": 1, "0.9.2": 1, "0.9.3": 1, "0.9.4": 1,
+                 "0.9.5": 1, "0.9.6": 1, "0.9.7": 1, "0.9.8": 1, "0.9.9": 1, "0.9.10": 1, "0.9.11": 1,
+                 "0.10": 1, "0.10.0": 1, "0.10.1": 0, "0.11": 0, "1.0": 0}
         project = self.folder / "versions"
         project.mkdir()
         (project / "CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.16)
