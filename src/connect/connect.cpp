@@ -132,8 +132,9 @@ class ShardFinder {
     if (result_) return;
     result_ = std::move(result);
     uv_timer_stop(&timer_);
-    // Nobody needs the result of a read that is still pending.
-    if (client_) return client_->close({.grace = Duration{0}}, [this] { close_timer(); });
+    // A number that has been found is recorded for other programs, which takes up to three writes.
+    const Duration grace = *result_ ? std::chrono::seconds{2} : Duration{0};
+    if (client_) return client_->close({.grace = grace}, [this] { close_timer(); });
     close_timer();
   }
 

@@ -22,6 +22,8 @@ struct OwnRequest {
   std::string value{};
   std::optional<Version> if_match{};
   std::string idempotency_key{};
+  /// It is repeated after this time, which only has to exceed a round trip. A read that may open a shard gets longer.
+  Duration timeout = std::chrono::seconds{2};
 
   [[nodiscard]] std::string encode() const {
     if (method == wire::Method::put) return wire::encode(wire::PutRequest{key, value, 0, idempotency_key, if_match});
@@ -34,6 +36,7 @@ struct OwnAnswer {
   enum class Status : std::uint8_t {
     ok,
     denied,     ///< The client lacks the permission.
+    rejected,   ///< Another refusal that a repetition would not cure. It may apply to all keys, as for a wrong token.
     refused,    ///< The shard has failed it.
     unreached,  ///< It has failed on its way, or there was no answer. A write may have been applied.
   };
@@ -41,8 +44,5 @@ struct OwnAnswer {
   std::optional<Entry> entry{};  ///< Of a read.
   Version version{};             ///< Of a write.
 };
-
-/// The time that a request for an own key gets. It is repeated after that, so it only has to exceed a round trip.
-inline constexpr Duration own_request_timeout = std::chrono::seconds{2};
 
 }  // namespace norikv::core

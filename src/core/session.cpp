@@ -71,10 +71,9 @@ void Session::run(TimePoint now) {
       advance(*op, now);
     } else if (const std::optional<OpId> admitted = openings_.take_admitted()) {
       resume_opening_waiter(*admitted);
-    } else if (is_grace_needless()) {
-      end_grace(now);
     } else if (!run_own_requests(now)) {
-      break;
+      if (!is_grace_needless()) break;
+      end_grace(now);
     }
   }
   if (operations_.size() == 0) confirmer_.stop_checking_loop();
@@ -166,7 +165,7 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   record.has_level_text = static_cast<bool>(request.consistency_text);
   Openings::Shards closed;
   if (is_of_key(call.method)) closed = shard_knowledge().may_open(node, request.shard, request.key);
-  const bool reads_lock = !closed.empty() && router_.needs_lock(op, node, now);
+  const bool reads_lock = router_.needs_lock(op, node, now);
   if (reads_lock) read_lock_instead(call, record);
   record.opens = !closed.empty() && !reads_lock;
   if (record.runs_on())
@@ -179,13 +178,14 @@ void Session::launch(Operation& op, std::size_t node, AttemptReason reason, Time
   stalls_.link(node).on_message();
   call.id = calls_.add(record, op.may_be_resent());
   if (record.opens) {
-    openings_.set_shards(call.id, node, std::move(closed));
+    openings_.set_shards(call.id, node, now, std::move(closed));
     openings_.set_timer(call.id, now);
   }
   op.in_flight.add(call.id);
   op.wait_for(Waits::answer);
   op.route.on_sent(node);
   if (!reads_lock) return observer_.on_attempt(op, record, reason);
+  op.in_flight.discount();
   locks_.at(node).call = call.id;
   op.set_reason(reason);
 }
@@ -208,12 +208,12 @@ void Session::on_reply(Reply&& reply, TimePoint now) {
   if (call->opens) end_opening(reply, *call, now);
   // A refused token does not make a node unready while its topology stream is connected. That stream has already been
   // accepted, so if no further request went to the node, `wait_ready` would time out even with a renewed token.
-  if (reply.status == grpc_status::unauthenticated && !streams_.is(call->node, ConnectionState::connected))
-    readiness_.on_refused(call->node);
+  // A proxy may refuse just the lock in this way, so only the user's own request shows whether the token is bad.
+  const bool refuses_token = reply.status == grpc_status::unauthenticated && call->own != CallRecord::Own::lock;
+  if (refuses_token && !streams_.is(call->node, ConnectionState::connected)) readiness_.on_refused(call->node);
   if (reply.status == 0 && readiness_.on_accepted(call->node)) update_readiness(now);
   if (reply.status == 0) tokens_.on_accepted(call->token, call->node);
-  if (reply.status == grpc_status::unauthenticated)
-    tokens_.on_refused(call->token, call->node, now, env_.random.unit());
+  if (refuses_token) tokens_.on_refused(call->token, call->node, now, env_.random.unit());
   if (op != nullptr) postpone_deadline(op->request(), now);
   if (call->own != CallRecord::Own::none) {
     on_own_reply(op, *call, reply, now);
@@ -271,7 +271,6 @@ void Session::finish(OpId id, Outcome&& outcome, TimePoint now) {
   Operation& op = taken.mapped();
   for (TimerId* const timer : {&op.timers.deadline, &op.timers.wake, &op.timers.second}) env_.timers.cancel(*timer);
   stop_waiting(op);
-  openings_.on_operation_end(id, op.request().key);
   const bool writing = op.in_flight.any() && op.stage_effect() == Effect::write;
   abandon_calls(op, outcome ? ErrorCode::cancelled : outcome.error().code, now);
   observer_.on_end(op, outcome, now);

@@ -211,7 +211,8 @@ class Session {
   // session_control.cpp: start, timers and close
   void on_timer(const TimerToken& token, TimePoint now);
   [[nodiscard]] bool is_grace_needless() const {
-    return closing_.begun && !closing_.has_grace_ended && operations_.has_only_background_reads();
+    return closing_.begun && !closing_.has_grace_ended && operations_.has_only_background_reads() &&
+           !locks_.is_finishing();
   }
   [[nodiscard]] bool has_ended_operations() const {
     return closing_.has_grace_ended && operations_.idle() && readiness_.empty();
@@ -273,22 +274,22 @@ class Session {
   // openings/session_lock.cpp: the lock that keeps other clients from opening shards at the same time
   void read_lock_instead(Call& call, CallRecord& record);
   void continue_after_lock_read(Operation& op, const CallRecord& call, TimePoint now);
-  void on_lock_answer(std::size_t index, CallId id, const OwnAnswer& answer, TimePoint now);
-  void on_lock_problem(std::size_t node, OpeningLock::Problem problem, TimePoint now);
-  void fail_writes_behind_lock(const CallRecord& read, Reply& reply, TimePoint now);
-  void show_view_to_lock(std::size_t index, bool is_first);
+  void on_lock_answer(std::size_t index, OpeningLocks::Node& node, const OwnAnswer& answer, TimePoint now);
+  void learn_from_lock(std::size_t index, const OpeningLocks::Node& node, TimePoint now);
+  void on_lock_problem(std::size_t node, OpeningLock::Access access, TimePoint now);
   void resume_lock_waiters(OpeningLocks::Node& node);
   [[nodiscard]] bool try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node, TimePoint now);
+  void leave_read_for_turn(const Operation& op, TimePoint now);
   [[nodiscard]] bool run_lock(std::size_t index, OpeningLocks::Node& node, std::optional<TimePoint>& wake,
                               TimePoint now);
-  [[nodiscard]] bool try_check_shard_count(std::size_t node, TimePoint now);
-  [[nodiscard]] std::optional<TimePoint> oldest_opening(std::size_t node) const;
+  [[nodiscard]] bool try_continue_turn(std::size_t index, Turn& turn, TimePoint now);
 
   // session_own_requests.cpp: requests for the client's own keys
   [[nodiscard]] bool run_own_requests(TimePoint now);
   [[nodiscard]] CallId send_own(std::size_t node, const OwnRequest& request, CallRecord::Own own, TimePoint now);
   void start_delayed_writes(TimePoint now);
   void on_own_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now);
+  void on_lock_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now);
   [[nodiscard]] bool has_own_work() const;
   void finish_own_work(TimePoint now);
 
@@ -299,7 +300,7 @@ class Session {
   // session_shards.cpp: a shard count that is unknown, or changes
   [[nodiscard]] bool has_uncertain_shard(const Operation& op) const;
   void search_shard_count(TimePoint now);
-  [[nodiscard]] OpId add_search_read(const std::string& key, TimePoint now);
+  [[nodiscard]] OpId add_background_read(std::uint64_t key, std::string payload, TimePoint now);
   void follow_shard_count(TimePoint now);
   [[nodiscard]] std::uint32_t lane_count() const;
   void move_operations(TimePoint now);
@@ -400,7 +401,7 @@ class Session {
   TimerId own_requests_timer_;
   std::vector<DelayedWrite> delayed_writes_;
   std::optional<TimePoint> own_requests_due_;  // when that timer fires
-  std::optional<std::uint64_t> check_key_;     // the hash of the latest key of `try_check_shard_count`
+  std::vector<OpId> reads_for_turn_;           // see `leave_read_for_turn`; some may have ended
   bool has_warned_of_lock_ = false;
   std::uint64_t own_reads_ = 0;                             // so far
   OpId search_read_{};                                      // the latest read of the search for the number of shards

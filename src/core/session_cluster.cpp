@@ -39,12 +39,17 @@ void Session::on_view(WatchId id, wire::LeaderView view, TimePoint now) {
   // Only the first view of a stream shows that the token is still accepted.
   const bool is_first = !streams_.is(*node, ConnectionState::connected);
   if (is_first) readiness_.on_accepted(*node);
+  const std::uint64_t epoch = view.epoch;
   topology_.on_view(*node, std::move(view), now);
   after_view(now);
   streams_.on_view(*node, now);
   update_readiness(now);
   openings_.on_view(*node);
-  show_view_to_lock(*node, is_first);
+  if (OpeningLocks::Node* const locked = locks_.find(*node)) {
+    locked->lock.on_view(epoch, now);
+    learn_from_lock(*node, *locked, now);  // The first view of a stream may have discarded the record.
+    resume_lock_waiters(*locked);          // The view may list their shards.
+  }
   search_shard_count(now);
   run(now);
 }
@@ -81,9 +86,6 @@ void Session::on_stream_end(StreamEnd end, TimePoint now) {
   topology_.on_stream_end(*node);
   if (!streams_.is(*node, ConnectionState::connecting) || shard_knowledge().has_view(*node))
     on_possible_restart(*node, now);
-  if (OpeningLocks::Node* const locked = locks_.find(*node);
-      locked != nullptr && end.status != grpc_status::unavailable)
-    locked->lock.on_stream_refused();
   if (end.status == grpc_status::unauthenticated) {
     tokens_.on_refused(streams_.token(*node), *node, now, env_.random.unit());
     readiness_.on_refused(*node);
@@ -114,6 +116,7 @@ void Session::on_possible_restart(std::size_t node, TimePoint now) {
   offsets_.on_possible_restart(node);
   if (OpeningLocks::Node* const locked = locks_.find(node)) {
     locked->lock.on_possible_restart();
+    locked->turn.on_possible_restart();
     // A stream that stays silent is replaced every few seconds, and operations must not wait for a view each time.
     if (!streams_.is(node, ConnectionState::silent)) locked->lock.on_lost_connection();
   }

@@ -15,7 +15,7 @@ Session::Session(const ClientOptions& options, std::uint64_t seed, LoopFacts loo
       operations_(shard_knowledge().total(), env_.out, &env_.memory),
       calls_(env_, topology_.cluster().index_count()),
       openings_(env_, shard_knowledge()),
-      locks_(env_, topology_.cluster(), own_keys),
+      locks_(env_, topology_.cluster(), openings_, own_keys),
       router_(env_, topology_.cluster(), calls_, openings_, locks_),
       capacity_(options.limits),
       writes_(options.writes, env_.timers, capacity_, &env_.memory),
@@ -144,7 +144,7 @@ void Session::schedule_end_of_grace(TimePoint at) {
   if (!closing_.has_grace_ended) closing_.timer = env_.timers.schedule(at, {TimerKind::close_grace, 0});
 }
 
-/// The streams and the search for the number of shards go on until here, because writes are slow without them.
+/// The streams and the search for the number of shards go on until here, because writes and turns need them.
 void Session::end_grace(TimePoint now) {
   env_.timers.cancel(closing_.timer);
   if (!std::exchange(closing_.has_grace_ended, true)) {

@@ -76,6 +76,9 @@ ErrorFacts Session::facts_of(const Operation& op, Ending ending, const Verdict& 
     facts.opening_node = cluster.address(*node);
     facts.awaits_shard_count =
         shard_knowledge().has_uncertain_openings() && has_only_recent_openings(*node, op.request());
+    if (router_.waits_for_lock(op, *node, now))
+      facts.lock =
+          locks_.leaves_to_others(*node, op.request().key) ? ErrorFacts::Lock::denied : ErrorFacts::Lock::awaited;
   }
   facts.shard_may_not_exist = shard_knowledge().may_not_exist(op.shard());
   facts.has_given_shards = env_.options.total_shards.has_value();
@@ -149,7 +152,9 @@ void Session::interrupt(Operation& op, Ending ending, const Verdict& verdict, Ti
   // The user's deadline can lie any time before the call, so the plain difference could overflow.
   const Duration late = out_of_time ? now - std::max(op.request().deadline, op.request().submitted) : Duration{0};
   const bool answer_is_late = out_of_time && late < noticeable_delay;
-  finish_with_error(op, facts_of(op, ending, verdict, late, now), now);
+  const ErrorFacts facts = facts_of(op, ending, verdict, late, now);
+  if (out_of_time) leave_read_for_turn(op, now);
+  finish_with_error(op, facts, now);
   if (!answer_is_late) return;  // if the loop was blocked, the node may have answered in time
   for (const CallRecord& call : unanswered) {
     calls_.on_no_answer(call.node, now);

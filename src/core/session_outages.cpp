@@ -1,3 +1,5 @@
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/session.hpp"
@@ -53,10 +55,12 @@ Error Session::outage_error() const {
 }
 
 /// An operation whose request may have reached the server goes on, because a frozen server can still answer it. A write
-/// that has sent only its first read counts as unsent.
+/// that has sent only its first read counts as unsent, and so does any operation that has only read the lock.
 bool Session::try_fail_fast(Operation& op, TimePoint now) {
   if (!fails_fast(op.request(), now) || op.is_probe()) return false;
-  const bool is_in_flight = op.stage() == Stage::request && (op.in_flight.any() || op.in_flight.has_late());
+  const auto is_for_key = [this](CallId id) { return id != CallId{} && calls_.at(id).own == CallRecord::Own::none; };
+  const std::array calls{op.in_flight.first(), op.in_flight.second(), op.in_flight.late()};
+  const bool is_in_flight = op.stage() == Stage::request && std::ranges::any_of(calls, is_for_key);
   if (is_in_flight || op.write.summary().may_be_applied) return false;
   interrupt(op, Ending::all_nodes_down, outages_.verdict(), now);
   return true;

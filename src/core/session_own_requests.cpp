@@ -5,11 +5,12 @@
 
 #include <norikv/routing.hpp>
 
+#include "core/grpc_status.hpp"
 #include "core/session.hpp"
 #include "util/earlier.hpp"
 
-// Requests for the client's own keys, which the lock for openings and the measurements of offsets decide on. They wait
-// for no lane and no slot, because the operations that fill those may be waiting for them.
+// Requests for the client's own keys, which the lock for openings, its turn and the measurements of offsets decide on.
+// They wait for no lane and no slot, because the operations that fill those may be waiting for them.
 namespace norikv::core {
 namespace {
 
@@ -21,7 +22,8 @@ OwnAnswer answer_of(const CallRecord& call, const Reply& reply) {
     // A proxy that permits only certain keys may also call the key invalid.
     if (verdict.code == ErrorCode::permission_denied || verdict.code == ErrorCode::invalid_argument)
       return {Status::denied};
-    return {comes_from_shard(verdict) ? Status::refused : Status::unreached};
+    if (comes_from_shard(verdict)) return {Status::refused};
+    return {verdict.failure == Failure::permanent ? Status::rejected : Status::unreached};
   }
   if (!reply.body) return {};
   wire::Decoded<Success> success = decode_success(call.method, call.shard, std::string{*reply.body});
@@ -59,10 +61,13 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
   call.method = request.method;
   call.payload = std::make_shared<const std::string>(request.encode());
   call.decided = now;
-  call.deadline = call.latest = now + own_request_timeout;
 
   const std::uint64_t key = key_hash(request.key);
   CallRecord record{std::nullopt, node, jump_hash(key, total_shards_), call.method, calls_.dialect(node), 0, now};
+  Openings::Shards closed;
+  if (own == CallRecord::Own::turn) closed = shard_knowledge().may_open(node, record.shard, key);
+  record.opens = !closed.empty();
+  call.deadline = call.latest = now + (record.opens ? server::longest_opening : request.timeout);
   record.own = own;
   record.key = key;
   record.has_level_text = true;
@@ -70,6 +75,10 @@ CallId Session::send_own(std::size_t node, const OwnRequest& request, CallRecord
   record.deadline = record.latest = call.deadline;
   if (token != nullptr) attach_token(*token, call, record);
   const CallId id = call.id = calls_.add(record, false);
+  if (record.opens) {
+    openings_.set_shards(id, node, now, std::move(closed));
+    openings_.set_timer(id, now);
+  }
   if (effect_of(call.method) == Effect::read) {
     env_.out.actions.emplace_back(std::move(call));
     return id;
@@ -95,16 +104,37 @@ void Session::start_delayed_writes(TimePoint now) {
 
 /// `op`: the operation that the request has stood in for, if any.
 void Session::on_own_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now) {
+  if (call.own == CallRecord::Own::lock) return on_lock_reply(op, call, reply, now);
   const OwnAnswer answer = answer_of(call, reply);
-  const std::optional<OpId> id = op != nullptr ? std::optional{op->id()} : std::nullopt;
-  const bool fails_operation = id && answer.status == OwnAnswer::Status::unreached;
-  if (!fails_operation) learn_from_abandoned_reply(call, reply, now);
+  learn_from_abandoned_reply(call, reply, now);
   if (call.own == CallRecord::Own::offset) return offsets_.on_answer(reply.id, answer, now);
-  on_lock_answer(call.node, reply.id, answer, now);
+  if (reply.status == 0) topology_.shard_knowledge().on_served(call.node, call.key, call.started, now);
+  OpeningLocks::Node* const node = locks_.find(call.node);
+  if (node != nullptr && !call.cancelled) node->turn.on_answer(call.key, answer.status);
+}
+
+void Session::on_lock_reply(Operation* op, const CallRecord& call, Reply& reply, TimePoint now) {
+  using Status = OwnAnswer::Status;
+  OpeningLocks::Node* const node = locks_.find(call.node);
+  OwnAnswer answer = answer_of(call, reply);
+  // A proxy also sends such a page while it has no route to the node. That is the likelier cause if it has had one.
+  const bool is_client_error = reply.http_status / 100 == 4 && reply.http_status != 429;
+  if (answer.status == Status::unreached && is_client_error && node != nullptr && !node->lock.was_ever_read())
+    answer.status = Status::rejected;
+  const std::optional<OpId> id = op != nullptr ? std::optional{op->id()} : std::nullopt;
+  // While views arrive, a failure of the lock says nothing about the operation's own key.
+  const bool is_silent = reply.status == grpc_status::deadline_exceeded;
+  const bool fails_operation = id && answer.status == Status::unreached && !call.cancelled &&
+                               (is_silent || !shard_knowledge().has_view(call.node));
+  // An error page for a write or a rejected read is no sign of a restart, because the proxy may refuse only those.
+  const bool may_be_refusal =
+      answer.status == Status::rejected || (answer.status == Status::unreached && call.method != wire::Method::get);
+  if (may_be_refusal)
+    calls_.on_dropped(call);
+  else if (!fails_operation)
+    learn_from_abandoned_reply(call, reply, now);
+  if (node != nullptr && node->call == reply.id) on_lock_answer(call.node, *node, answer, now);
   op = id ? operations_.find(*id) : nullptr;
-  if (call.number == 0 && call.method == wire::Method::get && answer.status == OwnAnswer::Status::unreached &&
-      reply.status != 0)
-    return fail_writes_behind_lock(call, reply, now);
   if (op == nullptr) return;
   if (fails_operation) return handle_reply(*op, call, reply, now);
   continue_after_lock_read(*op, call, now);
@@ -117,12 +147,7 @@ bool Session::has_own_work() const { return !closing_.has_ended_own_work && (loc
 void Session::finish_own_work(TimePoint now) {
   // A write in flight, its read-back, the last write and its read-back, at a distance too.
   constexpr Duration longest_time = std::chrono::seconds{1};
-  // The record in the lock needs the answer to the check of the number of shards. A slower check is opening a shard.
-  constexpr Duration longest_check = 2 * server::shortest_election;
-  for (const CallId id : openings_.calls()) {
-    const CallRecord& call = calls_.at(id);
-    if (call.key != check_key_ || now >= call.started + longest_check || !has_own_work()) calls_.cancel(id);
-  }
+  for (const CallId id : openings_.calls()) calls_.cancel(id);
   offsets_.stop();
   if (!has_own_work()) {
     closing_.has_ended_own_work = true;

@@ -148,12 +148,13 @@ void Session::draw_on_budget(Operation& op, Decision& decision, TimePoint now) {
 /// A read of the lock counts as an attempt of its operation only now that it has failed.
 void Session::report_failed_attempt(Operation& op, const CallRecord& call, ErrorCode code, TimePoint now) {
   NodeCounters& counters = *calls_.counters(call.node);
-  if (call.own != CallRecord::Own::none) {
-    counters.attempts.add();
-    observer_.on_attempt(op, call, op.take_reason());
-  }
   counters.failures.add();
-  observer_.on_attempt_end(op, call, code, now);
+  if (call.own == CallRecord::Own::none) return observer_.on_attempt_end(op, call, code, now);
+  CallRecord attempt = call;
+  attempt.number = op.in_flight.count_failed();
+  counters.attempts.add();
+  observer_.on_attempt(op, attempt, op.take_reason());
+  observer_.on_attempt_end(op, attempt, code, now);
 }
 
 void Session::end_attempt(Operation& op, const CallRecord& call, const Verdict& verdict, TimePoint now) {

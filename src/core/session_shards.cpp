@@ -29,16 +29,18 @@ void Session::search_shard_count(TimePoint now) {
     if (previous->request().key == key_hash(*key)) return;
     fail(search_read_, ErrorCode::cancelled, "the search has gone on", now);
   }
-  search_read_ = add_search_read(*key, now);
+  search_read_ = add_background_read(key_hash(*key), wire::encode_get(*key), now);
 }
 
-OpId Session::add_search_read(const std::string& key, TimePoint now) {
+/// A read that nobody waits for. It may have to open a shard, so a short timeout of the user does not apply.
+OpId Session::add_background_read(std::uint64_t key, std::string payload, TimePoint now) {
+  constexpr Duration shortest_timeout = std::chrono::seconds{5};
   Request request;
   request.origin = Request::Origin::background;
-  request.key = key_hash(key);
-  request.shard = jump_hash(request.key, total_shards_);
-  request.payload = std::make_shared<const std::string>(wire::encode_get(key));
-  request.deadline = now + env_.options.timeout;
+  request.key = key;
+  request.shard = jump_hash(key, total_shards_);
+  request.payload = std::make_shared<const std::string>(std::move(payload));
+  request.deadline = now + std::max(env_.options.timeout, shortest_timeout);
   Operation& op = add_own_read(std::move(request), now);
   op.retries.end_at_outage();
   set_deadline_timer(op);

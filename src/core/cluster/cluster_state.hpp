@@ -155,6 +155,8 @@ class ClusterState {
   [[nodiscard]] const ShardKnowledge& shard_knowledge() const { return shard_knowledge_; }
   /// Views and restarts reach it through this class.
   [[nodiscard]] ShardKnowledge& shard_knowledge() { return shard_knowledge_; }
+  /// See `ShardKnowledge::on_lock`.
+  [[nodiscard]] Change on_lock(std::size_t index, std::optional<std::uint32_t> shards, bool is_free, TimePoint now);
   /// The addresses of the nodes that are present.
   [[nodiscard]] std::vector<std::string> addresses() const;
   [[nodiscard]] const LeaderTable& leader_table() const { return table_; }
@@ -231,6 +233,7 @@ class ClusterState {
                     const Translations& addresses, bool first_of_stream, TimePoint now, Change& change);
   void begin_view(std::size_t index, wire::LeaderView view, TimePoint arrived, Change& change);
   void learn_shard_count(std::size_t index, const wire::LeaderView& view, TimePoint now, Change& change);
+  void follow_shard_count(std::uint32_t before, TimePoint now, Change& change);
   [[nodiscard]] bool dials_all_of(const wire::LeaderView& view) const;
   void process_slice(std::size_t index, Change& change);
   void process_shards(std::size_t index, PendingView& pending, std::size_t& left, Change& change);

@@ -154,6 +154,20 @@ void ClusterState::learn_shard_count(std::size_t index, const wire::LeaderView& 
   const std::uint32_t before = shard_knowledge_.total();
   if (!shard_knowledge_.has_view(index)) shard_knowledge_.set_round_trip(index, now - nodes_[index].stream_opened);
   shard_knowledge_.on_view(index, view, dials_all_of(view), now);
+  follow_shard_count(before, now, change);
+}
+
+ClusterState::Change ClusterState::on_lock(std::size_t index, std::optional<std::uint32_t> shards, bool is_free,
+                                           TimePoint now) {
+  Change change;
+  const std::uint32_t before = shard_knowledge_.total();
+  shard_knowledge_.on_lock(index, shards, is_free);
+  follow_shard_count(before, now, change);
+  if (!change.empty()) change.cause = "record of " + address(index);
+  return change;
+}
+
+void ClusterState::follow_shard_count(std::uint32_t before, TimePoint now, Change& change) {
   const std::uint32_t total = shard_knowledge_.total();
   if (total == before) return;
   change.has_new_shard_count = true;

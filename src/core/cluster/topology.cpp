@@ -82,6 +82,14 @@ void Topology::warn_of_rival(std::size_t node, const ClusterState::Rival& rival)
 
 // --- the number of shards ---
 
+void Topology::on_lock(std::size_t node, std::optional<std::uint32_t> shards, bool is_free, TimePoint now) {
+  const bool was_unknown = shard_knowledge().is_count_unknown();
+  const ClusterState::Change change = cluster_.on_lock(node, shards, is_free, now);
+  if (change.empty() && was_unknown != shard_knowledge().is_count_unknown()) cluster_.publish(change);
+  apply(change);
+  report_shard_count(node, now);
+}
+
 /// A wrong count that is about to be corrected raises no warning. Otherwise the user would get two for one mistake.
 void Topology::report_shard_count(std::size_t node, TimePoint now) {
   const ShardKnowledge& knowledge = cluster_.shard_knowledge();

@@ -79,6 +79,8 @@ class Topology {
   void on_no_answer(std::uint32_t shard, std::size_t node, TimePoint asked, TimePoint now) {
     apply(cluster_.on_no_answer(shard, node, asked, now));
   }
+  /// See `ShardKnowledge::on_lock`.
+  void on_lock(std::size_t node, std::optional<std::uint32_t> shards, bool is_free, TimePoint now);
   /// The node does not permit a read of the search for the number of shards.
   void on_search_refused(std::size_t node);
   void on_possible_restart(std::size_t node, TimePoint now) { cluster_.on_possible_restart(node, now); }

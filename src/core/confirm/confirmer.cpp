@@ -191,19 +191,17 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   // Only a conditional write needs to know who has stored equal bytes.
   std::optional<Doubt> doubt;
   if (sample && write.conditional) {
-    ShardOffset& offset = conditional_offset(request);
+    ShardOffset& offset = conditional_offset(request, write.node);
     offset.learn(*sample);
     const ShardOffset::Owner owner = offset.owner_of(*sample);
     // A likely offset is too small if this write was lost, and the entry is that of the write before it.
     const bool is_uncertain = offset.certainty() != ShardOffset::Certainty::certain;
     if (sample->offset != 0 && (is_uncertain || measured_.is_in_use()) && measured_.can_measure(write.node)) {
-      doubt = {{write.node, request.key, sample->offset, write.stream, write.sent, now},
-               fate_of(write, found, false, now)};
+      doubt = {{write.node, request.key, sample->offset, write.stream, now}, fate_of(write, found, false, now)};
       if (author_of(*doubt, now) != MeasuredOffsets::Author::self) sample.reset();  // It may be wrong.
     } else {
       own = owner == ShardOffset::Owner::self;
-      // With a wrong number of shards, the estimate mixes up the offsets of several shards.
-      if (owner == ShardOffset::Owner::unknown || (!own && shards_.is_disproved())) return {Fate::unknown};
+      if (owner == ShardOffset::Owner::unknown) return {Fate::unknown};
     }
   }
 
@@ -224,12 +222,12 @@ Confirmer::Finding Confirmer::judge(const Request& request, WriteHistory write, 
   return finding;
 }
 
-/// While the number of shards is in doubt, two keys of one shard of the client can have the offsets of different shards
+/// Unless the number of shards is proven, two keys of one shard of the client can have the offsets of different shards
 /// of the server. An update would then take its own entry for another client's, so each key starts a new estimate.
-ShardOffset& Confirmer::conditional_offset(const Request& request) {
+ShardOffset& Confirmer::conditional_offset(const Request& request, std::size_t node) {
   Offsets& offsets = offsets_[request.shard];
   const bool is_other_key = std::exchange(offsets.conditional_key, request.key) != request.key;
-  if (is_other_key && (shards_.is_count_unknown() || shards_.is_doubtful_hint())) offsets.of_conditional = {};
+  if (is_other_key && !shards_.has_proven_total(node)) offsets.of_conditional = {};
   return offsets.of_conditional;
 }
 

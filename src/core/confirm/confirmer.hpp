@@ -161,7 +161,7 @@ class Confirmer {
     bool warned = false;
   };
 
-  [[nodiscard]] ShardOffset& conditional_offset(const Request& request);
+  [[nodiscard]] ShardOffset& conditional_offset(const Request& request, std::size_t node);
   void on_collision(std::uint32_t shard, const Suspect& writes);
 
   Environment& env_;

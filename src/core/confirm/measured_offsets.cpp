@@ -8,7 +8,7 @@ namespace norikv::core {
 
 MeasuredOffsets::Author MeasuredOffsets::author_of(const Question& question, TimePoint now) {
   was_asked_ = true;
-  const std::optional<ShardOfKey> shard = shards_.locate(question.node, question.key, question.sent);
+  const std::optional<ShardOfKey> shard = shards_.locate(question.node, question.key);
   if (!shard) return can_measure(question.node) ? Author::pending : Author::unknown;
   const Place place{question.node, shard->shard};
   if (const auto found = measured_.find(place); found != measured_.end()) {
@@ -19,7 +19,9 @@ MeasuredOffsets::Author MeasuredOffsets::author_of(const Question& question, Tim
     // A restart raises the offset. After one, an earlier measurement would make the write's own entry look newer.
     const bool is_later = measured.started >= question.read_back;
     const bool is_of_same_process = question.stream && measured.stream == question.stream;
-    if (offset && question.offset > *offset && (is_later || is_of_same_process)) return Author::other;
+    // Under a wrong number the measurement is of another shard.
+    if (offset && question.offset > *offset && (is_later || is_of_same_process))
+      return measured.measurement.shard().is_proven ? Author::other : Author::unknown;
     if (is_later) return Author::unknown;
     if (!measured.measurement.is_over()) return Author::pending;
     measured_.erase(found);

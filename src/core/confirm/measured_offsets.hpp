@@ -25,7 +25,6 @@ class MeasuredOffsets {
     std::uint64_t key = 0;
     std::int64_t offset = 0;          ///< Between the acknowledgement and that entry.
     std::optional<WatchId> stream{};  ///< The topology stream to the node, at the acknowledgement.
-    TimePoint sent{};
     TimePoint read_back{};
   };
   enum class Author : std::uint8_t {

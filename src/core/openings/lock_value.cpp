@@ -34,14 +34,10 @@ void read_field(LockValue& value, std::string_view name, std::string_view text) 
     value.owner = text;
   } else if (name == "write") {
     value.write = number_of(text).value_or(0);
-  } else if (name == "max_shards") {
-    value.record.most = shards_of(text);
-  } else if (name == "likely_max_shards") {
-    value.record.likely_most = shards_of(text);
-  } else if (name == "likely_in") {
-    value.record.likely_in = number_of(text);
-  } else if (name == "opened_in") {
-    value.record.opened_in = number_of(text);
+  } else if (name == "epoch") {
+    value.epoch = number_of(text);
+  } else if (name == "shards") {
+    value.shards = shards_of(text);
   }
 }
 
@@ -50,11 +46,11 @@ void read_field(LockValue& value, std::string_view name, std::string_view text) 
 std::string encode(const LockValue& value) {
   std::string text = "version=1;state=" + std::string{name_of(value.state)} + ";owner=" + value.owner +
                      ";write=" + std::to_string(value.write) + ";";
-  if (value.record.most) text += "max_shards=" + std::to_string(*value.record.most) + ";";
-  if (value.record.opened_in) text += "opened_in=" + std::to_string(*value.record.opened_in) + ";";
-  if (value.record.likely_most) text += "likely_max_shards=" + std::to_string(*value.record.likely_most) + ";";
-  if (value.record.likely_in) text += "likely_in=" + std::to_string(*value.record.likely_in) + ";";
-  return text;
+  if (value.epoch) text += "epoch=" + std::to_string(*value.epoch) + ";";
+  if (!value.shards) return text;
+  // Release 0.10.0 reads only `max_shards`. Without it, it would keep taking the lock, and erase the other fields.
+  const std::string shards = std::to_string(*value.shards);
+  return text + "shards=" + shards + ";max_shards=" + shards + ";";
 }
 
 LockValue decode_lock_value(std::string_view text) {

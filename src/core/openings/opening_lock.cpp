@@ -2,227 +2,232 @@
 
 #include <algorithm>
 
+#include "util/earlier.hpp"
 #include "util/own_keys.hpp"
 
 namespace norikv::core {
 namespace {
 
+constexpr Duration renewal_pause = std::chrono::milliseconds{250};
+// A client that can't take the lock opens shards for so long after it has found it free.
+constexpr Duration unlocked_time = std::chrono::milliseconds{500};
 // Each read adds at most this to the time for which the value has not changed. A server that delays the reads of the
 // waiting clients delays the holder's writes too.
 constexpr Duration longest_counted_gap = std::chrono::milliseconds{400};
+// A proxy that leaves writes unanswered must cost little time. A write that is only slow is found by its read-back.
+constexpr Duration first_write_timeout = std::chrono::milliseconds{600};
 
 }  // namespace
 
 // --- what to send ---
 
 std::optional<OwnRequest> OpeningLock::next_request(const Situation& situation, TimePoint now) {
-  note_activity(situation, now);
-  deadline_.reset();
-  if (awaits_ != Awaits::nothing || !can_read_) return std::nullopt;
-  if (written_ || (!is_current_ && (may_own_ || situation.has_waiters))) return read_at(next_read_, now);
-  if (!is_current_) {
-    may_record_ = false;
-    return std::nullopt;
+  const bool is_waiting = in_flight_ != InFlight::nothing;
+  // A client that can't reach the server leaves the lock to its lease, so that the program can end.
+  if (!is_waiting && !seen_ && !situation.has_openings && next_read_ >= last_read_ + lease) {
+    state_ = State::idle;
+    written_.reset();
   }
-  return is_ours() ? as_owner(situation, now) : as_contender(situation, now);
-}
-
-void OpeningLock::note_activity(const Situation& situation, TimePoint now) {
-  has_openings_ = situation.oldest_opening.has_value();
-  const bool is_needed = situation.has_waiters || has_openings_;
-  if (std::exchange(was_needed_, is_needed) || is_needed) last_needed_ = now;
-  const bool is_active = situation.operations > 0;
-  if (std::exchange(was_active_, is_active) || is_active) last_active_ = now;
-  if (situation.operations > 1) lingers_ = true;
-  has_slow_opening_ = has_openings_ && now >= *situation.oldest_opening + lease;
-  // A slow opening keeps the lock anyway, so nobody would gain if the client held back its others.
-  is_turn_over_ = held_since_ && now >= *held_since_ + longest_turn && !has_slow_opening_;
-  if (!may_own_ && !has_openings_) held_since_.reset();
+  const bool is_needed = situation.is_wanted || state_ != State::idle;
+  if (!is_needed && !is_waiting) failing_reads_.reset();
+  deadline_ = failing_reads_ ? failing_reads_->give_up_at : std::nullopt;
+  if (deadline_ && now >= *deadline_) give_up(Access::unreadable);
+  if (!is_needed || is_waiting || access_ == Access::unreadable) return std::nullopt;
+  if (!seen_ || written_) return read(now);
+  if (seen_->value.owner == owner_ && !is_free() && state_ != State::idle) return as_owner(situation, now);
+  // Another client's claim must not become a takeover while a shard is being opened.
+  if (state_ == State::holding && situation.has_openings && seen_->value.state != LockValue::State::held)
+    return write(LockValue::State::held, situation, now);
+  state_ = State::idle;
+  return situation.is_wanted ? as_contender(situation, now) : std::nullopt;
 }
 
 std::optional<OwnRequest> OpeningLock::as_owner(const Situation& situation, TimePoint now) {
-  // A lone operation does not linger. Its release then overlaps the election, and is done if the program ends.
-  const TimePoint idle_end = was_active_ ? TimePoint::max() : last_active_ + longest_idle_time;
-  const TimePoint lingers_until = lingers_ ? std::min(last_needed_ + linger, idle_end) : now;
-  const bool is_wanted = !is_turn_over_ && (situation.has_waiters || now < lingers_until);
-  if (!is_wanted && !has_openings_) return write(State::free, situation, now);
-  const bool is_renewed = seen_.value.state == State::held && situation.record.most == recorded().most;
-  if (is_renewed && now < renews_at_) return wait_until(was_needed_ ? renews_at_ : std::min(renews_at_, lingers_until));
-  return write(State::held, situation, now);
+  if (state_ == State::releasing || (!situation.is_wanted && !situation.has_openings)) {
+    state_ = State::releasing;
+    permit_ends_ = {};
+    return write(LockValue::State::free, situation, now);
+  }
+  if (permits(now) && now < renews_at_) return wait_until(renews_at_);
+  return write(LockValue::State::held, situation, now);
 }
 
 std::optional<OwnRequest> OpeningLock::as_contender(const Situation& situation, TimePoint now) {
-  const bool defends = held_since_ && has_openings_ && can_write_;
-  if (situation.has_proof && situation.record.most == recorded().most) may_record_ = false;
-  owes_record_ = may_record_ && situation.has_proof;
-  if (!situation.has_waiters && !defends && !owes_record_) return std::nullopt;
-  const TimePoint read_expires = seen_.at + poll_interval;
-  if (now >= read_expires) return read_at(next_read_, now);
-  if (defends && seen_.value.state != State::held) return write(State::held, situation, now);
-
-  const bool is_abandoned = seen_.unchanged_for >= lease || seen_.value.owner == owner_;
-  if (!is_free() && !is_abandoned) {
-    if (owes_record_) may_record_ = false;  // The holder will find the number too.
-    return wait_until(read_expires);
-  }
-  if (situation.has_waiters) return try_claim(situation, now);
-  if (now < next_write_) return wait_until(next_write_);
-  may_record_ = false;
-  return is_free() && can_write_ ? write(State::free, situation, now) : std::nullopt;
-}
-
-std::optional<OwnRequest> OpeningLock::try_claim(const Situation& situation, TimePoint now) {
-  if (!situation.has_view) {
+  if (now >= last_read_ + poll_interval) return read(now);
+  if (!is_free() && !is_abandoned()) return wait_until(last_read_ + poll_interval);
+  if (!epoch_) {
     viewless_since_ = viewless_since_.value_or(now);
     const TimePoint wait_ends = *viewless_since_ + longest_wait_for_view;
-    if (now < wait_ends && !is_view_refused_) return wait_until(wait_ends);
-    if (now >= *viewless_since_ + longest_time_without_view && can_take()) {
-      lacks_views_ = true;
-      problem_ = Problem::no_views;
-    }
+    if (now < wait_ends && !situation.is_stream_refused) return wait_until(wait_ends);
+    if (now >= *viewless_since_ + longest_time_without_view && access_ == Access::takes) access_ = Access::no_views;
   }
-  if (!can_take()) {
+  if (access_ != Access::takes) {
     permit_ends_ = now + unlocked_time;
     return std::nullopt;
   }
+  if (now < next_write_) return wait_until(next_write_);
+  state_ = State::claiming;
   is_takeover_ = !is_free();
-  lingers_ = situation.operations > 1 || (released_at_ && now < *released_at_ + longest_turn);
-  return write(State::claimed, situation, now);
+  return write(LockValue::State::claimed, situation, now);
 }
 
-std::optional<OwnRequest> OpeningLock::read_at(TimePoint at, TimePoint now) {
-  if (now < at) return wait_until(at);
-  awaits_ = Awaits::read;
+/// A pause of the server makes a live holder's epoch look old, so only a client that gives it time to get the lock back
+/// goes by the epoch. That starts at 0 after a restart, so it can differ in both directions.
+bool OpeningLock::is_abandoned() const {
+  if (seen_->unchanged_for >= lease || seen_->value.owner == owner_) return true;
+  const std::optional<std::uint64_t> written = seen_->value.epoch;
+  if (!seen_->is_first_value || access_ != Access::takes || !written || !epoch_) return false;
+  return std::max(*written, *epoch_) - std::min(*written, *epoch_) >= lease_in_epochs;
+}
+
+std::optional<OwnRequest> OpeningLock::read(TimePoint now) {
+  if (now < next_read_) return wait_until(next_read_);
+  on_read_sent(now);
   return OwnRequest{wire::Method::get, std::string{util::lock_key}};
 }
 
-std::optional<OwnRequest> OpeningLock::write(State state, const Situation& situation, TimePoint now) {
-  if (state == State::free) permit_ends_ = {};
+void OpeningLock::on_read_sent(TimePoint now) {
+  in_flight_ = InFlight::read;
+  if (!was_ever_read() && !failing_reads_) failing_reads_ = FailingReads{now};  // A proxy may never answer it.
+}
+
+std::optional<OwnRequest> OpeningLock::write(LockValue::State state, const Situation& situation, TimePoint now) {
   if (now < next_write_) return wait_until(next_write_);
   OwnRequest request{wire::Method::put, std::string{util::lock_key},
-                     encode({state, owner_, ++writes_, situation.record})};
-  if (seen_.entry)
-    request.if_match = seen_.entry->version;
+                     encode({state, owner_, ++writes_, epoch_, situation.shards})};
+  if (seen_->entry)
+    request.if_match = seen_->entry->version;
   else
-    request.idempotency_key = request.key + "/" + std::to_string(lost_creations_);
+    request.idempotency_key = request.key + "/" + std::to_string(used_creations_);
+  if (has_worked_ != Worked::writes) request.timeout = first_write_timeout;
   written_ = Written{request.value, now};
-  awaits_ = Awaits::write;
-  may_own_ = true;
+  in_flight_ = InFlight::write;
   return request;
 }
 
 std::optional<OwnRequest> OpeningLock::wait_until(TimePoint at) {
-  deadline_ = at;
+  deadline_ = util::earlier(deadline_, at);
   return std::nullopt;
 }
 
 // --- answers ---
 
-void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint now) {
+void OpeningLock::on_answer(const OwnAnswer& answer, TimePoint last_success, TimePoint now) {
   const bool is_ok = answer.status == OwnAnswer::Status::ok;
-  if (std::exchange(awaits_, Awaits::nothing) == Awaits::read) {
-    if (is_ok) return on_read(answer.entry, now);
-    return on_failed_read(answer.status, now);
-  }
+  if (std::exchange(in_flight_, InFlight::nothing) == InFlight::read)
+    return is_ok ? on_read(answer.entry, now) : on_failed_read(answer.status, last_success, now);
+  if (answer.status == OwnAnswer::Status::denied) return give_up(Access::denied);
+  written_->answered = now;
   written_->is_acknowledged = is_ok;
-  if (answer.status == OwnAnswer::Status::denied) give_up(Problem::denied);
 }
 
 void OpeningLock::on_read(const std::optional<Entry>& found, TimePoint now) {
-  const bool is_unchanged = found ? seen_.entry && seen_.entry->value == found->value : !seen_.entry;
-  const Duration unchanged_for =
-      is_unchanged ? seen_.unchanged_for + std::min(now - seen_.at, longest_counted_gap) : Duration{0};
-  seen_ = {found, found ? decode_lock_value(found->value) : LockValue{}, now, unchanged_for};
-  is_current_ = true;
-  refused_reads_ = 0;
-  if (const std::optional<Written> written = std::exchange(written_, std::nullopt)) {
-    if (!found && written->is_acknowledged) ++lost_creations_;
-    if (found && found->value == written->bytes)
-      on_stored(written->sent, now);
-    else if (is_unchanged)
-      on_failed_write(now);
+  const bool is_unchanged = seen_ && (found ? seen_->entry && seen_->entry->value == found->value : !seen_->entry);
+  Seen seen{found, found ? decode_lock_value(found->value) : LockValue{}, {}, !seen_};
+  if (is_unchanged) {
+    seen.unchanged_for = seen_->unchanged_for + std::min(now - last_read_, longest_counted_gap);
+    seen.is_first_value = seen_->is_first_value;
   }
-  may_own_ = is_ours();
-  if (!may_own_) permit_ends_ = {};
+  seen_ = std::move(seen);
+  last_read_ = now;
+  has_worked_ = std::max(has_worked_, Worked::reads);
+  is_repeating_read_ = false;
+  failing_reads_.reset();
+  rejected_at_.reset();
+  if (seen_->value.owner != owner_)
+    permit_ends_ = {};
+  else if (std::exchange(is_takeover_, false))
+    next_write_ = now + takeover_pause;
+  const std::optional<Written> written = std::exchange(written_, std::nullopt);
+  if (written && found && found->value == written->bytes)
+    on_stored(written->sent, now);
+  else if (written && is_unchanged)
+    on_not_stored(*written, now);
 }
 
 void OpeningLock::on_stored(TimePoint sent, TimePoint now) {
+  has_worked_ = Worked::writes;
   // Nobody can have seen this value before it was sent.
   const TimePoint earliest_takeover = sent + lease + takeover_pause;
-  if (seen_.value.state == State::held && now >= earliest_takeover) return on_failed_write(now);
+  if (seen_->value.state == LockValue::State::held && now >= earliest_takeover) return on_not_stored({}, now);
   failed_writes_ = 0;
-  switch (seen_.value.state) {
-    case State::claimed:
-      if (is_takeover_) next_write_ = now + takeover_pause;
-      return;
-    case State::held:
-      held_since_ = held_since_.value_or(now);
-      permit_ends_ = earliest_takeover;
-      renews_at_ = now + renewal_pause;
-      may_record_ = true;
-      return;
-    case State::free:
-      released_at_ = now;
-      // The last claim of a commit wins, so one that followed at once would beat the clients that have been waiting.
-      // A server that answers at once, such as a test's, has no such race.
-      if (is_turn_over_ || now - sent >= server::fastest_commit)
-        next_write_ = std::max(next_write_, now + poll_interval + server::commit_interval);
-      return;
+  if (seen_->value.state == LockValue::State::held) {
+    state_ = State::holding;
+    permit_ends_ = earliest_takeover;
+    renews_at_ = now + renewal_pause;
+  } else if (is_free() && now - sent >= server::fastest_commit) {
+    // The last claim of a commit wins, so one that followed at once would beat the clients that have been waiting.
+    // A server that answers at once, such as a test's, has no such race.
+    next_write_ = now + poll_interval + server::commit_interval;
   }
 }
 
-void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint now) {
-  is_current_ = false;
-  next_read_ = now + poll_interval;
-  refused_reads_ = status == OwnAnswer::Status::refused ? refused_reads_ + 1 : 0;
-  const bool keeps_failing = refused_reads_ == max_refused_reads;
-  if (status == OwnAnswer::Status::denied || keeps_failing) {
-    can_read_ = false;
-    give_up(keeps_failing ? Problem::failing : Problem::denied);
+/// The write was refused, lost or too slow. The pause keeps the next one from meeting the same other write again.
+void OpeningLock::on_not_stored(const Written& written, TimePoint now) {
+  const Duration took = written.answered - written.sent;
+  if (written.is_acknowledged && !seen_->entry) {
+    // An answer that has not waited for a commit is from an earlier creation, whose key somebody has removed.
+    constexpr std::uint32_t most_removals = 10'000;
+    if (++used_creations_ < most_removals && took < now - written.answered + server::fastest_commit) return;
   }
-  // A client that can't reach the server leaves the lock to its lease, so that the program can end.
-  if (!has_openings_ && now >= seen_.at + lease) {
-    may_own_ = false;
-    written_.reset();
-  }
-}
-
-/// The write was lost, or too slow. The pause keeps the next one from meeting the same other write again.
-void OpeningLock::on_failed_write(TimePoint now) {
   next_write_ = now + random_.jitter(server::contention_jitter);
-  if (++failed_writes_ == max_failed_writes) give_up(Problem::failing);
+  const bool is_ignored = has_worked_ != Worked::writes && !written.is_acknowledged && 2 * took >= first_write_timeout;
+  failed_writes_ += is_ignored ? max_failed_writes / 2 : 1;
+  if (failed_writes_ >= max_failed_writes) give_up(Access::failing);
 }
 
-void OpeningLock::give_up(Problem problem) {
-  if (role_ == Role::takes && can_write_) problem_ = problem;
-  can_write_ = false;
-  may_own_ = false;
-  may_record_ = false;
-  held_since_.reset();
+/// The lock is given up only if the node is seen to work while its reads fail, because an outage fails them too.
+void OpeningLock::on_failed_read(OwnAnswer::Status status, TimePoint last_success, TimePoint now) {
+  using Status = OwnAnswer::Status;
+  seen_.reset();
+  next_read_ = now + poll_interval;
+  is_repeating_read_ = status == Status::refused || (status == Status::unreached && epoch_);
+  if (is_repeating_read_ && !failing_reads_) failing_reads_ = FailingReads{now};
+  if (status == Status::refused) on_sign_of_life(now);
+  if (status == Status::denied) return give_up(Access::unreadable);
+  if (status != Status::rejected || state_ != State::idle) return;
+  // Only the user's own request can show whether just the lock is rejected, so those that wait are sent now.
+  if (rejected_at_ && last_success > *rejected_at_) return give_up(Access::unreadable);
+  rejected_at_ = now;
+  permit_ends_ = now + Duration{1};
+}
+
+/// A sign counts if it can't be older than the failures, and the read then has time to catch up after a pause. Views
+/// come once a second, so an operation waits for less than 2 s.
+void OpeningLock::on_sign_of_life(TimePoint now) {
+  constexpr Duration time_to_catch_up = std::chrono::milliseconds{300};
+  constexpr Duration least_time = std::chrono::milliseconds{1200};  // longer than a slow election of shard 0
+  if (!failing_reads_ || failing_reads_->give_up_at || now < failing_reads_->since + time_to_catch_up) return;
+  failing_reads_->give_up_at = std::max(now + time_to_catch_up, failing_reads_->since + least_time);
+}
+
+void OpeningLock::give_up(Access access) {
+  access_ = access;
+  state_ = State::idle;
   written_.reset();
+  failing_reads_.reset();
+  deadline_.reset();
 }
 
-void OpeningLock::on_view(bool is_first) {
-  forget_missing_views();
-  if (is_first && !can_read_) on_possible_restart();  // A proxy may have refused the read because the server was down.
-}
-
-void OpeningLock::forget_missing_views() {
+void OpeningLock::on_view(std::uint64_t epoch, TimePoint now) {
+  // A proxy may have refused the read because the server was down.
+  if (!epoch_ && (access_ == Access::unreadable || access_ == Access::no_views)) access_ = first_access_;
+  epoch_ = epoch;
   viewless_since_.reset();
-  is_view_refused_ = false;
-  lacks_views_ = false;
+  on_sign_of_life(now);
 }
 
 /// The new process may have other data, and another proxy in front of it.
 void OpeningLock::on_possible_restart() {
-  is_current_ = false;
+  access_ = first_access_;
+  seen_.reset();
+  epoch_.reset();
   permit_ends_ = {};
-  renews_at_ = {};
-  can_read_ = true;
-  can_write_ = true;
-  refused_reads_ = 0;
+  used_creations_ = 0;
   failed_writes_ = 0;
-  lost_creations_ = 0;
+  is_repeating_read_ = false;
+  failing_reads_.reset();
+  rejected_at_.reset();
 }
 
 }  // namespace norikv::core

@@ -7,10 +7,13 @@
 #include <optional>
 #include <set>
 
+#include <norikv/routing.hpp>
+
 #include "core/cluster/cluster_state.hpp"
 #include "core/environment.hpp"
 #include "core/ids.hpp"
 #include "core/openings/opening_lock.hpp"
+#include "core/openings/turn.hpp"
 
 namespace norikv::core {
 
@@ -18,22 +21,34 @@ namespace norikv::core {
 /// wait for it. The nodes of a cluster have none: NoriKV 0.1.0 runs only as one node, which may have several addresses.
 class OpeningLocks {
  public:
+  using Access = OpeningLock::Access;
   struct Node {
     OpeningLock lock;
-    std::set<OpId> waiters{};  ///< Some may have ended, or gone on.
-    CallId call{};             ///< The lock's request in flight.
+    Turn turn;
+    std::set<OpId> waiters{};   ///< Some may have ended, or gone on.
+    CallId call{};              ///< The lock's request in flight.
+    bool is_finishing = false;  ///< The client has work with the lock that will be done soon.
   };
 
-  OpeningLocks(Environment& environment, const ClusterState& cluster, OwnKeys own_keys)
+  OpeningLocks(Environment& environment, const ClusterState& cluster, const Openings& openings, OwnKeys own_keys)
       : env_(environment),
         cluster_(cluster),
+        openings_(openings),
         is_enabled_(own_keys == OwnKeys::used && environment.options.connection.watch_topology) {}
 
   /// Whether a request for the key may open a shard on the node, and the lock does not permit that now.
   [[nodiscard]] bool forbid(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint now) const {
     if (!is_used() || cluster_.shard_knowledge().finds_open(index, shard, key)) return false;
     const Node* const node = find(index);
-    return node == nullptr || !node->lock.permits(now);
+    return node == nullptr || !node->lock.permits(now) || node->turn.is_over(now) || leaves_to_others(index, key);
+  }
+  /// Whether the client may not write the lock, and the key's shard is closed on a server where any turn opens it.
+  [[nodiscard]] bool leaves_to_others(std::size_t index, std::uint64_t key) const {
+    const Node* const node = find(index);
+    const ShardKnowledge& shards = cluster_.shard_knowledge();
+    const std::optional<std::uint32_t> recorded = shards.record_of(index);
+    return node != nullptr && node->lock.access() == Access::denied && shards.has_view(index) && recorded &&
+           *recorded <= Turn::most_shards_to_open && !shards.lists(index, jump_hash(key, *recorded));
   }
   /// Whether an operation that is forbidden to read its key is to read the lock instead.
   [[nodiscard]] bool awaits_first_read(std::size_t index) const {
@@ -42,24 +57,27 @@ class OpeningLocks {
   }
   /// Whether the client expects to hold the lock whenever it opens a shard.
   [[nodiscard]] bool protect_openings() const {
-    const auto can_take = [](const auto& each) { return each.second.lock.can_take(); };
-    return is_used() && role() == OpeningLock::Role::takes && std::ranges::all_of(nodes_, can_take);
+    const auto takes = [](const auto& each) { return each.second.lock.access() == Access::takes; };
+    return is_used() && first_access() == Access::takes && std::ranges::all_of(nodes_, takes);
   }
-  /// Whether the client still has to release a lock, or to record a number.
+  /// Whether the client still has to release a lock.
   [[nodiscard]] bool is_busy() const {
-    return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.lock.is_busy(); });
+    const auto is_taken = [](const auto& each) { return each.second.lock.state() != OpeningLock::State::idle; };
+    return std::ranges::any_of(nodes_, is_taken);
   }
-  /// The same, and it will be done soon.
   [[nodiscard]] bool is_finishing() const {
-    const auto is_finishing = [](const auto& each) {
-      return each.second.lock.is_busy() && !each.second.lock.has_slow_opening();
-    };
-    return std::ranges::any_of(nodes_, is_finishing);
+    return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.is_finishing; });
+  }
+  [[nodiscard]] bool is_used() const {
+    const ShardKnowledge& shards = cluster_.shard_knowledge();
+    const bool is_cluster = shards.has_peers() && (cluster_.node_count() > 1 || !shards.has_leaders());
+    return is_enabled_ && !is_cluster;
   }
 
   [[nodiscard]] Node& at(std::size_t index) {
     if (Node* const node = find(index)) return *node;
-    return nodes_.emplace(index, Node{OpeningLock{env_.random.token(), role(), env_.random}}).first->second;
+    Node node{{env_.random.token(), first_access(), env_.random}, {cluster_.shard_knowledge(), openings_, index}};
+    return nodes_.emplace(index, std::move(node)).first->second;
   }
   [[nodiscard]] Node* find(std::size_t index) {
     const auto found = nodes_.find(index);
@@ -73,18 +91,14 @@ class OpeningLocks {
   [[nodiscard]] std::map<std::size_t, Node>& nodes() { return nodes_; }
 
  private:
-  [[nodiscard]] bool is_used() const {
-    const ShardKnowledge& shards = cluster_.shard_knowledge();
-    const bool is_cluster = shards.has_peers() && (cluster_.node_count() > 1 || !shards.has_leaders());
-    return is_enabled_ && !is_cluster;
-  }
   /// A write of the lock could collide with a write of the user, which `Confirm::never` would not notice.
-  [[nodiscard]] OpeningLock::Role role() const {
-    return env_.options.writes.confirm == Confirm::never ? OpeningLock::Role::only_obeys : OpeningLock::Role::takes;
+  [[nodiscard]] Access first_access() const {
+    return env_.options.writes.confirm == Confirm::never ? Access::obeys : Access::takes;
   }
 
   Environment& env_;
   const ClusterState& cluster_;
+  const Openings& openings_;
   const bool is_enabled_;
   std::map<std::size_t, Node> nodes_;
 };

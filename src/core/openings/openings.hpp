@@ -32,9 +32,9 @@ class Openings {
       : env_(environment), shard_knowledge_(knowledge) {}
 
   /// Registers the opening request, or replaces its shards.
-  void set_shards(CallId call, std::size_t node, Shards shards) {
+  void set_shards(CallId call, std::size_t node, TimePoint sent, Shards shards) {
     const auto [entry, is_new] = openings_.try_emplace(call);
-    if (is_new) nodes_[node].openings.insert(call);
+    if (is_new) nodes_[node].openings.emplace(call, sent);
     Opening& opening = entry->second;
     for (const std::uint32_t shard : opening.shards) {
       const auto place = places_.find(place_of(shard, opening.node));
@@ -52,22 +52,15 @@ class Openings {
   void wait(OpId operation, std::size_t node, const Shards& shards) {
     if (const auto shard = first_being_opened(node, shards); shard != shards.end()) waiters_[*shard].insert(operation);
   }
-  /// Notes an operation that waits for any reason, because an answer for its key lets it go on at once.
-  void wait_for_key(OpId operation, std::uint64_t key) { waiters_of_keys_.emplace(key, operation); }
-  void on_operation_end(OpId operation, std::uint64_t key) { waiters_of_keys_.erase({key, operation}); }
-  /// The opening request has completed. Returns the operations that were noted for its shards or its key; some may have
-  /// ended.
-  [[nodiscard]] std::set<OpId> end(CallId call, std::uint64_t key) {
+  /// The opening request has completed. Returns the operations that were noted for its shards; some may have ended.
+  [[nodiscard]] std::set<OpId> end(CallId call) {
     Opening& opening = openings_.at(call);
     std::set<OpId> waiters;
-    auto of_key = waiters_of_keys_.lower_bound({key, OpId{}});
-    for (; of_key != waiters_of_keys_.end() && of_key->first == key; of_key = waiters_of_keys_.erase(of_key))
-      waiters.insert(of_key->second);
     for (const std::uint32_t shard : opening.shards) {
       if (auto of_shard = waiters_.extract(shard)) waiters.merge(of_shard.mapped());
     }
     env_.timers.cancel(opening.timer);
-    set_shards(call, opening.node, {});
+    set_shards(call, opening.node, {}, {});
     nodes_[opening.node].openings.erase(call);
     openings_.erase(call);
     return waiters;
@@ -93,12 +86,7 @@ class Openings {
   [[nodiscard]] bool precede(std::size_t node, std::uint32_t shard, std::uint64_t key) const {
     if (openings_.empty()) return false;
     const Shards shards = shard_knowledge_.may_open(node, shard, key);
-    if (shards.empty()) return false;
-    // The answer for a key that would be in the first shard beyond `total` can end the doubt for all other requests.
-    // Such keys wait for each other, so the limit is exceeded by one at most.
-    const bool is_decisive =
-        !shard_knowledge_.is_count_unknown() && std::ranges::count(shards, shard_knowledge_.total()) > 0;
-    return (is_full(node) && !is_decisive) || first_being_opened(node, shards) != shards.end();
+    return !shards.empty() && (is_full(node) || first_being_opened(node, shards) != shards.end());
   }
   /// Never for a node that sends no views, because the first request for each shard then counts as an opening.
   [[nodiscard]] bool is_full(std::size_t index) const {
@@ -107,10 +95,11 @@ class Openings {
     const Node& node = found->second;
     return node.openings.size() >= server::max_openings && (node.has_sent_view || !node.has_failed_stream);
   }
-  [[nodiscard]] std::optional<CallId> oldest(std::size_t index) const {
+  /// When the node's oldest opening was sent.
+  [[nodiscard]] std::optional<TimePoint> oldest(std::size_t index) const {
     const auto found = nodes_.find(index);
     if (found == nodes_.end() || found->second.openings.empty()) return std::nullopt;
-    return *found->second.openings.begin();
+    return found->second.openings.begin()->second;
   }
   [[nodiscard]] std::vector<CallId> calls() const { return util::sorted_keys(openings_); }
 
@@ -122,7 +111,7 @@ class Openings {
   };
 
   struct Node {
-    std::set<CallId> openings;
+    std::map<CallId, TimePoint> openings;  // when each was sent
     std::set<std::pair<TimePoint, OpId>> waiters;
     bool has_sent_view = false;
     bool has_failed_stream = false;
@@ -141,7 +130,6 @@ class Openings {
   std::map<std::size_t, Node> nodes_;                                         // by index
   std::pmr::unordered_map<std::uint64_t, std::size_t> places_{&env_.memory};  // the number of openings, by `place_of`
   std::map<std::uint32_t, std::set<OpId>> waiters_;                           // by shard
-  std::set<std::pair<std::uint64_t, OpId>> waiters_of_keys_;
 };
 
 }  // namespace norikv::core

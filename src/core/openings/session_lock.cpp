@@ -12,23 +12,22 @@
 namespace norikv::core {
 namespace {
 
-std::string reason_of(OpeningLock::Problem problem) {
-  if (problem == OpeningLock::Problem::no_views) return "it gets no topology messages";
-  return problem == OpeningLock::Problem::denied ? "its request is refused" : "shard 0 keeps failing";
-}
+using Access = OpeningLock::Access;
 
-std::string describe(OpeningLock::Problem problem) {
-  return "the client can't take the lock " + std::string{util::lock_key} + ", because " + reason_of(problem) +
-         ". It opens shards without it, which can lose data if another client opens them too (see "
+std::string describe(Access access) {
+  std::string reason = access == Access::denied ? "it may not write it" : "its requests for it keep failing";
+  if (access == Access::no_views) reason = "it gets no topology messages";
+  return "the client can't take the lock " + std::string{util::lock_key} + ", because " + reason +
+         ". If it opens a shard while another client does, the server can lose data (see "
          "docs/server.md#opening-of-shards)";
 }
 
 }  // namespace
 
-// --- the first read ---
+// --- reads of the lock ---
 
-/// The first read of the lock takes the place of an operation's read. So if the node is down or refuses the client, the
-/// operation gets the same retries and errors as without the lock. If the read succeeds, it was no attempt.
+/// The first read of the lock takes the place of an operation's read. So if the node is down, the operation gets the
+/// same retries and errors as without the lock. If the node answers, it was no attempt.
 void Session::read_lock_instead(Call& call, CallRecord& record) {
   call.payload = std::make_shared<const std::string>(wire::encode_get(util::lock_key));
   call.suffix.clear();
@@ -36,52 +35,39 @@ void Session::read_lock_instead(Call& call, CallRecord& record) {
   record.shard = 0;
   record.key = key_hash(util::lock_key);
   record.has_level_text = true;  // It names no level, so a refusal says nothing about the node's names.
-  locks_.at(record.node).lock.on_read_by_operation();
+  locks_.at(record.node).lock.on_read_sent(record.started);
 }
 
-/// The lock was read for this operation, or will never be readable.
 void Session::continue_after_lock_read(Operation& op, const CallRecord& call, TimePoint now) {
-  op.in_flight.discount(call.number);
   op.has_recovered = true;
   op.wait_for(Waits::answer);
   env_.timers.cancel(op.timers.second);
-  apply_decision(op, call, {Decision::Kind::repeat}, now);
+  const bool has_leader = cluster_state().leader_is_confirmed(op.shard());
+  apply_decision(op, call, {has_leader ? Decision::Kind::reroute : Decision::Kind::repeat}, now);
 }
 
-// --- events ---
-
-void Session::on_lock_answer(std::size_t index, CallId id, const OwnAnswer& answer, TimePoint now) {
-  OpeningLocks::Node* const node = locks_.find(index);
-  if (node == nullptr || node->call != id) return;  // the node was removed meanwhile
-  node->call = {};
-  node->lock.on_answer(answer, now);
-  const bool was_read = answer.status == OwnAnswer::Status::ok && !node->lock.awaits_first_read();
-  if (was_read && topology_.shard_knowledge().set_recorded(index, node->lock.recorded())) resume_lock_waiters(*node);
-  if (const std::optional<OpeningLock::Problem> problem = node->lock.take_problem())
-    on_lock_problem(index, *problem, now);
+void Session::on_lock_answer(std::size_t index, OpeningLocks::Node& node, const OwnAnswer& answer, TimePoint now) {
+  const Access before = node.lock.access();
+  node.call = {};
+  node.lock.on_answer(answer, calls_.last_success(index), now);
+  learn_from_lock(index, node, now);
+  if (before == Access::takes && node.lock.access() != before) on_lock_problem(index, node.lock.access(), now);
 }
 
-/// A write can't make the first read of the lock, so it takes a lasting failure of the lock's own read as its attempt.
-void Session::fail_writes_behind_lock(const CallRecord& read, Reply& reply, TimePoint now) {
-  OpeningLocks::Node* const node = locks_.find(read.node);
-  if (node == nullptr || classify(reply, read.method).failure != Failure::permanent) return;
-  for (const OpId id : std::set{node->waiters}) {
-    Operation* const op = operations_.find(id);
-    if (op == nullptr || op->waits() != Waits::opening || op->stage_effect() != Effect::write) continue;
-    env_.timers.cancel(op->timers.wake);
-    CallRecord attempt = read;
-    attempt.number = op->in_flight.count_shared();
-    handle_reply(*op, attempt, reply, now);
-  }
+void Session::learn_from_lock(std::size_t index, const OpeningLocks::Node& node, TimePoint now) {
+  const LockValue* const value = node.lock.value();
+  if (value == nullptr) return;
+  topology_.on_lock(index, value->shards, value->state == LockValue::State::free, now);
+  follow_shard_count(now);
 }
 
-void Session::on_lock_problem(std::size_t node, OpeningLock::Problem problem, TimePoint now) {
+void Session::on_lock_problem(std::size_t node, Access access, TimePoint now) {
   // In a cluster the node may only be a follower for shard 0.
   const bool is_expected =
-      problem == OpeningLock::Problem::failing && (shard_knowledge().has_peers() || cluster_state().node_count() > 1);
+      access != Access::denied && (shard_knowledge().has_peers() || cluster_state().node_count() > 1);
   if (!is_expected && !std::exchange(has_warned_of_lock_, true)) {
     env_.out.deliveries.emplace_back(
-        warning(WarningKind::opening_without_lock, 0, cluster_state().address(node), describe(problem)));
+        warning(WarningKind::opening_without_lock, 0, cluster_state().address(node), describe(access)));
   }
   // Without the lock the polls of watches must wait for other programs to open their shards.
   for (const OpId id : operations_.ids()) {
@@ -89,14 +75,6 @@ void Session::on_lock_problem(std::size_t node, OpeningLock::Problem problem, Ti
     if (op == nullptr || op->is_probe() || !op->retries.ends_at_outage() || op->in_flight.any()) continue;
     if (!shard_knowledge().finds_open(node, op->shard(), op->request().key))
       fail(id, ErrorCode::unavailable, "the server has not opened the key's shard since an outage", now);
-  }
-}
-
-/// The view may list what the operations wait for.
-void Session::show_view_to_lock(std::size_t index, bool is_first) {
-  if (OpeningLocks::Node* const node = locks_.find(index)) {
-    node->lock.on_view(is_first);
-    resume_lock_waiters(*node);
   }
 }
 
@@ -120,51 +98,67 @@ bool Session::try_resume_lock_waiter(std::size_t index, OpeningLocks::Node& node
   return false;
 }
 
+/// The operation is out of time. If it has waited for the lock, a read of its key waits on, so that the next one works.
+void Session::leave_read_for_turn(const Operation& op, TimePoint now) {
+  if (op.is_probe() || closing_.has_grace_ended) return;
+  std::erase_if(reads_for_turn_, [this](OpId id) { return operations_.find(id) == nullptr; });
+  for (const auto& [index, node] : locks_.nodes()) {
+    const bool is_reachable = node.lock.value() != nullptr || shard_knowledge().has_view(index);
+    if (!is_reachable || node.lock.access() != Access::takes || !router_.needs_lock(op, index, now)) continue;
+    if (reads_for_turn_.size() < server::max_openings)
+      reads_for_turn_.push_back(add_background_read(op.request().key, wire::encode_get_of(*op.payload()), now));
+    return;
+  }
+}
+
 // --- decisions ---
 
-/// Returns whether operations can continue. `wake` receives when to call it again.
+/// Returns whether there is more to do for `run`. `wake` receives when to call it again.
 bool Session::run_lock(std::size_t index, OpeningLocks::Node& node, std::optional<TimePoint>& wake, TimePoint now) {
-  const ShardKnowledge& shards = shard_knowledge();
-  if (node.waiters.empty() && node.lock.is_idle(shards.has_proof(index))) return false;
-  if (node.lock.is_held(now) && try_check_shard_count(index, now)) return true;
+  OpeningLock& lock = node.lock;
+  Turn& turn = node.turn;
+  const bool is_active = locks_.is_used() && !closing_.has_grace_ended;
+  const bool holds_lock = lock.state() == OpeningLock::State::holding;
+  const auto update_turn = [&] { turn.update({holds_lock, !node.waiters.empty(), operations_.of_user() > 0}, now); };
+  update_turn();
+  if (is_active && holds_lock && lock.permits(now) && try_continue_turn(index, turn, now)) return true;
   if (try_resume_lock_waiter(index, node, now)) return true;
+  update_turn();
 
-  const bool awaited_view = node.lock.awaits_view();
-  const OpeningLock::Situation situation{.has_waiters = !node.waiters.empty(),
-                                         .oldest_opening = oldest_opening(index),
-                                         .operations = closing_.has_grace_ended ? 0 : operations_.of_user(),
-                                         .has_view = shards.has_view(index),
-                                         .record = shards.record(index),
-                                         .has_proof = shards.has_proof(index)};
-  if (const std::optional<OwnRequest> request = node.lock.next_request(situation, now)) {
+  const Access before = lock.access();
+  const bool awaited_view = lock.awaits_view();
+  const bool is_wanted = is_active && (before == Access::takes ? turn.wants_lock(now) : !node.waiters.empty());
+  const std::optional<OwnRequest> request = lock.next_request(
+      {is_wanted, openings_.oldest(index).has_value(), shard_knowledge().lacks_stream(index), turn.number()}, now);
+  if (request) {
     node.call = send_own(index, *request, CallRecord::Own::lock, now);
-    if (node.call != CallId{}) return false;
-    node.lock.on_answer({}, now);
+    if (node.call == CallId{}) on_lock_answer(index, node, {}, now);
     return true;
   }
-  wake = util::earlier(wake, node.lock.next_deadline());
-  if (node.lock.awaits_view() && !awaited_view) streams_.end_backoff(index, now);
-  if (const std::optional<OpeningLock::Problem> problem = node.lock.take_problem()) {
-    on_lock_problem(index, *problem, now);
+  if (lock.awaits_view() && !awaited_view) streams_.end_backoff(index, now);
+  if (lock.access() != before) {
+    if (node.call != CallId{}) calls_.cancel(node.call);  // It may never be answered.
+    if (before == Access::takes) on_lock_problem(index, lock.access(), now);
     return true;
   }
-  return try_resume_lock_waiter(index, node, now);
+  // A program that ends should not leave the lock with a dead holder, or a number unrecorded.
+  const bool may_begin =
+      is_wanted && before == Access::takes && lock.may_be_available() && (turn.owes_record() || !turn.has_begun());
+  node.is_finishing = lock.state() == OpeningLock::State::idle ? may_begin : !turn.has_slow_opening(now);
+  wake = util::earlier(wake, util::earlier(lock.next_deadline(), is_active ? turn.next_deadline(now) : std::nullopt));
+  return try_resume_lock_waiter(index, node, now) || streams_.has_due();
 }
 
-/// If views list exactly the shards 0 to N - 1, one read tells whether there are more. Short programs do not live long
-/// enough for a proof, and would otherwise go on taking the lock although all shards are open.
-bool Session::try_check_shard_count(std::size_t node, TimePoint now) {
-  if (closing_.has_grace_ended) return false;
-  const std::optional<std::string> key = topology_.shard_knowledge().take_check_key(node);
-  if (!key) return false;
-  check_key_ = key_hash(*key);
-  static_cast<void>(add_search_read(*key, now));
+bool Session::try_continue_turn(std::size_t index, Turn& turn, TimePoint now) {
+  if (std::optional<std::string> key = turn.take_key(now)) {
+    const OwnRequest read{wire::Method::get, std::move(*key)};
+    if (send_own(index, read, CallRecord::Own::turn, now) == CallId{})
+      turn.on_answer(key_hash(read.key), OwnAnswer::Status::unreached);
+    return true;
+  }
+  if (!turn.needs_search() || !topology_.shard_knowledge().start_search()) return false;
+  search_shard_count(now);
   return true;
-}
-
-std::optional<TimePoint> Session::oldest_opening(std::size_t node) const {
-  const std::optional<CallId> oldest = openings_.oldest(node);
-  return oldest ? std::optional{calls_.at(*oldest).started} : std::nullopt;
 }
 
 }  // namespace norikv::core

@@ -25,12 +25,11 @@ void Session::await_opening(Operation& op, std::size_t node, TimePoint now) {
     }
   }
   if (router_.waits_for_lock(op, node, now)) locks_.at(node).waiters.insert(op.id());
-  openings_.wait_for_key(op.id(), op.request().key);
   pause(op, now + env_.options.retry.attempt_timeout, Waits::opening);
 }
 
 /// Resumes the operations that wait for this opening. While the shard count is uncertain, those are only its noted
-/// waiters and the operations of its key. Most others of its assumed shard would have to wait again, and resuming
+/// waiters. Most others of its assumed shard would have to wait again, and resuming
 /// thousands of them after each answer would block the loop.
 void Session::end_opening(const Reply& reply, const CallRecord& call, TimePoint now) {
   // A node that names another leader has not just opened the shard for itself.
@@ -38,7 +37,8 @@ void Session::end_opening(const Reply& reply, const CallRecord& call, TimePoint 
     const bool writes = effect_of(call.method) == Effect::write;
     topology_.shard_knowledge().on_opening_end(call.node, {call.key, call.started, writes, reply.status == 0}, now);
   }
-  std::set<OpId> waiters = openings_.end(reply.id, call.key);
+  if (OpeningLocks::Node* const node = locks_.find(call.node)) node->turn.on_opening_end(call.started, now);
+  std::set<OpId> waiters = openings_.end(reply.id);
   if (!shard_knowledge().has_uncertain_openings()) return resume_opening_waiters(call.shard, std::move(waiters));
   for (const OpId waiter : waiters) resume_opening_waiter(waiter);
 }
@@ -63,7 +63,7 @@ void Session::review_openings(TimePoint now) {
     if (!is_of_key(call.method)) continue;
     Openings::Shards closed = shard_knowledge().may_open(call.node, call.shard, call.key);
     if (!call.opens && (call.cancelled || closed.empty())) continue;
-    openings_.set_shards(id, call.node, std::move(closed));
+    openings_.set_shards(id, call.node, call.started, std::move(closed));
     if (std::exchange(call.opens, true)) continue;
     if (call.runs_on()) call.deadline = std::min(call.latest, call.started + server::longest_opening);
     openings_.set_timer(id, now);
@@ -94,7 +94,7 @@ void Session::on_opening_timer(CallId id, TimePoint now) {
 bool Session::has_only_recent_openings(std::size_t node, const Request& request) const {
   const TimePoint half_time = request.submitted + (request.deadline - request.submitted) / 2;
   if (calls_.last_success(node) <= half_time) return false;
-  const std::optional<TimePoint> oldest = oldest_opening(node);
+  const std::optional<TimePoint> oldest = openings_.oldest(node);
   return !oldest || *oldest > half_time;
 }
 

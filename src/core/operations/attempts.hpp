@@ -78,12 +78,10 @@ class InFlight {
     if (id == first_) first_ = second_;
     second_ = {};
   }
-  /// Counts a request that belongs to no operation as an attempt of this one, and returns its number.
-  [[nodiscard]] std::uint32_t count_shared() { return ++total_; }
-  /// The request with this number turns out to have been no attempt.
-  void discount(std::uint32_t number) {
-    if (number == total_) --total_;
-  }
+  /// The request that was just added is no attempt, unless it fails.
+  void discount() { --total_; }
+  /// Counts such a request after all, and returns its number.
+  [[nodiscard]] std::uint32_t count_failed() { return ++total_; }
   void clear() {
     first_ = {};
     second_ = {};

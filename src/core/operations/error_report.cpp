@@ -4,6 +4,7 @@
 
 #include "core/confirm/confirmer.hpp"
 #include "core/server_assumptions.hpp"
+#include "util/own_keys.hpp"
 #include "util/text.hpp"
 
 namespace norikv::core {
@@ -125,7 +126,16 @@ std::string advice_without_leader(const std::string& named_leader) {
 }
 
 void add_shard_causes(Error& error, const ErrorFacts& facts) {
-  if (waited_for_opening(facts) && facts.awaits_shard_count) {
+  if (waited_for_opening(facts) && facts.lock == ErrorFacts::Lock::denied) {
+    add(error, ErrorCause::shard_opening,
+        "the shard is closed on " + facts.opening_node + ", and this client may not write the lock for opening it: " +
+            "permit its writes of keys that begin with " + std::string{util::own_key_prefix} +
+            ", run `norikv warm` or the start script, or accept the risk of lost writes with confirm=never");
+  } else if (waited_for_opening(facts) && facts.lock == ErrorFacts::Lock::awaited) {
+    add(error, ErrorCause::shard_opening,
+        "the operation has waited for the lock for opening shards on " + facts.opening_node +
+            ": run `norikv warm` after each start of the server");
+  } else if (waited_for_opening(facts) && facts.awaits_shard_count) {
     const std::string limit =
         " sends only " + std::to_string(server::max_openings) + " requests for new keys at a time";
     add(error, ErrorCause::shard_count_unknown,

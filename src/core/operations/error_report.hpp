@@ -75,8 +75,11 @@ struct ErrorFacts {
   bool awaits_search = false;        ///< The operation waits while another one asks the nodes.
   /// `opening_node` answers promptly. Requests count as openings only because the shard count is not proven.
   bool awaits_shard_count = false;
-  bool has_given_shards = false;     ///< The user has given a number of shards.
-  std::string opening_node{};        ///< The node that is probably opening the shard; empty if there is none.
+  bool has_given_shards = false;  ///< The user has given a number of shards.
+  std::string opening_node{};     ///< The node that is probably opening the shard; empty if there is none.
+  /// Whether the operation waits for the lock of `opening_node`, or for another client because it may not take that.
+  enum class Lock : std::uint8_t { needless, awaited, denied };
+  Lock lock = Lock::needless;
   std::uint32_t wrong_shards = 0;    ///< `ClientOptions::total_shards` if a view has refuted it, otherwise 0.
   std::string token_failure{};       ///< Why the token source has failed, if the operation lacks a valid token.
   Duration noticed_late{0};          ///< How long after the deadline the client noticed it.

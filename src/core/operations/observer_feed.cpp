@@ -105,7 +105,7 @@ void ObserverFeed::on_retry(const Operation& op, const CallRecord& call, const V
                             const Decision& decision, TimePoint now) {
   if (!on_) return;
   auto retry = facts_of<RetryPlan>(op);
-  retry.after = call.number;
+  retry.after = call.own == CallRecord::Own::none ? call.number : op.in_flight.total();
   retry.node = cluster_.address(call.node);
   retry.cause = cause_of(verdict);
   retry.error = verdict.code;

@@ -47,7 +47,7 @@ struct CallRecord {
   bool has_level_text = false;   ///< The user has given the name of its consistency level.
   TimerId cancel_timer{};        ///< See `Calls::abandon`.
   /// Which of the client's own keys it is for. A read of the lock can stand in for an operation's read.
-  enum class Own : std::uint8_t { none, lock, offset };
+  enum class Own : std::uint8_t { none, lock, turn, offset };
   Own own = Own::none;
 
   /// Whether it is left running when it is abandoned. Never a write, which could then be applied much later.

@@ -19,20 +19,6 @@ void NodeEvidence::on_answer(std::uint32_t shard, std::uint32_t number, TimePoin
   largest = std::max(largest, number);
 }
 
-void NodeEvidence::on_key_answered(std::uint64_t key, TimePoint asked) {
-  if (asked >= since_ && answered_keys_.size() < max_answered_keys) answered_keys_.insert(key);
-}
-
-void NodeEvidence::forget_answer(std::uint32_t shard) {
-  open_with_up_to_.erase(shard);
-  answered_keys_.clear();
-}
-
-void NodeEvidence::forget_answers() {
-  open_with_up_to_.clear();
-  answered_keys_.clear();
-}
-
 bool NodeEvidence::is_open(std::uint32_t shard, std::uint32_t number) const {
   if (lists(shard) || !server::opens_on_request(shard)) return true;
   const auto largest = open_with_up_to_.find(shard);

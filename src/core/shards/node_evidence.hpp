@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <optional>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include <norikv/types.hpp>
@@ -42,11 +41,8 @@ class NodeEvidence {
   // Open shards.
   /// A key has been answered, with any status. It is in `shard` if the server has from `shard + 1` to `number` shards.
   void on_answer(std::uint32_t shard, std::uint32_t number, TimePoint asked);
-  /// Call it after `on_answer` for each possible shard of the key. Later requests for that key need not visit them.
-  void on_key_answered(std::uint64_t key, TimePoint asked);
-  [[nodiscard]] bool has_answered(std::uint64_t key) const { return answered_keys_.contains(key); }
-  void forget_answer(std::uint32_t shard);
-  void forget_answers();
+  void forget_answer(std::uint32_t shard) { open_with_up_to_.erase(shard); }
+  void forget_answers() { open_with_up_to_.clear(); }
   /// Whether the shard is known to be open, provided that the server has it and at most `number` shards.
   [[nodiscard]] bool is_open(std::uint32_t shard, std::uint32_t number) const;
   [[nodiscard]] bool lists(std::uint32_t shard) const { return shard < listed_.size() && listed_[shard]; }
@@ -60,13 +56,15 @@ class NodeEvidence {
   void on_served(std::uint64_t key, TimePoint asked, TimePoint now);
   /// Returns the served keys for which this view is proof. `is_one_node`: the address is not that of a balancer.
   std::vector<std::uint64_t> on_view(const wire::LeaderView& view, bool is_one_node, TimePoint now);
-  /// Of the latest view.
-  [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   /// None until a view has listed a shard.
   [[nodiscard]] std::optional<std::uint32_t> highest() const { return highest_; }
   /// The upper bound on the number of shards, once a served key has given one. It can be wrong without `is_one_node`,
   /// because another node may have served the key.
   [[nodiscard]] std::optional<std::uint32_t> most() const { return most_; }
+  /// The number of shards, if only one is possible.
+  [[nodiscard]] std::optional<std::uint32_t> proof() const {
+    return is_one_node_ && most_ && *most_ - 1 == highest_ ? most_ : std::nullopt;
+  }
   /// Of the latest view; true before the first one.
   [[nodiscard]] bool is_one_node() const { return is_one_node_; }
   /// Whether the key was served, and no view is proof of it yet.
@@ -79,7 +77,6 @@ class NodeEvidence {
   static constexpr std::size_t max_served = 1024;
   // Limits memory if the shard count is never found. To forget an answer only makes some requests wait for each other.
   static constexpr std::size_t max_answered = 65'536;
-  static constexpr std::size_t max_answered_keys = 4096;
 
   struct Served {
     TimePoint asked{};
@@ -100,7 +97,6 @@ class NodeEvidence {
   std::uint32_t listed_count_ = 0;
   // For each shard that no view lists: the largest number of shards under which an answered key is in that shard.
   std::unordered_map<std::uint32_t, std::uint32_t> open_with_up_to_;
-  std::unordered_set<std::uint64_t> answered_keys_;
   std::unordered_map<std::uint64_t, Served> served_;  // by key
 };
 

@@ -43,72 +43,98 @@ void ShardKnowledge::on_view(std::size_t index, const wire::LeaderView& view, bo
   Node& node = node_at(index);
   const std::vector<std::uint64_t> keys = node.evidence.on_view(view, is_one_node || is_counting_, now);
   if (search_ && std::ranges::count(keys, search_->key) > 0) search_->is_proven = true;
-  combine_evidence();
-  last_known_ = std::max(proven_.least, last_known_);
-  last_view_ = now;
-  node.last_view = now;
   is_stream_refused_ = false;
-  if (!may_change()) return;
-  if (!is_count_unknown_ && is_disproved()) {
-    is_count_unknown_ = true;
-    ++revision_;
-  }
-  if (is_count_unknown_ || !is_proven_) adopt();
-  if (!is_count_unknown_ && proven_.is_only(total_) && has_view(index)) node.has_total = true;
+  follow_evidence(node);
 }
 
-/// Takes the number if it is proven, and otherwise at least as many shards as views list.
-void ShardKnowledge::adopt() {
-  total_ = std::max(total_, proven_.least);
-  if (proven_.least != proven_.most) return;
-  total_ = proven_.least;
-  is_count_unknown_ = false;
-  is_proven_ = true;
-  likely_most_ = ShardSearch::max_shards;
-  last_known_ = total_;
-  search_.reset();
-  for (Node& node : nodes_) node.has_total = node.evidence.highest().has_value();
+void ShardKnowledge::on_lock(std::size_t index, std::optional<std::uint32_t> shards, bool is_free) {
+  Node& node = node_at(index);
+  const Lock lock = is_free ? Lock::free : Lock::taken;
+  if (node.lock == lock && node.stored == shards) return;
+  node.lock = lock;
+  node.stored = shards;
+  ++revision_;
+  follow_evidence(node);
+}
+
+/// Takes a number that is proven, and otherwise at least as many shards as views list.
+void ShardKnowledge::follow_evidence(const Node& node) {
+  const ShardRange before = proven_;
+  combine_evidence();
+  if (proven_ != before) ++revision_;
+  last_known_ = std::max(proven_.least, last_known_);
+  const bool is_only_one = proven_.least == proven_.most;
+  if (is_only_one) {
+    search_.reset();
+    is_search_wanted_ = false;
+  }
+  if (!may_change()) return;
+  if (is_disproved()) {
+    is_count_unknown_ = true;
+    for (Node& each : nodes_) each.has_total = false;
+  }
+  if (is_count_unknown_ || !is_proven_) {
+    const std::optional<std::uint32_t> recorded = is_counting_ ? std::nullopt : node.record();
+    total_ = std::max(total_, proven_.least);
+    if (!is_only_one && !(recorded && proven_.contains(*recorded))) return;
+    total_ = is_only_one ? proven_.least : *recorded;
+    is_count_unknown_ = false;
+    is_proven_ = true;
+    last_known_ = total_;
+  }
+  for (Node& each : nodes_) each.has_total = each.has_total || (is_only_one && each.evidence.highest());
+}
+
+std::optional<std::uint32_t> ShardKnowledge::Node::record() const {
+  const ShardRange possible{evidence.highest().value_or(0) + 1, evidence.most().value_or(ShardSearch::max_shards)};
+  return stored && possible.contains(*stored) ? stored : std::nullopt;
+}
+
+/// The number can change at a restart. So the record counts only once a view lists a second shard: the client that has
+/// opened it has also made the views list any shard beyond the record.
+std::uint32_t ShardKnowledge::Node::most_by_record() const {
+  const std::optional<std::uint32_t> recorded = record();
+  const bool is_checked = evidence.highest() > 0U || (evidence.highest() && recorded == 1U);
+  return recorded && is_checked ? *recorded : ShardSearch::max_shards;
 }
 
 void ShardKnowledge::on_answer(std::size_t index, std::uint32_t shard, std::uint64_t key, TimePoint asked) {
   Node& node = node_at(index);
   const ShardRange numbers = numbers_for_openings(node);
   if (numbers.is_only(total_)) return node.evidence.on_answer(shard, total_, asked);
-  if (node.evidence.has_answered(key)) return;
   for_shards_of(key, numbers,
                 [&](std::uint32_t each, std::uint32_t number) { node.evidence.on_answer(each, number, asked); });
-  node.evidence.on_key_answered(key, asked);
 }
 
 void ShardKnowledge::on_served(std::size_t index, std::uint64_t key, TimePoint asked, TimePoint now) {
   Node& node = node_at(index);
   // A key tells nothing if it is in a listed shard even under the largest number. That is the usual case.
   const std::uint32_t highest = node.evidence.highest().value_or(0);
-  const std::uint32_t most = given_.is_pinned || node.has_total ? std::min(proven_.most, total_) : proven_.most;
+  const std::uint32_t most = node.has_total ? total_ : proven_.most;
   const bool may_tell = most > highest + 1 && !node.evidence.is_full() && jump_hash(key, most) > highest;
   if (may_tell || (search_ && key == search_->key)) node.evidence.on_served(key, asked, now);
 }
 
 /// Views need two seconds for a proof. So that a client with the right number is not slow for that long, it also draws
-/// a conclusion from answers: if a view lists all of the `total` shards and no other, a key that is served without an
-/// election is in one of them. That is wrong only if another program has opened the key's shard since that view, and
-/// the next views would then disprove `total`. It is not tried for one shard, which is what every new server lists.
+/// a conclusion from answers: a key that is served without an election is in a shard that was open, and so below the
+/// recorded number, or below a hint that views list exactly. That is wrong only if another program has opened the key's
+/// shard since the last view, and the next one would then disprove the number.
 void ShardKnowledge::on_opening_end(std::size_t index, const OpeningRequest& request, TimePoint now) {
-  Node& node = node_at(index);
+  const Node& node = node_at(index);
   const Duration until_served = server::shortest_election + (request.writes ? server::fastest_commit : Duration{0});
   // An answer that overtakes the first view is as prompt as the node can be.
   const bool is_prompt = !has_view(index) || now - request.asked < node.round_trip + until_served;
-  if (!request.was_served || !is_prompt) {
-    last_opening_ = now;
-    node.found_out.opened_in = node.evidence.epoch();
-  } else if (has_view(index)) {
-    note_open_shard(node, request.key);
-  }
-  const bool views_are_complete = !last_opening_ || last_view_ > *last_opening_ + 2 * server::view_interval;
-  if (is_count_unknown_ || total_ == 1 || !views_are_complete || !node.evidence.lists_exactly(total_)) return;
+  has_opened_shard_ = has_opened_shard_ || !request.was_served || !is_prompt;
+  const std::optional<std::uint32_t> number = lists_hint(node) ? total_ : node.record();
+  if (has_opened_shard_ || !number) return;
   const std::uint32_t before = likely_most_;
-  likely_most_ = most_shards_for(request.key, total_, likely_most_);
+  likely_most_ = most_shards_for(request.key, *number, likely_most_);
   if (likely_most_ != before) ++revision_;
+}
+
+/// Never for one shard, which is what every new server lists.
+bool ShardKnowledge::lists_hint(const Node& node) const {
+  return !is_count_unknown_ && !node.record() && total_ > 1 && node.evidence.lists_exactly(total_);
 }
 
 /// A proxy may refuse everything for a moment, and the server behind it may then be a new one. So the node must answer.
@@ -117,10 +143,11 @@ bool ShardKnowledge::lacks_views_for_hint(std::size_t node) const {
 }
 
 bool ShardKnowledge::on_stream_refused(std::size_t node) {
-  if (!lacks_views_for_hint(node)) return false;
+  const bool is_hint = lacks_views_for_hint(node);
+  if (!is_hint && (is_stream_refused_ || has_views() || record_of(node) != total_)) return false;
   is_stream_refused_ = true;
   ++revision_;
-  return true;
+  return is_hint;
 }
 
 bool ShardKnowledge::on_search_refused() {
@@ -143,8 +170,12 @@ void ShardKnowledge::on_timeout(std::size_t index, std::uint32_t shard) {
 }
 
 void ShardKnowledge::on_possible_restart(std::size_t node, TimePoint now) {
-  if (has_view(node)) search_.reset();
-  if (has_view(node)) likely_most_ = ShardSearch::max_shards;
+  if (has_view(node) || node_at(node).stored) {
+    search_.reset();
+    is_search_wanted_ = false;
+    likely_most_ = ShardSearch::max_shards;
+  }
+  has_opened_shard_ = false;
   const Node former = std::exchange(node_at(node), {NodeEvidence{now}});
   const ShardRange proven_before = proven_;
   combine_evidence();
@@ -163,7 +194,10 @@ void ShardKnowledge::combine_evidence() {
     const bool counts = node.evidence.is_one_node() || (!is_count_unknown_ && !is_proven_);
     // If nodes contradict each other, the listed shards count: they exist.
     if (counts && node.evidence.most() >= proven_.least) proven_.most = std::min(proven_.most, *node.evidence.most());
+    if (!is_counting_ && node.most_by_record() >= proven_.least)
+      proven_.most = std::min(proven_.most, node.most_by_record());
   }
+  if (likely_most_ < proven_.least || rules_out(total_)) likely_most_ = ShardSearch::max_shards;
 }
 
 ShardKnowledge::Node& ShardKnowledge::node_at(std::size_t node) {
@@ -190,8 +224,8 @@ bool ShardKnowledge::is_certain(std::uint64_t key) const {
   return !is_disproved() && jump_hash(key, proven_.most) < proven_.least;
 }
 
-bool ShardKnowledge::may_change() const {
-  return !given_.is_pinned && !any_evidence([](const NodeEvidence& each) { return !each.is_one_node(); });
+bool ShardKnowledge::may_have_balancer() const {
+  return any_evidence([](const NodeEvidence& each) { return !each.is_one_node(); });
 }
 
 bool ShardKnowledge::has_views() const {
@@ -200,6 +234,7 @@ bool ShardKnowledge::has_views() const {
 
 /// Without views the smallest possible number would stay 1 for ever.
 std::optional<ShardRange> ShardKnowledge::queueing_range() const {
+  if (given_.is_pinned && is_disproved() && !may_have_balancer()) return proven_;
   if (!is_count_unknown_ || (!without_stream_.empty() && !has_views())) return std::nullopt;
   return ShardRange{proven_.least, std::max(proven_.most, total_)};
 }
@@ -212,12 +247,24 @@ std::uint32_t ShardKnowledge::shards_with_own_queue() const {
 
 // --- open shards ---
 
+/// A pinned number counts only where the lock and the views can't tell better: in a cluster, or without one of them.
+bool ShardKnowledge::trusts_total(const Node& node) const {
+  if (!relies_on_total() || node.record().value_or(total_) != total_) return false;
+  return has_peers_ || node.lock == Lock::unread || is_stream_refused_ || (!without_stream_.empty() && !has_views());
+}
+
 /// A node that may have restarted can have another number of shards than the one that was proven.
+ShardRange ShardKnowledge::proven_numbers(const Node& node) const {
+  if (node.has_total) return {total_, total_};
+  const bool may_be_too_low = !is_count_unknown_ && !is_proven_ && may_have_balancer();
+  return {proven_.least, may_be_too_low ? ShardSearch::max_shards : proven_.most};
+}
+
 ShardRange ShardKnowledge::numbers_for_openings(const Node& node) const {
-  if (is_count_unknown_) return proven_;
-  if (node.has_total || relies_on_total()) return {total_, total_};
-  const std::uint32_t most = is_proven_ || may_change() ? proven_.most : ShardSearch::max_shards;
-  return {proven_.least, node.evidence.highest() && !is_disproved() ? std::min(most, likely_most_) : most};
+  if (trusts_total(node)) return {total_, total_};
+  ShardRange numbers = proven_numbers(node);
+  if (node.evidence.highest()) numbers.most = std::min(numbers.most, likely_most_);
+  return numbers;
 }
 
 bool ShardKnowledge::has_uncertain_openings() const {
@@ -237,7 +284,7 @@ std::vector<std::uint32_t> ShardKnowledge::may_open(std::size_t index, std::uint
   const ShardRange numbers = numbers_for_openings(node);
   if (numbers.is_only(total_))
     add_if_closed(shard, total_);
-  else if (!node.evidence.has_answered(key))
+  else
     for_shards_of(key, numbers, add_if_closed);
   return closed;
 }
@@ -249,12 +296,14 @@ bool ShardKnowledge::awaits_listing(std::uint64_t key, std::size_t nodes) const 
   return !has_it_open(new_node_.evidence) && !any_evidence(has_it_open);
 }
 
+/// Only the node's own evidence counts, because each node has a lock of its own. While another client holds that, the
+/// views can list any part of the shards, and confirm no hint.
 bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uint64_t key) const {
   const Node& node = node_at(index);
-  ShardRange numbers = numbers_for_openings(node);
+  ShardRange numbers = node.lock == Lock::unread ? proven_numbers(node) : numbers_for_openings(node);
   if (numbers.is_only(total_)) return node.evidence.is_open(shard, total_);
-  numbers.most = std::min(numbers.most, trusted_most(node));
-  if (node.evidence.lists_exactly(numbers.most) || node.evidence.has_answered(key)) return true;
+  if (node.lock == Lock::free && lists_hint(node)) return true;
+  numbers.most = std::min({numbers.most, node.most_by_record(), node.evidence.most().value_or(numbers.most)});
   bool is_open = true;
   for_shards_of(key, numbers, [&](std::uint32_t each, std::uint32_t number) {
     is_open = is_open && node.evidence.is_open(each, number);
@@ -262,11 +311,26 @@ bool ShardKnowledge::finds_open(std::size_t index, std::uint32_t shard, std::uin
   return is_open;
 }
 
+std::optional<ShardOfKey> ShardKnowledge::locate(std::size_t index, std::uint64_t key) const {
+  const Node& node = node_at(index);
+  if (has_proven_total(index)) return ShardOfKey{jump_hash(key, total_), total_};
+  if (trusts_total(node) && !has_view(index))
+    return ShardOfKey{jump_hash(key, total_), total_, node.record() == total_};
+  const std::uint32_t most =
+      std::min(proven_numbers(node).most, node.evidence.most().value_or(ShardSearch::max_shards));
+  const std::uint32_t shard = jump_hash(key, most);
+  // To find a key of a shard takes as many tries as there are shards. A server with more than this would need 4 TiB.
+  constexpr std::uint32_t most_in_practice = 16'384;
+  if (!node.evidence.lists(shard)) return std::nullopt;
+  return ShardOfKey{shard, std::min(most, std::max(most_in_practice, proven_.least))};
+}
+
 // --- the search ---
 
 /// A search can create shards, so it waits for what the client's own requests prove. It does not if views have ruled
 /// out the hint, because the user of an idle client should learn the right number too.
 bool ShardKnowledge::needs_search() const {
+  if (is_search_wanted_) return !is_search_refused_ && !may_have_balancer();
   if (!may_change() || !(is_count_unknown_ || (is_unchecked_hint() && !is_search_refused_))) return false;
   const bool has_wrong_hint = given_.number && !is_proven_ && is_count_unknown_;
   if (is_counting_ || has_wrong_hint) return has_views();

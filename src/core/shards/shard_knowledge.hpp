@@ -13,7 +13,6 @@
 
 #include "core/shards/given_shards.hpp"
 #include "core/shards/node_evidence.hpp"
-#include "core/shards/shard_record.hpp"
 #include "core/shards/shard_search.hpp"
 
 namespace norikv::core {
@@ -22,31 +21,29 @@ namespace norikv::core {
 struct ShardOfKey {
   std::uint32_t shard = 0;
   std::uint32_t total = 1;
+  bool is_proven = true;  ///< Otherwise it rests on the user's number.
 };
 
 /// All that the client knows about shards: which numbers of them are possible, and which are open on each node. It
 /// combines the `NodeEvidence` of all nodes. Pure. Nodes are given by their index, and keys by their hash.
 ///
 /// Requests are routed with `total`. Without a given number, the shard count is *unknown* and `total` is only assumed.
-/// A given number is a *hint*, unless it is pinned. The count becomes unknown when the evidence rules out a hint, or a
-/// number that was proven before a restart. Once the evidence leaves one count, that is *proven*, and becomes `total`.
-/// Before that `total` only rises to cover the shards that views list, because their keys would otherwise go to the
-/// leaders of other shards.
+/// A given number is a *hint*, unless it is pinned. A number is *proven* once the evidence leaves no other, or if the
+/// lock for openings records it. It then replaces a hint. The count becomes unknown again when the evidence rules
+/// `total` out. In that state `total` only rises to cover the shards that views list, because their keys would
+/// otherwise go to the leaders of other shards.
 ///
-/// A wrong number for routing or queues costs only retries. A wrong one for openings loses data, so they use no hint.
-///
-/// | state                                       | routing, watches | write queues      | openings              |
-/// |---------------------------------------------|------------------|-------------------|-----------------------|
-/// | proven, pinned, or a hint without streams   | `total`          | `total`           | `total`               |
-/// | a hint, or proven before a possible restart | `total`          | `total`           | every possible number |
-/// | unknown                                     | `total`          | smallest possible | every possible number |
-/// | unknown, and no views come                  | `total`          | `total`           | every possible number |
+/// A wrong number for routing or queues costs only retries. A wrong one for openings loses data, so they allow for
+/// every number that is possible for the node's current process. They rely on a given number only if the client can't
+/// learn better. While the count is unknown, writes are queued by the smallest possible number, unless no views come.
 class ShardKnowledge {
  public:
   explicit ShardKnowledge(GivenShards given);
 
   /// For `find_total_shards`: searches without waiting for other requests, and takes each address for one node.
   void start_counting() { is_counting_ = true; }
+  /// Searches until the number is proven, whatever the user has given. Returns whether that is new.
+  [[nodiscard]] bool start_search() { return !std::exchange(is_search_wanted_, true); }
 
   // Evidence. `shard` is the key's shard under `total`.
   /// `is_one_node`: the client dials all live nodes of the view, so the address is not that of a balancer.
@@ -59,11 +56,11 @@ class ShardKnowledge {
   [[nodiscard]] bool on_search_refused();
   /// The node's topology stream was refused, or has stayed silent.
   void on_no_stream(std::size_t node) {
-    if (without_stream_.insert(node).second && is_count_unknown_) ++revision_;
+    if (without_stream_.insert(node).second && has_uncertain_openings()) ++revision_;
   }
   /// It has ended in another way, so the next one may bring views.
   void on_stream_end(std::size_t node) {
-    if (without_stream_.erase(node) > 0 && is_count_unknown_) ++revision_;
+    if (without_stream_.erase(node) > 0 && has_uncertain_openings()) ++revision_;
   }
   /// The key's shard has answered, with any status, so it is open.
   void on_answer(std::size_t node, std::uint32_t shard, std::uint64_t key, TimePoint asked);
@@ -83,16 +80,20 @@ class ShardKnowledge {
   void on_possible_restart(std::size_t node, TimePoint now);
   /// The key to read now, if the client's own requests have not proven the number. Call it after a view.
   [[nodiscard]] std::optional<std::string> take_search_key(TimePoint now);
-  /// What the node's lock for openings holds. Returns whether `finds_open` may have changed.
-  [[nodiscard]] bool set_recorded(std::size_t node, ShardRecord record);
-  /// For the holder of the lock: the key whose answer confirms the listed number, if that is worth a read now.
-  [[nodiscard]] std::optional<std::string> take_check_key(std::size_t node);
+  /// The node's lock for openings has been read.
+  void on_lock(std::size_t node, std::optional<std::uint32_t> shards, bool is_free);
 
   // The number of shards.
-  /// What to leave in the node's lock for openings.
-  [[nodiscard]] ShardRecord record(std::size_t node) const { return record_of(node_at(node)); }
+  /// The number that the client itself has proven for the node's current process.
+  [[nodiscard]] std::optional<std::uint32_t> proof_of(std::size_t node) const { return node_at(node).evidence.proof(); }
+  [[nodiscard]] bool can_prove(std::size_t node) const {
+    return node_at(node).evidence.is_one_node() && !is_search_refused_;
+  }
+  [[nodiscard]] std::optional<std::uint32_t> stored_in_lock(std::size_t node) const { return node_at(node).stored; }
+  /// The same, unless the node's views rule it out.
+  [[nodiscard]] std::optional<std::uint32_t> record_of(std::size_t node) const { return node_at(node).record(); }
   /// Whether `total` is proven for the node's current process.
-  [[nodiscard]] bool has_proof(std::size_t node) const { return node_at(node).has_total; }
+  [[nodiscard]] bool has_proven_total(std::size_t node) const { return proven_numbers(node_at(node)).is_only(total_); }
   /// Whether the last view has listed several nodes.
   [[nodiscard]] bool has_peers() const { return has_peers_; }
   /// Whether any view has named a leader.
@@ -135,38 +136,42 @@ class ShardKnowledge {
   /// The shards that a request for the key may open on the node. Two requests can open the same shard exactly if their
   /// lists have a shard in common.
   [[nodiscard]] std::vector<std::uint32_t> may_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
-  /// Whether a request for the key finds its shard open. Unlike `may_open` this trusts a number that is recorded, and
-  /// one that views list exactly, or else every new client would need the lock.
+  /// Whether a request for the key needs no lock. Unlike `may_open` this trusts a hint that views list exactly.
   [[nodiscard]] bool finds_open(std::size_t node, std::uint32_t shard, std::uint64_t key) const;
-  /// The shard of a key that the node has served before `served`; none until a view shows it.
-  [[nodiscard]] std::optional<ShardOfKey> locate(std::size_t node, std::uint64_t key, TimePoint served) const;
+  /// The shard of a key that the node has served; none until views prove it.
+  [[nodiscard]] std::optional<ShardOfKey> locate(std::size_t node, std::uint64_t key) const;
   /// Whether a shard that `locate` has named is still known to be open. None is during an outage.
   [[nodiscard]] bool is_open(std::size_t node, ShardOfKey shard) const {
     const NodeEvidence& evidence = node_at(node).evidence;
     return evidence.has_shown_anything() && evidence.is_open(shard.shard, shard.total);
   }
   /// False if `locate` would wait in vain.
-  [[nodiscard]] bool can_locate(std::size_t node) const {
-    return !without_stream_.contains(node) || numbers_for_openings(node_at(node)).is_only(total_);
-  }
+  [[nodiscard]] bool can_locate(std::size_t node) const { return !lacks_stream(node) || trusts_total(node_at(node)); }
+  [[nodiscard]] bool lacks_stream(std::size_t node) const { return without_stream_.contains(node); }
   /// Whether `may_open` allows for other numbers than `total` on any node.
   [[nodiscard]] bool has_uncertain_openings() const;
   /// Whether the node's current process has sent a view.
   [[nodiscard]] bool has_view(std::size_t node) const { return node_at(node).evidence.highest().has_value(); }
+  [[nodiscard]] bool lists(std::size_t node, std::uint32_t shard) const { return node_at(node).evidence.lists(shard); }
+  [[nodiscard]] std::uint32_t highest_listed(std::size_t node) const {
+    return node_at(node).evidence.highest().value_or(0);
+  }
   /// Whether the key's shard is not known to be open on any node, and a view may still list it. False if the topology
   /// streams of all `nodes` are refused or silent. The shard is computed with the last known shard count, raised to
   /// cover the shards that views have listed.
   [[nodiscard]] bool awaits_listing(std::uint64_t key, std::size_t nodes) const;
 
  private:
+  enum class Lock : std::uint8_t { unread, taken, free };
   struct Node {
     NodeEvidence evidence;
     bool has_total = false;  // `total` has been proven since its current process began to send views
     Duration round_trip{};
-    TimePoint last_view{};
-    ShardRecord recorded{};     // in its lock
-    ShardRecord found_out{};    // by this client
-    std::uint32_t checked = 0;  // the number for which `take_check_key` has given a key
+    Lock lock = Lock::unread;
+    std::optional<std::uint32_t> stored{};  // in the lock
+
+    [[nodiscard]] std::optional<std::uint32_t> record() const;
+    [[nodiscard]] std::uint32_t most_by_record() const;
   };
   struct Search {
     ShardSearch keys;
@@ -182,27 +187,26 @@ class ShardKnowledge {
     return std::ranges::any_of(nodes_, [&](const Node& each) { return test(each.evidence); });
   }
   /// Whether a number that is proven now would be adopted.
-  [[nodiscard]] bool may_change() const;
+  [[nodiscard]] bool may_change() const { return !given_.is_pinned && !may_have_balancer(); }
+  [[nodiscard]] bool may_have_balancer() const;
   [[nodiscard]] bool relies_on_total() const { return given_.is_pinned || is_stream_refused_; }
+  [[nodiscard]] bool trusts_total(const Node& node) const;
+  [[nodiscard]] bool lists_hint(const Node& node) const;
   [[nodiscard]] bool has_views() const;
   [[nodiscard]] bool is_suspect() const;
   void combine_evidence();
-  void adopt();
+  void follow_evidence(const Node& node);
+  [[nodiscard]] ShardRange proven_numbers(const Node& node) const;
   [[nodiscard]] ShardRange numbers_for_openings(const Node& node) const;
-  void note_open_shard(Node& node, std::uint64_t key);
-  [[nodiscard]] std::uint32_t recorded_most(const Node& node) const;
-  [[nodiscard]] std::uint32_t trusted_most(const Node& node) const;
-  [[nodiscard]] ShardRecord record_of(const Node& node) const;
-  [[nodiscard]] static bool is_current(const Node& node, std::optional<std::uint64_t> epoch);
-  [[nodiscard]] static std::optional<std::uint64_t> unlisted_opening(const Node& node);
   [[nodiscard]] bool needs_search() const;
 
   const GivenShards given_;
   std::uint32_t total_;
   bool is_count_unknown_;
   std::uint32_t last_known_;        // see `awaits_listing`; a restart does not lower it
-  bool is_proven_ = false;          // the evidence has left only one number at some time
+  bool is_proven_ = false;          // a number has been proven at some time
   bool is_stream_refused_ = false;  // and there are no views to check the hint with
+  bool is_search_wanted_ = false;
   bool is_search_refused_ = false;
   std::set<std::size_t> without_stream_;  // the nodes whose latest news was `on_no_stream`
   bool is_counting_ = false;
@@ -210,8 +214,7 @@ class ShardKnowledge {
   bool has_leaders_ = false;  // any view has named a leader
   ShardRange proven_;
   std::uint32_t likely_most_ = ShardSearch::max_shards;  // see `on_opening_end`
-  std::optional<TimePoint> last_opening_;                // when a request ended that may have opened a shard
-  TimePoint last_view_{};
+  bool has_opened_shard_ = false;                        // likewise
   std::uint64_t revision_ = 0;
   std::vector<Node> nodes_;  // by index
   const Node new_node_{};

@@ -1,0 +1,147 @@
+#include "core/openings/turn.hpp"
+
+#include <algorithm>
+
+#include <norikv/routing.hpp>
+
+#include "util/earlier.hpp"
+#include "util/own_keys.hpp"
+
+namespace norikv::core {
+namespace {
+
+// A client with further operations keeps the lock of a large server for so long: an election and a few writes.
+constexpr Duration linger = std::chrono::seconds{1};
+// It stops doing so after this time without an operation, which is enough for a thread to start its next one.
+constexpr Duration longest_idle_time = std::chrono::milliseconds{20};
+// After a slow opening the other shards will be slow too. A short program ends in this time, and starts none of them.
+constexpr Duration pause_after_replay = std::chrono::seconds{1};
+
+}  // namespace
+
+void Turn::update(const Situation& situation, TimePoint now) {
+  if (situation.holds_lock && (!is_held_ || !progress_.held_since)) {
+    if (progress_.has_failed) progress_ = {};
+    progress_.held_since = now;
+  }
+  is_held_ = situation.holds_lock;
+  has_waiters_ = situation.has_waiters;
+  idle_since_ = situation.has_operations ? std::nullopt : std::optional{idle_since_.value_or(now)};
+}
+
+std::optional<TimePoint> Turn::next_deadline(TimePoint now) const {
+  if (!is_held_ || !has_begun()) return now < progress_.resumes_at ? std::optional{progress_.resumes_at} : std::nullopt;
+  std::optional<TimePoint> next;
+  for (const TimePoint at : {progress_.resumes_at, *progress_.held_since + longest_time, lingers_until(), slow_at()}) {
+    if (now < at && at != TimePoint::max()) next = util::earlier(next, at);
+  }
+  return next;
+}
+
+// --- the keys ---
+
+std::optional<std::string> Turn::take_key(TimePoint now) {
+  if (!has_keys(now)) return std::nullopt;
+  const std::uint32_t to_check = shard_to_check();
+  const bool checks = to_check > progress_.checked;
+  if (!checks && progress_.next_shard == 1 && (has_waiters_ || openings_.oldest(node_))) return std::nullopt;
+  while (!checks && shards_.lists(node_, progress_.next_shard)) {
+    if (++progress_.next_shard >= shards_to_open()) return std::nullopt;
+  }
+  const std::uint32_t shard = checks ? to_check : progress_.next_shard;
+  std::string key = shard <= most_shards_to_open ? util::key_of_shard(shard) : ShardSearch{shard - 1}.key();
+  const std::uint64_t hash = key_hash(key);
+  if (openings_.precede(node_, jump_hash(hash, shards_.total()), hash)) return std::nullopt;
+  if (checks)
+    progress_.checked = shard;
+  else
+    ++progress_.next_shard;
+  return key;
+}
+
+void Turn::on_answer(std::uint64_t key, OwnAnswer::Status status) {
+  if (status == OwnAnswer::Status::ok) return;
+  const std::uint32_t shard = jump_hash(key, ShardSearch::max_shards);
+  if (status != OwnAnswer::Status::refused)
+    progress_.has_failed = true;
+  else if (shard <= most_shards_to_open && !is_large())  // The key that checks a large number can be in any shard.
+    progress_.highest_refused = std::max(progress_.highest_refused, shard);
+}
+
+void Turn::on_opening_end(TimePoint sent, TimePoint now) {
+  last_opening_end_ = now;
+  if (is_held_ && progress_.next_shard == 1 && now - sent >= longest_opening())
+    progress_.resumes_at = now + pause_after_replay;
+}
+
+std::uint32_t Turn::shard_to_check() const {
+  if (shards_.proof_of(node_)) return 0;
+  return is_large() ? number().value_or(0) : std::min(number().value_or(most_shards_to_open), most_shards_to_open);
+}
+
+std::uint32_t Turn::shards_to_open() const {
+  const std::uint32_t shards = number().value_or(most_shards_to_open);
+  return is_large() || shards > most_shards_to_open ? 0 : shards;
+}
+
+bool Turn::can_go_on(TimePoint now) const {
+  return progress_.held_since && shards_.has_view(node_) && !progress_.has_failed && now >= progress_.resumes_at;
+}
+
+bool Turn::has_keys(TimePoint now) const {
+  return can_go_on(now) && (shard_to_check() > progress_.checked || progress_.next_shard < shards_to_open());
+}
+
+// --- the number of shards ---
+
+std::uint32_t Turn::highest() const { return std::max(shards_.highest_listed(node_), progress_.highest_refused); }
+
+std::optional<std::uint32_t> Turn::number() const {
+  if (const std::optional<std::uint32_t> proven = shards_.proof_of(node_)) return proven;
+  const std::optional<std::uint32_t> recorded = shards_.record_of(node_);
+  return recorded > progress_.highest_refused ? recorded : std::nullopt;
+}
+
+/// A record is too large unless its last shard exists. That would be costly to check on a large server, where it only
+/// makes clients take the lock more often.
+bool Turn::awaits_proof(TimePoint now) const {
+  if (!can_go_on(now) || !shards_.can_prove(node_)) return false;
+  const std::optional<std::uint32_t> shards = number();
+  return !shards || highest() < std::min(*shards - 1, most_shards_to_open);
+}
+
+bool Turn::owes_record() const {
+  const std::optional<std::uint32_t> proven = shards_.proof_of(node_);
+  const std::optional<std::uint32_t> stored = shards_.stored_in_lock(node_);
+  return proven && proven != stored && (stored || progress_.held_since);
+}
+
+// --- the time with the lock ---
+
+bool Turn::wants_lock(TimePoint now) const {
+  if (has_keys(now)) return true;
+  if (!is_held_) return has_waiters_ || owes_record();
+  return !is_over(now) && (has_waiters_ || awaits_proof(now) || now < lingers_until());
+}
+
+/// A slow opening keeps the lock anyway, so nobody would gain if the client held back its others.
+bool Turn::is_over(TimePoint now) const {
+  return is_held_ && progress_.held_since && now >= *progress_.held_since + longest_time && !has_keys(now) &&
+         !has_slow_opening(now);
+}
+
+/// The next operation may need another shard, unless the turn opens all of them.
+TimePoint Turn::lingers_until() const {
+  if (shards_.has_view(node_) && shards_to_open() > 0) return {};
+  return std::min(last_opening_end_ + linger, idle_since_ ? *idle_since_ + longest_idle_time : TimePoint::max());
+}
+
+TimePoint Turn::slow_at() const {
+  const std::optional<TimePoint> oldest = openings_.oldest(node_);
+  return oldest ? std::max(*oldest, last_opening_end_) + longest_opening() : TimePoint::max();
+}
+
+/// A new shard opens in less time. Without a record all later programs gain from this turn, so it is more patient.
+Duration Turn::longest_opening() const { return std::chrono::milliseconds{number() ? 500 : 1500}; }
+
+}  // namespace norikv::core
