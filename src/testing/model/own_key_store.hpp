@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "testing/model/cluster_model.hpp"
 #include "testing/model/refusal.hpp"
@@ -28,6 +30,10 @@ class OwnKeyStore {
     if (write.kind == WriteKind::put)
       store_.put(write.key, {{write.value, Version{0, version.index + static_cast<std::uint64_t>(offset)}}, {}});
     return version;
+  }
+
+  void seed(std::string_view key, std::string value) {
+    store_.put(std::string{key}, {{std::move(value), Version{0, ++last_index_}}, {}});
   }
 
   [[nodiscard]] std::optional<Entry> read(std::string_view key) const {

@@ -10,10 +10,12 @@
 #include <thread>
 #include <utility>
 
+#include "testing/model/lock_record.hpp"
 #include "testing/port.hpp"
 #include "testing/process/workspace.hpp"
 #include "testing/sockets.hpp"
 #include "util/make_error.hpp"
+#include "util/own_keys.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -40,6 +42,25 @@ bool accepts_connections(const ReservedPort& port) {
   const bool connected = ::poll(&socket, 1, server_poll_milliseconds) == 1 && sockets::take_error(socket.fd) == 0;
   ::close(socket.fd);
   return connected;
+}
+
+/// Spares the test's first client the seconds in which it would prove the number. If this fails, it does just that.
+void record_shards(const ReservedPort& http_port, std::uint32_t shards) {
+  constexpr int patience_milliseconds = 1000;  // A write takes 150 ms.
+  std::string key{util::lock_key};
+  for (std::size_t slash = 0; (slash = key.find('/')) != std::string::npos;) key.replace(slash, 1, "%2F");
+  const std::string value = free_lock_with(shards);
+  const std::string request = "PUT /kv/" + key +
+                              " HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: " + std::to_string(value.size()) +
+                              "\r\n\r\n" + value;
+  pollfd socket{.fd = sockets::connect(http_port.number()), .events = POLLOUT, .revents = 0};
+  if (socket.fd < 0) return;
+  if (::poll(&socket, 1, patience_milliseconds) == 1 && sockets::take_error(socket.fd) == 0 &&
+      ::write(socket.fd, request.data(), request.size()) > 0) {
+    socket.events = POLLIN;
+    ::poll(&socket, 1, patience_milliseconds);
+  }
+  ::close(socket.fd);
 }
 
 std::string last_output(const std::string& log) {
@@ -89,6 +110,7 @@ Result<Server> Server::start(ServerConfig config) {
   file.close();
   if (!file) return server_failure(ErrorCode::unavailable, "can't write " + impl.config_file());
   if (auto started = server.restart(); !started) return tl::unexpected(std::move(started.error()));
+  record_shards(*impl.http_port, impl.config.total_shards);
   return server;
 }
 

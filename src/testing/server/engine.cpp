@@ -7,6 +7,7 @@
 #include <norikv/routing.hpp>
 
 #include "testing/model/gossip.hpp"
+#include "testing/model/lock_record.hpp"
 
 namespace norikv::testing {
 namespace {
@@ -211,6 +212,8 @@ Engine::Engine(const ModelConfig& config, TimePoint start, TimerThread& timer)
       total_shards_(config.cluster.total_shards),
       is_ideal_(config.cluster.profile == Profile::replicated) {
   if (config.cluster.vectors != VectorService::none) vectors_.emplace(config.cluster, start);
+  // The first client would otherwise spend seconds on proving the number. A cluster of several nodes has no lock.
+  if (nodes_.size() == 1) own_keys_.seed(util::lock_key, free_lock_with(total_shards_));
 }
 
 Engine::~Engine() = default;
@@ -285,7 +288,7 @@ RequestId Engine::write(NodeIndex node, TimePoint deadline, Write write, Done<Ve
 }
 
 RequestId Engine::read(NodeIndex node, std::string key, std::string consistency, Done<std::optional<Entry>> done) {
-  if (key.starts_with(util::own_key_prefix)) {
+  if (key.starts_with(util::own_key_prefix) && !key.starts_with(util::opening_key_prefix)) {
     auto find = [this, key = std::move(key)](ClusterModel&, TimePoint) { return own_keys_.read(key); };
     return ask(node, std::move(find), std::move(done));
   }
