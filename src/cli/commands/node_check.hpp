@@ -9,6 +9,7 @@
 
 #include "cli/arguments/invocation.hpp"
 #include "cli/commands/cluster_status.hpp"
+#include "cli/commands/connect.hpp"
 #include "cli/output/failure.hpp"
 
 namespace norikv::cli {
@@ -32,12 +33,12 @@ class NodeCheck {
 
  private:
   class Reads;
-  NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Client client);
+  NodeCheck(std::string address, Duration timeout, std::shared_ptr<Reads> reads, Connection client);
 
   std::string address_;
   Duration timeout_;
   std::shared_ptr<Reads> reads_;
-  Client client_;
+  Connection client_;
 };
 
 using Checks = std::vector<NodeCheck>;
